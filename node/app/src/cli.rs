@@ -44,7 +44,7 @@ use crate::commands::validator_status::{self, ValidatorStatusArgs};
 use crate::commands::validators::{self, ValidatorsArgs};
 use crate::output::Output;
 
-/// An SSV operator node: many hands on many bars turn one validator.
+/// An SSV operator node for distributed validators (DVT) on Ethereum.
 #[derive(Debug, Parser)]
 #[command(
     name = "capstan",
@@ -55,15 +55,15 @@ use crate::output::Output;
     max_term_width = 100
 )]
 #[command(after_long_help = "\
-From nothing to a running operator:
+Set up an operator:
   capstan operator key new --out operator.json        the operator's identity; keep a copy
   capstan operator register --network mainnet ...     on chain, by transaction or calldata
   capstan doctor --config capstan.toml                is everything in place?
   capstan run --config capstan.toml                   the node
 
-Exit codes: 0 done, 1 failed, 2 command line or configuration, 3 an operator must decide")]
+Exit codes: 0 done, 1 failed, 2 command line or configuration, 3 manual action required")]
 pub struct Cli {
-    /// Results (and errors) as one JSON document on standard output
+    /// Print results (and errors) as one JSON document on standard output
     #[arg(long, global = true)]
     pub json: bool,
     /// What to do
@@ -76,71 +76,71 @@ pub struct Cli {
 pub enum Command {
     /// Run the operator node
     Run(Box<RunArgs>),
-    /// Test the machine, the clients, the registration and the peers
+    /// Check the machine, the clients, the registration and the peers
     Doctor(DoctorArgs),
-    /// Try Capstan beside a working node, without its keys
+    /// Try Capstan alongside a running SSV node, without its keys
     Trial(Box<TrialArgs>),
-    /// Have a running node take over changed clients, log level and webhooks
+    /// Reload a running node's clients, log level and webhooks
     Reload(ReloadArgs),
-    /// Stop a running node at a moment without a proposal
+    /// Stop a running node when no block proposal is due
     Drain(DrainArgs),
-    /// Save a node, running or stopped, to one file
+    /// Back up a running or stopped node to one file
     Backup(BackupArgs),
     /// Restore a node from a backup
     Restore(RestoreArgs),
-    /// Take over the configuration and keys of another client
+    /// Import the configuration and keys of another SSV client
     #[command(subcommand)]
     Import(ImportCommand),
-    /// The operator: its key, registration, fee, earnings and whitelist
+    /// Manage an operator: key, registration, fee, earnings and whitelist
     #[command(subcommand)]
     Operator(OperatorCommand),
     /// List the network's operators: fee, privacy, load, participation
     #[command(after_long_help = staking_help::OPERATORS)]
     Operators(Box<OperatorsArgs>),
-    /// Validators: split keys, register, check, exit and remove
+    /// Manage validators: split keys, register, check, exit and remove
     #[command(subcommand)]
     Validator(ValidatorCommand),
-    /// Clusters: costs, balance, liquidation, migration
+    /// Manage clusters: costs, balance, liquidation, migration
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// An owner's account: fee recipient, token approval
+    /// Manage an owner's account: fee recipient, token approval
     #[command(subcommand)]
     Account(Box<AccountCommand>),
-    /// Key ceremonies: validator keys that no machine ever has
+    /// Distributed key generation (DKG): validator keys that no single machine holds
     #[command(subcommand)]
     Dkg(DkgCommand),
-    /// The node's identity among peers
+    /// Manage the node's p2p identity
     #[command(subcommand)]
     Network(NetworkCommand),
-    /// Whether a running node can do its duties, and how far it has come
+    /// Show a running node's readiness and sync progress
     Status(Box<StatusArgs>),
-    /// How the validators of a running node stand, and why
+    /// List a running node's validators and their states
     Validators(Box<ValidatorsArgs>),
-    /// What happened to the duties of a slot, and why
+    /// Explain what happened to the duties of a slot
     Duty(Box<DutyArgs>),
-    /// How the duties of many slots went
+    /// Summarize the duties of a range of slots
     Duties(Box<DutiesArgs>),
-    /// What validators earned against the ideal, and what each failure cost
+    /// Show earned and ideal rewards, and what each failure cost
     Rewards(Box<RewardsArgs>),
-    /// The event log: read or follow it, look after webhooks and NATS
+    /// Read or follow the event log; manage webhook and NATS delivery
     Events(Box<EventsArgs>),
-    /// The signing history: account, export and import (EIP-3076)
+    /// Slashing protection database: show, export and import (EIP-3076)
     #[command(subcommand)]
     History(HistoryCommand),
-    /// One operator on several machines: found or dissolve the group
+    /// Hot standby with failover: create or dissolve a standby group
     #[command(subcommand)]
     Standby(StandbyCommand),
-    /// Run a remote signer, so that the node holds no key and no share
+    /// Run a remote signer, so that the node holds no keys or shares
     Signer(Box<SignerArgs>),
-    /// The contract's state as this node knows it: digest, comparison, snapshot
+    /// The node's copy of the SSV contract state: digest, verify, snapshot, restore
     #[command(subcommand)]
     Registry(RegistryCommand),
-    /// The registry at a block, to start without old history: write, show
+    /// Write or show a registry checkpoint, to sync without old contract logs
     #[command(subcommand)]
     Checkpoint(CheckpointCommand),
     /// Print the completion script for a shell
     Completions(CompletionsArgs),
-    /// Write a manual page for every command
+    /// Write a man page for every command
     Manpages(ManpagesArgs),
 }
 
@@ -153,7 +153,7 @@ pub enum OperatorCommand {
     /// Register the operator on chain
     #[command(after_long_help = examples::OPERATOR_REGISTER)]
     Register(Box<OperatorRegisterArgs>),
-    /// An operator's fee, earnings and whitelist
+    /// Show an operator's fee, earnings and whitelist
     #[command(after_long_help = staking_help::OPERATOR_SHOW)]
     Show(OperatorShowArgs),
     /// The other calls of its owner.
@@ -170,19 +170,19 @@ pub enum ValidatorCommand {
     /// Register split validators on chain
     #[command(after_long_help = examples::VALIDATOR_REGISTER)]
     Register(Box<ValidatorRegisterArgs>),
-    /// Whether registered validators are ready for their deposit
+    /// Check whether registered validators are ready for their deposit
     #[command(after_long_help = staking_help::VALIDATOR_READY)]
     Ready(Box<ValidatorReadyArgs>),
-    /// Move running validators into SSV, to other operators or another owner, or out
+    /// Move running validators into SSV, to other operators or another owner, or out of SSV
     #[command(after_long_help = staking_help::VALIDATOR_MOVE)]
     Move(Box<ValidatorMoveArgs>),
-    /// How validators stand on the beacon chain, and what has become of an exit
+    /// Show validators' beacon chain status and the progress of exits
     #[command(after_long_help = staking_help::VALIDATOR_STATUS)]
     Status(Box<ValidatorStatusArgs>),
     /// Exit, withdraw or consolidate as the withdrawal address, without the operators
     #[command(subcommand)]
     Request(Box<RequestCommand>),
-    /// Have the operators exit validators from the beacon chain
+    /// Ask the operators to exit validators from the beacon chain
     #[command(after_long_help = staking_help::VALIDATOR_EXIT)]
     Exit(Box<ValidatorRemoveArgs>),
     /// Remove validators from their operators on chain
@@ -280,7 +280,7 @@ pub(crate) fn usage_error(mut error: clap::Error) -> clap::Error {
 /// Runs an async command on a single-threaded runtime.
 fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    runtime.context("the runtime cannot be started")?.block_on(work)
+    runtime.context("cannot start the async runtime")?.block_on(work)
 }
 
 #[cfg(test)]

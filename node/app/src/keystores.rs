@@ -32,13 +32,13 @@ pub fn keystore_files(named: &[PathBuf], out: Output) -> anyhow::Result<Vec<Path
     }
     if files.len() > MAX_KEYSTORES {
         let count = files.len();
-        return Err(usage(format!("{count} keystores are too many for one run: at most {MAX_KEYSTORES}")));
+        return Err(usage(format!("too many keystores ({count}): at most {MAX_KEYSTORES} per run")));
     }
     Ok(files)
 }
 
 fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
-    let unreadable = || format!("cannot read folder {}", folder.display());
+    let unreadable = || format!("cannot read directory {}", folder.display());
     let mut inside = std::fs::read_dir(folder)
         .with_context(unreadable)?
         .map(|entry| entry.map(|entry| entry.path()))
@@ -48,7 +48,7 @@ fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
     let (keystores, others): (Vec<_>, Vec<_>) = inside.into_iter().partition(|file| is_keystore(file));
     if keystores.is_empty() {
         return Err(usage(format!(
-            "there is no keystore (EIP-2335) in folder {}: name the one that the deposit tool wrote them to, mostly validator_keys",
+            "no keystore (EIP-2335) found in directory {}: pass the deposit tool's output directory, usually validator_keys",
             folder.display()
         )));
     }
@@ -60,7 +60,7 @@ fn in_folder(folder: &Path, out: Output) -> anyhow::Result<Vec<PathBuf>> {
             names.push(format!("{more} more"));
         }
         let (folder, names) = (folder.display(), names.join(", "));
-        out.note(format_args!("passed over in {folder}, as they are no keystores: {names}"));
+        out.note(format_args!("skipped files in {folder} that are not keystores: {names}"));
     }
     Ok(keystores)
 }

@@ -30,7 +30,7 @@ use crate::output::Output;
 pub fn main() -> ExitCode {
     if let Err(error) = dumps::forbid() {
         Output::new(false).note(format_args!(
-            "warning: core dumps cannot be turned off ({error}); one would hold the keys: set the limit for core files to 0"
+            "warning: cannot disable core dumps ({error}); a core dump would contain the keys: set the core file size limit to 0"
         ));
     }
     // Two crates bring a TLS provider each; the process must choose one before anyone opens a connection.
@@ -40,12 +40,12 @@ pub fn main() -> ExitCode {
     let stays_down = matches!(&cli.command, Command::Run(args) if args.stay_down);
     let result = match installed {
         Ok(()) => cli.run(),
-        Err(_) => Err(anyhow::anyhow!("a TLS provider was installed twice: this build is broken")),
+        Err(_) => Err(anyhow::anyhow!("TLS provider installed twice; this is a bug")),
     };
     let exit = result.map_or_else(|error| out.failure(&error), |()| Exit::Ok);
     if stays_down && matches!(exit, Exit::Usage | Exit::Decide) {
         out.note(format_args!(
-            "the node stays down: exit code 0 in place of {}, since a restart would not help",
+            "exiting with code 0 instead of {} (--stay-down), since a restart would not help",
             exit.code()
         ));
         return ExitCode::SUCCESS;

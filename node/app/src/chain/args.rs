@@ -36,7 +36,7 @@ pub struct ChainArgs {
     /// Name of a built-in network, or a network file
     #[arg(long, value_name = "NAME|FILE")]
     pub network: String,
-    /// JSON-RPC address of an execution client of the network's chain (http, https, ws or wss)
+    /// JSON-RPC URL of an execution client (http, https, ws or wss)
     #[arg(long, value_name = "URL")]
     pub execution_url: String,
     /// What stands in for the contract's history.
@@ -47,18 +47,18 @@ pub struct ChainArgs {
 /// Where a checkpoint comes from, so that only the events since are read.
 #[derive(Debug, Clone, Default, Args)]
 pub struct BasisArgs {
-    /// API of a node of your own that serves checkpoints; it is believed
+    /// API URL of your own node that serves checkpoints; trusted without a digest
     #[arg(long, value_name = "URL", conflicts_with = "checkpoint", requires = "execution_url", help_heading = BASIS)]
     pub node_url: Option<String>,
-    /// A checkpoint's file, its URL, or a node's API; without a digest, two must agree
+    /// Checkpoint source: a file, a URL, or a node's API; without a digest, two sources must agree
     #[arg(long, value_name = "FILE|URL", requires = "execution_url", help_heading = BASIS)]
     pub checkpoint: Vec<String>,
-    /// The digest that the checkpoint must have
+    /// Expected digest of the checkpoint
     #[arg(long, value_name = "0xDIGEST", requires = "checkpoint", help_heading = BASIS)]
     pub checkpoint_digest: Option<types::Root>,
 }
 
-const BASIS: &str = "From a checkpoint, in seconds";
+const BASIS: &str = "Start from a checkpoint (takes seconds)";
 
 impl BasisArgs {
     /// The registry with these sources, if there are any. They are read here, as clap would repeat an address with its secret.
@@ -111,37 +111,37 @@ pub struct SendArgs {
     /// File with the secret key of the signing account: 32 bytes in hex, mode 0600
     #[arg(long, value_name = "FILE", group = "way")]
     pub signer_key_file: Option<PathBuf>,
-    /// Keystore of the signing account, as geth and wallets write it
+    /// Keystore of the signing account, in the format of geth and wallets
     #[arg(long, value_name = "FILE", group = "way")]
     pub signer_keystore: Option<PathBuf>,
-    /// File with that keystore's password; asked for if absent
+    /// File with the keystore's password; prompted for if omitted
     #[arg(long, value_name = "FILE", requires = "signer_keystore")]
     pub signer_password_file: Option<PathBuf>,
-    /// JSON-RPC address of a remote signer with eth_signTransaction
+    /// JSON-RPC URL of a remote signer that supports eth_signTransaction
     #[arg(long, value_name = "URL", group = "way")]
     pub signer_url: Option<String>,
     /// Send nothing; print the contract address, the value and the calldata
     #[arg(long, group = "way")]
     pub calldata: bool,
-    /// Send nothing; write a file for Safe's Transaction Builder, or numbered ones for several calls
+    /// Send nothing; write a file for Safe's Transaction Builder, or numbered files for several calls
     #[arg(long, value_name = "FILE", group = "way")]
     pub safe_batch: Option<PathBuf>,
-    /// The calling account, where no key tells it and it is not the owner
+    /// The calling account, if there is no signer key and the caller is not the owner
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     pub from: Option<Address>,
-    /// How long to wait for a transaction to get into a block
+    /// How long to wait for a transaction to be mined
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub wait_seconds: u64,
-    /// The highest gas price to pay, base fee and tip together; 100gwei if left out
+    /// Maximum gas price, base fee plus tip; 100gwei by default
     #[arg(long, value_name = "AMOUNT")]
     pub max_gas_price: Option<Amount>,
-    /// The highest tip (priority fee) per gas to pay; 10gwei if left out
+    /// Maximum tip (priority fee) per gas; 10gwei by default
     #[arg(long, value_name = "AMOUNT")]
     pub max_tip: Option<Amount>,
-    /// Wait until so many blocks have followed a transaction's, and notice a reorganisation until then
+    /// Number of blocks to wait after the transaction's block, watching for a reorg
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..=1_000), conflicts_with_all = ["calldata", "safe_batch"])]
     pub confirmations: u64,
-    /// Outbid the account's pending transaction, which cancels it, instead of waiting for it
+    /// Replace (and so cancel) the account's pending transaction instead of waiting for it
     #[arg(long, conflicts_with_all = ["calldata", "safe_batch"])]
     pub replace_pending: bool,
     /// Send only if this is the account's next nonce: the safe way to repeat a dropped transaction
@@ -203,7 +203,7 @@ pub struct CallArgs {
 /// Work whose calls cannot all be prepared at once.
 #[derive(Debug, Clone, Default, Args)]
 pub struct RoundsArgs {
-    /// With --calldata, end with exit code 0 although validators are left for a later run
+    /// With --calldata, exit with code 0 even if validators remain for a later run
     #[arg(long, help_heading = "Signing")]
     pub in_rounds: bool,
 }
@@ -220,11 +220,14 @@ impl RoundsArgs {
             return Ok(());
         }
         let left = format!(
-            "{count} {} left out: run the command again when these calls are in a block",
+            "{count} {} not covered yet: run the command again once these calls are mined",
             by_count(count, "validator is", "validators are")
         );
         if bulk.transactions.iter().any(|one| matches!(one.outcome, Outcome::Shown(_))) {
-            return Err(reported(Exit::Failed, format!("{left}. A script that does so gives --in-rounds")));
+            return Err(reported(
+                Exit::Failed,
+                format!("{left}. In a script that reruns the command, pass --in-rounds"),
+            ));
         }
         out.note(format_args!("warning: {left}"));
         Ok(())
@@ -240,10 +243,10 @@ pub(crate) fn moved(amount: Amount) -> Amount {
 /// What to pay into a cluster.
 #[derive(Debug, Clone, Default, Args)]
 pub struct FundingArgs {
-    /// What to pay into the cluster: base units, or such as 1.5eth (registry v2) or 300ssv (v1)
+    /// Amount to deposit into the cluster: in base units, or like 1.5eth (registry v2) or 300ssv (v1)
     #[arg(long, value_name = "AMOUNT", conflicts_with = "days")]
     pub amount: Option<Amount>,
-    /// Pay what the cluster lacks for a runway of so many days
+    /// Deposit enough for a runway of this many days
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub days: Option<u32>,
 }
@@ -282,7 +285,7 @@ impl FromStr for KeyList {
         };
         let keys =
             (1..).zip(items.filter(|item| !item.is_empty())).map(read).collect::<Result<Vec<_>, _>>()?;
-        if keys.is_empty() { Err("it holds no key".to_owned()) } else { Ok(Self(keys)) }
+        if keys.is_empty() { Err("no public key found".to_owned()) } else { Ok(Self(keys)) }
     }
 }
 
@@ -295,7 +298,7 @@ pub struct SelectionArgs {
     /// The validators' public keys
     #[arg(long, value_name = "KEY,KEY,..", required_unless_present = "keyshares")]
     pub public_key: Vec<KeyList>,
-    /// The account that registered them, where no keyshares file or signer tells it
+    /// The account that registered the validators, if no keyshares file or signer identifies it
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     pub owner: Option<Address>,
 }
@@ -315,12 +318,12 @@ impl SelectionArgs {
         for path in &self.keyshares {
             let (items, file) = (Keyshares::read(path)?.shares, path.display());
             if items.is_empty() {
-                return Err(usage(format!("{file} holds no validators")));
+                return Err(usage(format!("{file} contains no validators")));
             }
             for item in items {
                 let owner = item.data.owner_address;
                 if self.owner.is_some_and(|given| given != owner) {
-                    return Err(usage(format!("{file} is for owner {owner}: leave --owner out")));
+                    return Err(usage(format!("{file} is for owner {owner}: omit --owner")));
                 }
                 all.push(item.into());
             }
@@ -334,7 +337,7 @@ impl SelectionArgs {
         });
         if let Some(twice) = all.iter().find(|one| !keys.insert(one.key)) {
             return Err(usage(format!(
-                "validator {} is named twice with different shares: give only the file that was registered",
+                "duplicate validator {} with different shares: pass only the file that was registered",
                 twice.key
             )));
         }
@@ -345,7 +348,7 @@ impl SelectionArgs {
 /// The node that listens to the network for a command.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ListenerArgs {
-    /// HTTP API of a node or observer that follows these operators; without it, who is heard is unknown
+    /// HTTP API of a node or observer that follows these operators; without it, participation is unknown
     #[arg(long, value_name = "URL", value_parser = parse_url)]
     pub api_url: Option<Url>,
 }

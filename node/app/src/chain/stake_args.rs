@@ -8,13 +8,13 @@ use staking::chain::Registry;
 /// Where effective balances come from. The largest figure counts.
 #[derive(Debug, Clone, Default, Args)]
 pub struct StakeArgs {
-    /// HTTP API of a beacon node: tells the validators' effective balance, with what waits in the queues
+    /// HTTP API of a beacon node, to read the validators' effective balance, including pending queues
     #[arg(long, value_name = "URL")]
     pub beacon_url: Option<String>,
-    /// deposit_data files that tell the validators' stake
+    /// deposit_data files with the validators' stake
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub deposit_data: Vec<PathBuf>,
-    /// The effective balance of each validator, in whole ether; where nothing tells it, 32 are assumed
+    /// Effective balance of each validator, in whole ETH; 32 is assumed if no source gives it
     #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
     pub effective_balance: Option<u32>,
 }

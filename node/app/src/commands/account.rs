@@ -15,20 +15,20 @@ use crate::output::Output;
 /// `capstan account ...`
 #[derive(Debug, Subcommand)]
 pub enum AccountCommand {
-    /// Set where the block rewards of all of the account's validators go
+    /// Set the fee recipient for all of the account's validators
     #[command(after_long_help = help::FEE_RECIPIENT)]
     FeeRecipient {
-        /// The account that receives them
+        /// The address that receives block fees and MEV rewards
         #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
         recipient: Address,
         /// Where and how to call.
         #[command(flatten)]
         call: CallArgs,
     },
-    /// Let the registry draw SSV tokens from the account
+    /// Approve the registry contract to spend the account's SSV tokens
     #[command(after_long_help = help::APPROVE)]
     Approve {
-        /// The most that it may draw, such as 300ssv; 0 revokes the approval
+        /// The allowance, such as 300ssv; 0 revokes the approval
         #[arg(long, value_name = "AMOUNT")]
         amount: Amount,
         /// Where and how to call.
@@ -46,7 +46,9 @@ pub async fn run(command: &AccountCommand, out: Output) -> anyhow::Result<()> {
     let registry = call.chain.registry(out).await?;
     let action = match command {
         AccountCommand::FeeRecipient { recipient, .. } if recipient.is_zero() => {
-            return Err(usage("rewards that go to the zero address are lost: give another --recipient"));
+            return Err(usage(
+                "the fee recipient is the zero address, so rewards would be lost: use another --recipient",
+            ));
         }
         AccountCommand::FeeRecipient { recipient, .. } => Action::new(
             format!("set the fee recipient to {recipient}"),

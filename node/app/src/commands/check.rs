@@ -101,14 +101,14 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     match certificate(&config.dkg) {
         Ok(None) => {}
         usable => {
-            checks.push(Finding::of("key ceremonies", usable.map(|_| "certificate and key fit".into())));
+            checks.push(Finding::of("key ceremonies", usable.map(|_| "certificate and key match".into())));
         }
     }
     if config.events.subscribers_file.is_some() || config.api.token_file.is_some() {
         checks.push(Finding::of("events", EventSettings::read(config).map(|settings| settings.summary())));
     }
     if let Some(receivers) = Receivers::read(&config.traces).transpose() {
-        checks.push(Finding::of("traces", receivers.map(|_| "the settings are usable".into())));
+        checks.push(Finding::of("traces", receivers.map(|_| "the settings are valid".into())));
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
     checks.extend(ports(config));
@@ -166,7 +166,7 @@ pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
 pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
     let there = nearest_folder(path);
     if path.exists() && !path.is_dir() {
-        return Err(usage(format!("{} is no folder: check data_dir", path.display())));
+        return Err(usage(format!("{} is not a directory: check data_dir", path.display())));
     }
     // The databases inside may belong to somebody else, too, after a start as root.
     let inside = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
@@ -175,7 +175,7 @@ pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
         if let Err(error) = access(&place, wanted) {
             let place = place.display();
             return Err(usage(format!(
-                "this user cannot write {place}: {error}; give it to the user that the node runs as (chown), or change data_dir"
+                "this user cannot write {place}: {error}; chown it to the node's user, or change data_dir"
             )));
         }
     }
@@ -196,7 +196,7 @@ pub(super) fn ports(config: &NodeConfig) -> Vec<Finding> {
             what,
             Exit::Failed,
             format!(
-                "{address} cannot be used: {error}; change {key}, or stop what uses it (this node, if it runs)"
+                "cannot listen on {address}: {error}; change {key}, or stop the process that uses the port (possibly this node)"
             ),
         ),
     };
@@ -252,7 +252,10 @@ async fn beacon_nodes(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding>
         Some(why) => Finding::bad(
             what,
             Exit::Failed,
-            format!("{}: {why}; check that it runs, is reachable and synced (beacon.urls)", node.name),
+            format!(
+                "{}: {why}; check that the beacon node is running, reachable and synced (beacon.urls)",
+                node.name
+            ),
         ),
     };
     let findings = nodes.status().nodes.into_iter().map(finding);
@@ -264,7 +267,7 @@ fn fork(notice: &ForkNotice) -> Finding {
     let what = "fork";
     match notice.is_urgent() {
         true => Finding::bad(what, Exit::Failed, notice.to_string()),
-        false => Finding::good(what, format!("to do: {notice}")),
+        false => Finding::good(what, format!("action needed: {notice}")),
     }
 }
 

@@ -14,7 +14,7 @@ use crate::output::Output;
 pub enum CheckpointCommand {
     /// Write a checkpoint of a node or observer, which may be running
     #[command(after_long_help = "\
-The file holds only what the contract has said, so it can be published. All honest nodes write the
+The file contains only public contract data, so it can be published. All honest nodes write the
 same bytes for a block.
 
 Example:
@@ -23,17 +23,17 @@ Example:
         /// Configuration of the node
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// The file to write; one that is there is not overwritten
+        /// The file to write; an existing file is not overwritten
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
-        /// One of the blocks that nodes offer; the newest if left out
+        /// One of the checkpoint blocks that nodes serve; the latest by default
         #[arg(long, value_name = "NUMBER")]
         block: Option<u64>,
     },
-    /// Show the digest and block of a checkpoint, or of those that a node serves
+    /// Show the digest and block of a checkpoint, or of the checkpoints that a node serves
     #[command(after_long_help = "\
-A file is verified against its digest; of a URL, what it says is shown. A digest is worth as much
-as your trust in whoever names it.
+A file is verified against its digest; for a URL, the advertised values are shown. A digest is only
+as trustworthy as its source.
 
 Examples:
   capstan checkpoint show mainnet.checkpoint

@@ -12,9 +12,9 @@ use crate::output::Output;
 /// `capstan reload`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-The running node reads the file that it was started with again, as on SIGHUP, and takes over
-beacon.urls, beacon.agreement, execution.urls, log.level and the event subscribers. New clients are
-tested first; if anything is wrong, nothing changes. Other changes are listed: they need a restart.
+The running node rereads its configuration file, as on SIGHUP, and reloads beacon.urls,
+beacon.agreement, execution.urls, log.level and the event subscribers. New clients are tested
+first; if anything is wrong, nothing changes. Other changes are listed: they need a restart.
 
 Example:
   capstan reload --config capstan.toml
@@ -30,20 +30,20 @@ pub struct ReloadArgs {
 /// `capstan drain`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-The node goes on with its duties until those of a slot are done and none of its validators proposes
-in the next slots. Then it stops with exit code 0. The command returns when the node has ended;
-interrupting it leaves the node running.
+The node keeps working until a slot's duties are done and none of its validators proposes in the
+next slots. Then it stops with exit code 0. The command returns when the node has exited;
+interrupting the command leaves the node running.
 
 Example:
   capstan drain --config capstan.toml && capstan run --config capstan.toml
 
 Exit codes:
-  0 stopped   1 no node answers, or no such moment came and it keeps running   2 configuration")]
+  0 stopped   1 no node answers, or timed out and the node keeps running   2 configuration")]
 pub struct DrainArgs {
     /// Slots after the stop that must be free of proposals
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u64).range(0..=32))]
     pub slots: u64,
-    /// How long to wait for such a moment
+    /// How long to wait for a gap without proposals
     #[arg(long, value_name = "SECONDS", default_value_t = 600, value_parser = value_parser!(u64).range(1..=86_400))]
     pub timeout: u64,
     /// Which node

@@ -18,11 +18,11 @@ const MAX_SLOTS: u64 = 8_192;
 /// `capstan duty`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Tells for each duty how it ended, who was missing, who was late (against the other operators and
-the end of the round), what this node did and when, and what to do. All reasons are on the page
-REASONS.md of the handbook. Times are since the start of the slot.
+Shows for each duty its outcome, which operators were missing or late (relative to the others and
+to the end of the round), what this node did and when, and what to do. REASONS.md in the manual
+lists all failure reasons. Times are relative to the start of the slot.
 
-A running node is asked; with --config or --data-dir the journal of a stopped one is read.
+Queries a running node, or with --config or --data-dir reads the journal of a stopped node.
 
 Examples:
   capstan duty 9123456
@@ -30,16 +30,16 @@ Examples:
   capstan duty 9123456 --data-dir data --json
 
 Exit codes:
-  0 told   1 nothing is recorded of that slot, or no node answers   2 command line or configuration
-  3 a node that does not answer holds the journal")]
+  0 done   1 no records for that slot, or no node answers   2 command line or configuration
+  3 the journal is locked by an unresponsive node")]
 pub struct DutyArgs {
     /// The slot
     #[arg(value_name = "SLOT")]
     pub slot: u64,
-    /// Only this validator, by number or public key; repeat for several
+    /// Only this validator, by index or public key; repeat for several
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Vec<Validator>,
-    /// Only duties of this kind
+    /// Only duties with this role
     #[arg(long, value_name = "ROLE", value_parser = role)]
     pub role: Option<DutyRole>,
     /// Which node
@@ -50,9 +50,9 @@ pub struct DutyArgs {
 /// `capstan duties`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Sums up the duties of a range of slots, the last 64 if none is given, and lists the newest of them.
-The sums are over all duties of the range (and of --validator and --role); --failed and --warned
-choose what is listed.
+Summarizes the duties in a slot range (by default the last 64 slots) and lists the latest ones. The
+totals cover all duties in the range that match --validator and --role; --failed and --warned
+filter only the list.
 
 Examples:
   capstan duties
@@ -60,13 +60,13 @@ Examples:
   capstan duties --warned --validator 412345 --config capstan.toml --json
 
 Exit codes:
-  0 told   1 no node answers   2 command line or configuration
-  3 a node that does not answer holds the journal")]
+  0 done   1 no node answers   2 command line or configuration
+  3 the journal is locked by an unresponsive node")]
 pub struct DutiesArgs {
-    /// First slot; the last 64 slots up to --to-slot when absent
+    /// First slot; by default the range is the 64 slots up to --to-slot
     #[arg(long, value_name = "SLOT")]
     pub from_slot: Option<u64>,
-    /// Last slot; the newest one when absent
+    /// Last slot; the latest by default
     #[arg(long, value_name = "SLOT")]
     pub to_slot: Option<u64>,
     /// List failed duties only
@@ -75,13 +75,13 @@ pub struct DutiesArgs {
     /// List duties with warnings only
     #[arg(long)]
     pub warned: bool,
-    /// Only this validator, by number or public key; repeat for several
+    /// Only this validator, by index or public key; repeat for several
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Vec<Validator>,
-    /// Only duties of this kind
+    /// Only duties with this role
     #[arg(long, value_name = "ROLE", value_parser = role)]
     pub role: Option<DutyRole>,
-    /// How many are listed at most
+    /// Maximum number of duties to list
     #[arg(long, value_name = "N", default_value_t = 40)]
     pub limit: usize,
     /// Which node
@@ -91,7 +91,7 @@ pub struct DutiesArgs {
 
 /// Text that names no kind of duty.
 #[derive(Debug, thiserror::Error)]
-#[error("no kind of duty; there are {}", DutyRole::ALL.map(DutyRole::name).join(", "))]
+#[error("unknown duty role; expected one of {}", DutyRole::ALL.map(DutyRole::name).join(", "))]
 struct NoRole;
 
 fn role(text: &str) -> Result<DutyRole, NoRole> {
@@ -118,14 +118,14 @@ pub async fn run_slot(args: &DutyArgs, out: Output) -> anyhow::Result<()> {
 
 fn nothing(slot: Slot, newest: Option<Slot>, is_empty: bool, source: &str) -> String {
     match newest {
-        None => format!("{source} holds no duty at all"),
+        None => format!("no duties recorded in {source}"),
         Some(newest) if newest < slot => {
-            format!("{source} knows nothing of slot {slot}: the newest slot is {newest}")
+            format!("{source} has no records for slot {slot}: the latest slot is {newest}")
         }
         Some(_) if is_empty => format!(
-            "{source} knows of no duty in slot {slot}: none of its validators had one, the node did not run then, or the slot is older than what is kept"
+            "{source} has no duties for slot {slot}: no validator had a duty, the node was not running, or the slot has been pruned"
         ),
-        Some(_) => format!("{source} knows duties of slot {slot}, but none of that validator and kind"),
+        Some(_) => format!("{source} has duties for slot {slot}, but none for that validator and role"),
     }
 }
 
@@ -139,13 +139,13 @@ pub async fn run_range(args: &DutiesArgs, out: Output) -> anyhow::Result<()> {
         Some(slot) => Some(Slot(slot)),
         None => source.newest().await?,
     };
-    let Some(to) = newest else { anyhow::bail!("{} holds no duty at all", source.name()) };
+    let Some(to) = newest else { anyhow::bail!("no duties recorded in {}", source.name()) };
     let from = args.from_slot.map_or_else(|| to.saturating_sub(DEFAULT_SLOTS.saturating_sub(1)), Slot);
     if from > to {
         return Err(usage(format!("--from-slot {from} is after the last slot, {to}")));
     }
     if to.get().saturating_sub(from.get()) >= MAX_SLOTS {
-        return Err(usage(format!("{from} to {to} are more than {MAX_SLOTS} slots: ask in parts")));
+        return Err(usage(format!("slot range {from} to {to} exceeds {MAX_SLOTS} slots: split the range")));
     }
     let filter = Filter {
         validators: args.validator.clone(),

@@ -1,11 +1,11 @@
 //! What the help of the contract commands shows, at most 98 columns wide.
 
 pub(crate) const OPERATOR_REGISTER: &str = "\
-The key file must open: a key that cannot be used later is not registered. The registered form of
-the public key and its fingerprint are those of `capstan operator key show`.
+The key file is decrypted first, so that an unusable key is never registered. `capstan operator key
+show` prints the same public key and fingerprint.
 
-An operator that is registered with fee 0 works for nothing for ever: the registry lets a fee be
-raised by steps, but never from 0.
+An operator registered with fee 0 can never charge a fee: the contract allows a fee to be raised in
+steps, but never from 0.
 
 Examples:
   capstan operator register --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -16,17 +16,17 @@ Examples:
       prints the call for a multisig or a hardware wallet";
 
 pub(crate) const VALIDATOR_SPLIT: &str = "\
-Operator keys and the owner's nonce are read from the chain. The file is the one that the other
-tools read and write. Register its validators before the owner registers any other: each share is
-bound to the owner's nonce.
+Operator keys and the owner's nonce are read from the chain. The output is the standard SSV
+keyshares file. Register its validators before the owner registers any other: each share is bound
+to the owner's nonce.
 
-One transaction takes 80 validators of 4 operators (40 of 7, 30 of 10, 20 of 13). With more of them,
-each transaction's validators are also written to a numbered file of their own (keyshares-1.json,
-keyshares-2.json ...), with nonces that follow on. Give the whole file to `capstan validator register`,
-or the numbered ones, in their order, to tools that make one transaction of a file.
+One transaction fits 80 validators with 4 operators (40 with 7, 30 with 10, 20 with 13). With more
+validators, each transaction's batch is also written to a separate numbered file (keyshares-1.json,
+keyshares-2.json ...), with consecutive nonces. Give the whole file to `capstan validator
+register`, or the numbered files, in order, to tools that send one transaction per file.
 
-Files that are split before the first of them is registered need nonces that follow each other:
-with 20 validators in the first, and its nonces beginning at 7, give --first-nonce 27 for the next.
+If you create several files before registering the first, their nonces must be consecutive: if the
+first file has 20 validators starting at nonce 7, pass --first-nonce 27 for the next.
 
 Examples:
   capstan validator split --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -39,15 +39,16 @@ Several validators of one cluster go into as few transactions as fit: up to 80 w
 with 7, 30 with 10, 20 with 13. After an interruption run the same command again: it skips what is
 registered, and pays --amount again only if the cluster's balance does not cover the rest.
 
---calldata and --safe-batch prepare one call for each cluster. A second one carries the state that
-the first leaves, which depends on its block: run the command again when they are executed. For a
-single round, give each batch a new cluster with `capstan validator split --spread`. If --calldata
-leaves validators out, the exit code is 1, unless you give --in-rounds.
+--calldata and --safe-batch prepare one call for each cluster. A second call needs the cluster
+state after the first, which depends on its block: run the command again once the calls are
+executed. For a single round, give each batch a new cluster with `capstan validator split
+--spread`. If --calldata leaves validators for a later run, the exit code is 1, unless you give
+--in-rounds.
 
-Before anything is sent or shown, the header of every block since the contract's deployment is
-read, since a registration of the owner that the execution client leaves out of its logs would
-make nodes refuse these: minutes with a client of your own, hours with a hosted one that limits
-questions. --trust-logs goes without it.
+Before anything is sent or shown, the logs are verified against every block header since the
+contract's deployment: if the execution client omitted one of the owner's registrations, the nonce
+would be wrong and nodes would reject these validators. This takes minutes with a local client, and
+hours with a rate-limited provider. --trust-logs skips the verification.
 
 Examples:
   capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -67,11 +68,11 @@ Examples:
       --public-key 0xa99a... --operators 1,2,3,4 --signer-key-file owner.key";
 
 pub(crate) const DKG_OPERATOR: &str = "\
-Operators and initiators of ssv-dkg take part in the same ceremonies. The operator keeps no secret
-of them: its share is in the files of the ceremony, encrypted to its key.
+Operators and initiators of ssv-dkg take part in the same ceremonies. The operator stores no
+ceremony secrets: its share is in the ceremony's output files, encrypted to the operator key.
 
-Whoever reaches the port can ask for new keys. What owners ask for keys that are there is held
-against their signature, which takes an execution client.
+Anyone who can reach the port can request new keys. Resign and reshare requests need the owner's
+signature, and verifying it requires an execution client.
 
 The node does the same with `[dkg] enabled = true` in its configuration.
 
@@ -80,12 +81,12 @@ Example:
       --tls-cert tls.crt --tls-key tls.key --execution-url http://127.0.0.1:8545";
 
 pub(crate) const DKG_INIT: &str = "\
-Each operator draws a part of the key and never shows it. What comes out is a folder with the
-deposit data, the key shares for `capstan validator register`, and the proofs by which the
-operators find their shares again. Keep the proofs.
+Each operator generates a part of the key and never reveals it. The output is a directory with the
+deposit data, the key shares for `capstan validator register`, and the proofs from which the
+operators recover their shares. Keep the proofs.
 
-A ceremony takes as long as its slowest operator: at once with Capstan, twenty seconds with
-ssv-dkg. If one of them does not do its part, the command names it and leaves nothing behind.
+A ceremony takes as long as its slowest operator: almost no time with Capstan, twenty seconds with
+ssv-dkg. If an operator fails, the command names that operator and writes no files.
 
 Examples:
   capstan dkg init --network hoodi --operators 1,2,3,4 --operators-file operators_info.json \\
@@ -98,11 +99,11 @@ Examples:
       --withdrawal 0x0123456789abcdef0123456789abcdef01234567";
 
 pub(crate) const DKG_RESIGN: &str = "\
-A registration is signed for one nonce of its owner. When the nonce was used otherwise, or the
-deposit shall go elsewhere, the operators sign anew with the shares they have.
+A registration is signed for one nonce of its owner. If that nonce has been used, or the deposit
+data must change, the operators sign again with their existing shares.
 
-Without a signature of the owner the command prints the text to sign and asks nobody. An owner
-that is a contract signs in its own way; the operators ask the contract.
+Without the owner's signature, the command prints the text to sign and contacts no operator. If the
+owner is a contract, the operators ask that contract to validate the signature.
 
 Example:
   capstan dkg resign --network hoodi --operators 1,2,3,4 --operators-file operators_info.json \\
@@ -111,13 +112,12 @@ Example:
       --signer-key-file owner.key";
 
 pub(crate) const DKG_RESHARE: &str = "\
-The validator keeps its key, its deposit and its duties. All new operators must take part, and of
-the old ones as many as it takes to sign; at most 13 at once. Afterwards remove the validator from
-the old operators and register it with the new key shares: until then the old ones sign, and their
-shares never become worthless. Where they may work together against you, exit the validator
-instead.
+The validator keeps its key, its deposit and its duties. All new operators must take part, as well
+as a quorum of the old operators; at most 13 in total. Afterwards remove the validator from the old
+operators and register it with the new key shares: until then the old operators sign. The old
+shares stay valid forever: if those operators might collude, exit the validator instead.
 
-Without a signature of the owner the command prints the text to sign and asks nobody.
+Without the owner's signature, the command prints the text to sign and contacts no operator.
 
 Example:
   capstan dkg reshare --network hoodi --operators 1,2,3,4 --new-operators 2,3,4,9 \\
@@ -127,8 +127,8 @@ Example:
       --signer-key-file owner.key";
 
 pub(crate) const DKG_PING: &str = "\
-Each answer is signed; the key must be the one in the file. The exit code is 1 when an operator is
-not ready.
+Each response must be signed with the operator's key from the file. The exit code is 1 when an
+operator is not ready.
 
 Example:
   capstan dkg ping --operators-file operators_info.json --operators 1,2,3,4";

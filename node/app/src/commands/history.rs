@@ -28,27 +28,28 @@ use super::node_args::NodeArgs;
 use crate::exit::usage;
 use crate::output::Output;
 
-const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`, and import then; only if there is \
-    neither copy nor backup, and no other copy of this operator is running, move `registry` and `history.lock` away and import again with --new";
+const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`, then import; only if you have neither a copy nor a \
+    backup, and no duplicate instance of this operator is running, move `registry` and `history.lock` away and import again with \
+    --new";
 
 /// `capstan history ...`
 #[derive(Debug, Subcommand)]
 pub enum HistoryCommand {
-    /// Show marks and recorded votes of every share
+    /// Show the slashing protection watermarks and recorded attestations of every share
     Show(ShowArgs),
-    /// Write the marks of every share as an EIP-3076 document
+    /// Export slashing protection data as an EIP-3076 interchange file
     Export(ExportArgs),
-    /// Raise marks to those of an EIP-3076 document
+    /// Import slashing protection data from an EIP-3076 interchange file
     Import(ImportArgs),
 }
 
 /// `capstan history show`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-A share signs no vote with a source below its mark or a target at or below it, and no block at or
-below its slot. The latest votes stand beside the marks one by one; pairs of them that could be
-slashed for (two for one target, or one around the other) are counted. That count is always 0; if
-it is not, stop every copy of this operator.
+Slashing protection refuses an attestation whose source is below the share's source watermark or
+whose target is at or below its target watermark, and a block at or below its slot watermark.
+Recent attestations are also recorded individually, and slashable pairs among them (double or
+surround votes) are counted. That count must be 0; otherwise stop every instance of this operator.
 
 Examples:
   capstan history show --data-dir data
@@ -63,7 +64,7 @@ pub struct ShowArgs {
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 One entry per share, under the public key of the share, with its highest source, target and block
-slot. Export after the node was stopped for the last time: what it signs later is not in the file.
+slot. Export only after the node's final stop: anything signed later is not in the file.
 
 Example:
   capstan history export --data-dir data --out history.json")]
@@ -71,7 +72,7 @@ pub struct ExportArgs {
     /// The stopped node
     #[command(flatten)]
     pub node: NodeArgs,
-    /// Where to write the document; a file that is there is not overwritten
+    /// The interchange file to write; an existing file is not overwritten
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
 }
@@ -79,12 +80,12 @@ pub struct ExportArgs {
 /// `capstan history import`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Marks are raised and never lowered: importing twice, or something older, is harmless. All of the
-document is taken over, or nothing. Entries under a validator's key hold for this operator's share
-of it, and not for other operators. A document of another chain is refused, and so is one with
-epochs that have not come yet.
+Slashing protection watermarks are only ever raised: importing twice, or importing older data, is
+harmless. The import is all or nothing. Entries under a validator's key apply to this operator's
+share only, not to other operators. A file for another chain, or with future epochs, is refused.
 
-This works before the first start too: in the data folder of --config, and with --new in any.
+This works before the first start too: in the data directory from --config, or with --new in any
+directory.
 
 Examples:
   capstan history import --config capstan.toml history.json
@@ -93,10 +94,10 @@ pub struct ImportArgs {
     /// The stopped node
     #[command(flatten)]
     pub node: NodeArgs,
-    /// Begin a history if the folder has none
+    /// Create a slashing protection database if the directory has none
     #[arg(long)]
     pub new: bool,
-    /// The document: EIP-3076, format version 5
+    /// The interchange file: EIP-3076, format version 5
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
 }
@@ -127,7 +128,7 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
     }
     if matches!(error, StoreError::InUse { .. }) {
         return anyhow::Error::new(error).context(format!(
-            "a node is running on {folder}, and its history changes while it runs: stop the node, then try again"
+            "a node is running on {folder}, and is using the slashing protection database: stop the node, then try again"
         ));
     }
     unopened(error)
@@ -160,10 +161,10 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     if interchange::chain(&db)?.is_some() {
         return Ok(db);
     }
-    out.note(format_args!("beginning a new signing history in {}", folder.display()));
+    out.note(format_args!("creating a new slashing protection database in {}", folder.display()));
     let Some(Loaded { config, .. }) = config else {
         out.note(
-            "warning: without --config the document's chain and epochs are checked only when the node starts",
+            "warning: without --config the interchange file's chain and epochs are checked only when the node starts",
         );
         return Ok(db);
     };
@@ -171,7 +172,7 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     let nodes = BeaconNodes::start(&beacon_settings(&config, &rules), Expectations::of(&rules, None))?;
     let spec = tokio::time::timeout(CLIENT_TIMEOUT, nodes.chain()).await;
     let spec =
-        spec.context("no beacon node answers: start one, or import unchecked with --data-dir alone")??;
+        spec.context("no beacon node answers: start one, or pass only --data-dir to import without checks")??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
     open(folder, out)
 }
@@ -201,7 +202,7 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let (data_dir, new_folder) = (absolute(&folder)?, !folder.exists());
     if !args.new && !is_confirmed(&folder, config.as_ref()) {
         return Err(usage(format!(
-            "there is no history database in {}: correct --data-dir, or give --new if the node has never run",
+            "no slashing protection database in {}: fix --data-dir, or pass --new if the node has never run",
             data_dir.display()
         )));
     }
@@ -215,7 +216,7 @@ async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
             0 => nothing,
             whole => format!(
                 "{nothing}; {whole} of its keys {}",
-                by_count(whole, "is that of a whole validator", "are those of whole validators")
+                by_count(whole, "is a validator key, not a share key", "are validator keys, not share keys")
             ),
         }
     })?;
@@ -263,30 +264,32 @@ impl Display for Imported<'_> {
         let own = self.shares.saturating_sub(whole_validators).saturating_sub(unknown);
         write!(
             f,
-            "the marks of {} of this operator are at or above those of the document",
+            "the watermarks of {} of this operator are at or above those in the interchange file",
             plural(own, "share")
         )?;
         if whole_validators > 0 {
             write!(
                 f,
-                "\n{} of whole validators: these marks hold for this operator's shares alone. If a \
-                 client signed with the whole keys, stop it for good, and register the validators two epochs later at the earliest",
+                "\n{} of whole validators: these watermarks protect only this operator's shares. If a validator client signed \
+                 with the full keys, stop that client permanently, and wait at least two epochs before registering the \
+                 validators",
                 plural(whole_validators, "key")
             )?;
         }
         if unknown > 0 {
             write!(
                 f,
-                "\n{} unknown here: these marks hold for shares or validators that this operator is given later",
+                "\n{} unknown here: these watermarks will apply to shares or validators assigned to this operator later",
                 plural(unknown, "key")
             )?;
         }
         if self.unused_history {
-            let found = if self.new_folder { "made the new folder" } else { "no node has signed in" };
+            let found =
+                if self.new_folder { "created the new directory" } else { "no node has ever signed using" };
             write!(
                 f,
-                "\nWARNING: {found} {}. That is right before a first start. If the node uses another folder, it is not \
-                 protected: import again with that --data-dir",
+                "\nWARNING: {found} {}. This is expected before the first start. If the node uses another data directory, it \
+                 is not protected: import again with that --data-dir",
                 self.data_dir.display()
             )?;
         }
@@ -346,7 +349,7 @@ impl Display for Shown {
             writeln!(f, "share {}", share.share)?;
             writeln!(f, "  validator   {}", share.validator.as_deref().unwrap_or("unknown (imported)"))?;
             writeln!(f, "  may sign    {}", if share.armed { "yes" } else { "no" })?;
-            writeln!(f, "  marks       source {source}  target {target}  block slot {slot}")?;
+            writeln!(f, "  watermarks  source {source}  target {target}  block slot {slot}")?;
             writeln!(
                 f,
                 "  recorded    {}, {}",

@@ -26,37 +26,37 @@ const MAX_FILE: u64 = 64 * 1024;
 /// `capstan import ...`
 #[derive(Debug, Subcommand)]
 pub enum ImportCommand {
-    /// Write a configuration from that of the Go node `ssv`
+    /// Convert the configuration of the Go node `ssv`
     Ssv(SsvArgs),
 }
 
 /// `capstan import ssv`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Writes the configuration, copies the operator key and its password beside it, and lists the settings
-that have no counterpart. Nothing is overwritten, and the Go node's files stay as they are.
-Stop the Go node for good before you start Capstan.
+Writes the configuration, copies the operator key and its password beside it, and lists the
+settings that have no counterpart. Nothing is overwritten, and the Go node's files stay as they
+are. Stop the Go node permanently before you start Capstan.
 
 Examples:
   capstan import ssv config.yaml
   capstan import ssv ssv.env --out /etc/capstan/capstan.toml --data-dir /var/lib/capstan")]
 pub struct SsvArgs {
-    /// The Go node's config.yaml, or its file of variables
+    /// The Go node's config.yaml, or its environment file
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// The configuration to write
     #[arg(long, value_name = "FILE", default_value = "capstan.toml")]
     pub out: PathBuf,
-    /// Folder for the databases and the network key [default: beside the configuration]
+    /// Directory for the databases and the network key [default: beside the configuration]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// The network, where the Go node has a custom one
+    /// The network, if the Go node uses a custom one
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
     /// The operator key file, if it is not where the Go node's configuration says
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// Its password file, likewise
+    /// The key's password file, if it is not where the Go node's configuration says
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
 }
@@ -82,8 +82,8 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     if !config.contains_key("beacon") {
         let (path, variable) = go_node::BEACON;
         return Err(usage(format!(
-            "{shown} has neither {path} nor {variable}: name the Go node's config.yaml or its file of variables. If the Go node \
-             gets settings from a compose file, a unit or a config map, copy them into a file of their own"
+            "{shown} has neither {path} nor {variable}: pass the Go node's config.yaml or its environment file. If the Go node \
+             gets its settings from a compose file, a unit or a config map, copy them into a separate file"
         )));
     }
     let mut plan = Plan { args, go, config, files: Vec::new() };
@@ -127,9 +127,9 @@ impl Plan<'_> {
             None => named.as_ref().map_or("mainnet", |name| name.as_str()),
         };
         if named.is_none() && self.args.network.is_none() {
-            out.note("the file names no network, which means mainnet; --network names another");
+            out.note("the file names no network, so mainnet is assumed; use --network to override");
         }
-        networks::by_name_or_file(network).context("name the network with --network")?;
+        networks::by_name_or_file(network).context("specify the network with --network")?;
         match networks::built_in(network) {
             Some(name) => set(&mut self.config, "network.name", name),
             None => self.file("network.file", "network.toml", files::read_secret(Path::new(network))?.text),
@@ -144,9 +144,9 @@ impl Plan<'_> {
             self.locate(go_node::PASSWORD_FILE, self.args.password_file.as_deref(), "--password-file")?;
         let Some(key) = key else {
             let inline = inline
-                .ok_or_else(|| usage("the file names no operator key: give --key and --password-file"))?;
-            OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is no operator key")?;
-            out.note("warning: the operator key has no password, as in the Go node's file");
+                .ok_or_else(|| usage("the file names no operator key: pass --key and --password-file"))?;
+            OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is not a valid operator key")?;
+            out.note("warning: the operator key is not encrypted, as in the Go node's file");
             self.file("operator.key_file", "operator.key", inline);
             return Ok(());
         };
@@ -173,7 +173,7 @@ impl Plan<'_> {
         let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
         found
             .map(Some)
-            .ok_or_else(|| usage(format!("the file of {} is not found: give it with {flag}", name.0)))
+            .ok_or_else(|| usage(format!("the file named by {} was not found: pass it with {flag}", name.0)))
     }
 
     fn data_folder(&mut self) -> anyhow::Result<()> {
@@ -202,7 +202,7 @@ impl Plan<'_> {
             // The draft is gone before anybody reads its name.
             let source = self.args.file.display().to_string();
             let problems = format!("{error:#}").replace(&draft.path().display().to_string(), &source);
-            usage(format!("correct this in {source}, or take the setting out: {problems}"))
+            usage(format!("invalid setting in {source}; fix or remove it: {problems}"))
         })?;
         self.files.push((self.args.out.clone(), text));
         self.files
@@ -219,13 +219,11 @@ impl Plan<'_> {
 impl fmt::Display for Imported<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.written.iter().try_for_each(|path| writeln!(f, "wrote {}", path.display()))?;
-        self.not_taken_over
-            .iter()
-            .try_for_each(|(name, why)| writeln!(f, "not taken over: {name} ({why})"))?;
+        self.not_taken_over.iter().try_for_each(|(name, why)| writeln!(f, "not imported: {name} ({why})"))?;
         writeln!(
             f,
             "API and metrics listen on 127.0.0.1 only, unlike the Go node's (api.listen, metrics.listen)."
         )?;
-        write!(f, "Stop the Go node for good before you start Capstan.")
+        write!(f, "Stop the Go node permanently before you start Capstan.")
     }
 }

@@ -23,7 +23,7 @@ pub struct CompletionsArgs {
 #[derive(Debug, Args)]
 #[command(after_long_help = "Example:\n  capstan manpages --out ~/.local/share/man/man1")]
 pub struct ManpagesArgs {
-    /// Directory for the pages; created when absent. Earlier pages are replaced
+    /// Directory for the pages; created if missing. Existing pages are replaced
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
 }

@@ -17,15 +17,15 @@ use crate::output::Output;
 pub enum NetworkKeyCommand {
     /// Create a new network key
     New(NewArgs),
-    /// Show the peer id and the node record (ENR) that a key has at an address
+    /// Show the peer id and the node record (ENR) for a key and address
     Show(ShowArgs),
 }
 
 /// `capstan network key new`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-`capstan run` creates the key of p2p.key_file by itself when it is absent. Make one beforehand to
-know the peer id before the first start, for example to give its record to others as a bootnode.
+`capstan run` creates the key at p2p.key_file if it is missing. Create one in advance to know the
+peer id before the first start, for example to share the node's ENR as a bootnode.
 
 Example:
   capstan network key new --out network.key")]
@@ -38,8 +38,7 @@ pub struct NewArgs {
 /// `capstan network key show`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-The record has the lowest sequence number, so that the one of the running node replaces it
-wherever both are known.
+The record has the lowest sequence number, so the running node's own record supersedes it.
 
 Example:
   capstan network key show --key network.key --network local.toml \\
@@ -51,10 +50,10 @@ pub struct ShowArgs {
     /// Address at which others reach the node
     #[arg(long, value_name = "IP")]
     pub address: IpAddr,
-    /// Port for connections among operators
+    /// TCP port for p2p connections
     #[arg(long, value_name = "N")]
     pub tcp_port: u16,
-    /// Port for discovery
+    /// UDP port for discovery
     #[arg(long, value_name = "N")]
     pub udp_port: u16,
     /// Name of a built-in network, or a network file

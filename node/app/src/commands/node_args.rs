@@ -15,10 +15,10 @@ pub(super) fn load_config(file: Option<&Path>) -> anyhow::Result<Loaded> {
 #[derive(Debug, Args)]
 pub struct NodeArgs {
     /// Configuration file of the node
-    #[arg(long, value_name = "FILE", help_heading = "Which node")]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
     pub config: Option<PathBuf>,
-    /// Its data folder; wins over the configuration
-    #[arg(long, value_name = "DIR", help_heading = "Which node")]
+    /// The node's data directory; overrides the configuration
+    #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
@@ -33,7 +33,7 @@ impl NodeArgs {
     pub(crate) fn resolve(&self) -> anyhow::Result<(PathBuf, Option<Loaded>)> {
         let (folder, loaded) = match (&self.config, &self.data_dir) {
             (None, Some(folder)) => return Ok((folder.clone(), None)),
-            (None, None) => self.load().context("name the node with --config or --data-dir")?,
+            (None, None) => self.load().context("no node specified: pass --config or --data-dir")?,
             (Some(_), _) => self.load()?,
         };
         Ok((folder, Some(loaded)))

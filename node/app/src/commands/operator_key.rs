@@ -25,9 +25,9 @@ pub enum OperatorKeyCommand {
 /// `capstan operator key new`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-The file is the encrypted form that the other SSV clients read too. It is written with mode 0600
-and never overwrites another. Keep a copy: the shares of your validators are encrypted to this
-key, and nobody can replace it.
+The file uses the same encrypted format as other SSV clients. It is written with mode 0600 and
+never overwrites an existing file. Keep a copy: the shares of your validators are encrypted to this
+key, and it cannot be replaced.
 
 Examples:
   capstan operator key new --out operator.json
@@ -38,7 +38,7 @@ pub struct NewArgs {
     /// Where to write the key file
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
-    /// File with the password; asked for at the terminal when absent
+    /// File with the password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
 }
@@ -46,8 +46,8 @@ pub struct NewArgs {
 /// `capstan operator key show`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Encrypted files name their public key, so no password is needed. With a password the file is
-opened and checked as well; files of older clients that do not name their key need it.
+Encrypted files include their public key, so no password is needed. With a password the file is
+also decrypted and checked. Files from older clients that lack the public key need the password.
 
 Examples:
   capstan operator key show --key operator.json
@@ -56,7 +56,7 @@ pub struct ShowArgs {
     /// The key file: encrypted JSON, PEM, or base64 of PEM
     #[arg(long, value_name = "FILE")]
     pub key: PathBuf,
-    /// File with the password, to open and check the file
+    /// File with the password, to decrypt and check the key file
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
 }

@@ -25,16 +25,16 @@ pub enum ManageCommand {
     /// Withdraw the operator's earnings
     #[command(after_long_help = help::OPERATOR_WITHDRAW)]
     Withdraw(WithdrawArgs),
-    /// Take new validators of whitelisted accounts only
+    /// Accept new validators from whitelisted accounts only
     #[command(after_long_help = help::OPERATOR_PRIVACY)]
     Private(Several),
-    /// Take validators of any account
+    /// Accept validators from any account
     #[command(after_long_help = help::OPERATOR_PRIVACY)]
     Public(Several),
-    /// Choose the accounts that private operators admit
+    /// Manage the whitelist of private operators
     #[command(subcommand)]
     Whitelist(WhitelistCommand),
-    /// Remove the operator from the registry for good
+    /// Remove the operator from the registry permanently
     #[command(after_long_help = help::OPERATOR_REMOVE)]
     Remove(One),
 }
@@ -48,10 +48,10 @@ pub enum FeeCommand {
     /// Put the declared fee into effect
     #[command(after_long_help = help::OPERATOR_FEE)]
     Execute(One),
-    /// Drop the declared fee
+    /// Cancel the declared fee
     #[command(after_long_help = help::OPERATOR_FEE)]
     Cancel(One),
-    /// Lower the fee at once
+    /// Lower the fee immediately
     #[command(after_long_help = help::OPERATOR_FEE)]
     Reduce(FeeArgs),
 }
@@ -59,16 +59,16 @@ pub enum FeeCommand {
 /// `capstan operator whitelist ...`
 #[derive(Debug, Subcommand)]
 pub enum WhitelistCommand {
-    /// Admit accounts
+    /// Add accounts to the whitelist
     #[command(after_long_help = help::OPERATOR_WHITELIST)]
     Add(AccountsArgs),
-    /// Stop admitting accounts
+    /// Remove accounts from the whitelist
     #[command(after_long_help = help::OPERATOR_WHITELIST)]
     Remove(AccountsArgs),
-    /// Let a contract admit further accounts
+    /// Set a whitelisting contract that allows further accounts
     #[command(after_long_help = help::OPERATOR_WHITELIST)]
     SetContract(ContractArgs),
-    /// Stop asking the whitelisting contract
+    /// Remove the whitelisting contract
     #[command(after_long_help = help::OPERATOR_WHITELIST)]
     RemoveContract(Several),
 }
@@ -86,7 +86,7 @@ pub struct One {
 /// A call for operators of one owner.
 #[derive(Debug, Args)]
 pub struct Several {
-    /// Ids of operators of one owner
+    /// Operator ids, all with the same owner
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     id: Vec<OperatorId>,
     #[command(flatten)]
@@ -96,7 +96,7 @@ pub struct Several {
 /// A new fee.
 #[derive(Debug, Args)]
 pub struct FeeArgs {
-    /// Fee per block and validator, in base units or such as 1.9gwei
+    /// Fee per block and validator, in base units or like 1.9gwei
     #[arg(long, value_name = "AMOUNT")]
     fee: Amount,
     #[command(flatten)]
@@ -106,7 +106,7 @@ pub struct FeeArgs {
 /// Earnings to withdraw.
 #[derive(Debug, Args)]
 pub struct WithdrawArgs {
-    /// How much, such as 0.5eth or 20ssv; everything if left out
+    /// The amount, such as 0.5eth or 20ssv; everything by default
     #[arg(long, value_name = "AMOUNT")]
     amount: Option<Amount>,
     /// Only the earnings in this asset
@@ -175,8 +175,9 @@ pub async fn run(command: &ManageCommand, out: Output) -> anyhow::Result<()> {
     ids.sort_unstable();
     ids.dedup();
     let registry = call.chain.registry(out).await?;
-    let first =
-        registry.operator_terms(*named.first().ok_or_else(|| usage("name the operator with --id"))?).await?;
+    let first = registry
+        .operator_terms(*named.first().ok_or_else(|| usage("specify the operator with --id"))?)
+        .await?;
     let caller = Caller::open(&registry, call.send.signing(out)?, Some(first.owner)).await?;
     let whose = format!("operator {}", listed(&ids));
     let mut action = match command {
@@ -240,7 +241,9 @@ async fn withdraw(args: &WithdrawArgs, registry: &Registry, caller: &Caller<'_>)
     let amount = args.amount.map(|amount| amount.of(asset)).transpose()?;
     let what = match amount {
         Some(amount) if amount.units.is_zero() => {
-            return Err(usage("the registry takes 0 for everything: leave --amount out if that is meant"));
+            return Err(usage(
+                "the contract treats an amount of 0 as all earnings: omit --amount to withdraw everything",
+            ));
         }
         Some(amount) => {
             caller.must_not_repeat()?;

@@ -27,14 +27,14 @@ pub struct OperatorRegisterArgs {
     /// The operator key file
     #[arg(long, value_name = "FILE")]
     pub key: PathBuf,
-    /// File with the key file's password; asked for if absent
+    /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
-    /// Fee per block and validator: wei per 32 ether with registry v2, SSV base units with v1. 0 if left out, and an operator with
+    /// Fee per block and validator: wei per 32 ETH with registry v2, SSV base units with v1. 0 by default, and an operator with
     /// fee 0 can never raise it
     #[arg(long, value_name = "AMOUNT")]
     pub fee: Option<Amount>,
-    /// Take validators of whitelisted accounts only
+    /// Accept validators from whitelisted accounts only
     #[arg(long)]
     pub private: bool,
     /// How to send the call.
@@ -106,9 +106,7 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
     match outcome {
         Outcome::Sent { transaction_hash, block } => {
             let Some(operator_id) = events.iter().find_map(|event| id_of(event, &key)) else {
-                bail!(
-                    "transaction {transaction_hash} is in a block, but the contract did not tell the operator's id"
-                );
+                bail!("transaction {transaction_hash} was mined, but its logs contain no operator id");
             };
             Ok(OperatorRegistered::Sent { operator_id, transaction_hash, block })
         }
@@ -120,12 +118,12 @@ pub async fn register(args: &OperatorRegisterArgs, out: Output) -> anyhow::Resul
 /// Without a fee it is 0 for ever, which a person at a terminal is asked about before it is sent.
 fn no_fee(is_sent: bool, out: Output) -> anyhow::Result<U256> {
     out.note(
-        "warning: without --fee the operator is registered with fee 0. The registry never lets a fee of 0 be raised: to earn \
-         anything later takes a new key and a new registration. Give --fee AMOUNT, or --fee 0 if that is meant",
+        "warning: without --fee the operator is registered with fee 0. A fee of 0 can never be raised: charging a fee later \
+         requires a new key and a new registration. Pass --fee AMOUNT, or --fee 0 to confirm",
     );
     let is_asked = is_sent && out.is_for_a_person();
     if is_asked && !out.confirm("Register with fee 0?")? {
-        return Err(usage("nothing was sent: give the fee with --fee"));
+        return Err(usage("nothing was sent: set the fee with --fee"));
     }
     Ok(U256::ZERO)
 }

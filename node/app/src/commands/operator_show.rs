@@ -52,11 +52,11 @@ impl fmt::Display for Shown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "operator    {}{}", self.id, if self.is_removed { ", removed" } else { "" })?;
         writeln!(f, "owner       {}", self.owner)?;
-        writeln!(f, "fee         {} a block, {} a year", self.fee, self.fee_per_year)?;
+        writeln!(f, "fee         {} per block, {} per year", self.fee, self.fee_per_year)?;
         if let Some(Declared { fee, execute_from, execute_until }) = &self.declared_fee {
             writeln!(
                 f,
-                "declared    {fee} a block, to be executed between {execute_from} and {execute_until}"
+                "declared    {fee} per block, to be executed between {execute_from} and {execute_until}"
             )?;
         }
         self.earnings.values().try_for_each(|earned| writeln!(f, "earnings    {earned}"))?;

@@ -24,10 +24,10 @@ pub struct OperatorsArgs {
     chain: ChainArgs,
     #[command(flatten)]
     listener: ListenerArgs,
-    /// The order of the list
+    /// Sort order
     #[arg(long, value_enum, default_value_t = Order::Id)]
     sort: Order,
-    /// Only these, also if they were removed
+    /// Only these operators, even if removed
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', help_heading = "Filters")]
     ids: Vec<OperatorId>,
     /// Only operators that this account registered
@@ -36,19 +36,19 @@ pub struct OperatorsArgs {
     /// Only public operators
     #[arg(long, help_heading = "Filters")]
     public: bool,
-    /// Only public operators and private ones that admit this account
+    /// Only public operators, and private operators that whitelist this account
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse, help_heading = "Filters")]
     usable_by: Option<Address>,
-    /// Only those that charge at most this for a validator and year, such as 0.005eth
+    /// Only operators that charge at most this per validator and year, such as 0.005eth
     #[arg(long, value_name = "AMOUNT", help_heading = "Filters")]
     max_yearly_fee: Option<Amount>,
-    /// Only those with room for so many more validators
+    /// Only operators with capacity for this many more validators
     #[arg(long, value_name = "N", help_heading = "Filters")]
     room: Option<u32>,
-    /// Only those that were heard within the last epoch
+    /// Only operators seen on the network within the last epoch
     #[arg(long, requires = "api_url", help_heading = "Filters")]
     heard: bool,
-    /// Only those that took part in at least this share of their recent duties
+    /// Only operators with at least this participation in their recent duties
     #[arg(long, value_name = "PERCENT", requires = "api_url", help_heading = "Filters", value_parser = clap::value_parser!(u64).range(..=100))]
     min_participation: Option<u64>,
 }
@@ -195,9 +195,9 @@ pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
     let registry = args.chain.registry(out).await?;
     let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
     if args.heard || args.min_participation.is_some() {
-        list.unknown_because()
-            .iter()
-            .for_each(|why| out.note(format_args!("warning: operators are left out as unknown: {why}")));
+        list.unknown_because().iter().for_each(|why| {
+            out.note(format_args!("warning: operators with unknown participation are omitted: {why}"))
+        });
     }
     list.operators.retain(|ListedOperator { activity, .. }| {
         (!args.heard || activity.heard == Answer::Yes)

@@ -11,8 +11,9 @@ use crate::output::Output;
 /// `capstan rewards`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Asks a running node or observer. Amounts are in ETH, and with --json in gwei. An epoch is known two
-epochs later; one that no beacon node could tell is unknown, and in no sum.
+Queries a running node or observer. Amounts are in ETH, and with --json in gwei. An epoch's rewards
+are available two epochs later. Epochs that no beacon node could serve are shown as unknown and
+excluded from totals.
 
 Examples:
   capstan rewards
@@ -20,21 +21,21 @@ Examples:
   capstan rewards --by epoch --owner 0xOWNER --from-epoch 400000 --csv
 
 Exit codes:
-  0 told   1 no node answers   2 command line or configuration")]
+  0 done   1 no node answers   2 command line or configuration")]
 pub struct RewardsArgs {
-    /// What a row is [default: clusters, then causes and operators]
+    /// How to group rows [default: clusters, then causes and operators]
     #[arg(long, value_enum)]
     by: Option<By>,
-    /// Print the rows for a spreadsheet; by epoch without --by
+    /// Print CSV; grouped by epoch unless --by is given
     #[arg(long)]
     csv: bool,
-    /// How many epochs; 225 are a day
+    /// Number of epochs; 225 is one day
     #[arg(long, value_name = "N", default_value_t = 225, conflicts_with = "from_epoch", value_parser = clap::value_parser!(u64).range(1..))]
     epochs: u64,
     /// The first epoch
     #[arg(long, value_name = "EPOCH")]
     from_epoch: Option<u64>,
-    /// The last epoch [default: the newest that can be known]
+    /// The last epoch [default: the latest available]
     #[arg(long, value_name = "EPOCH")]
     to_epoch: Option<u64>,
     /// Only validators of these owners
@@ -66,7 +67,7 @@ enum By {
 /// No node can be asked, or it refuses the filters.
 pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     if args.csv && out.is_json() {
-        return Err(usage("--csv and --json exclude each other: give one"));
+        return Err(usage("--csv and --json are mutually exclusive"));
     }
     let all = ask(args, &Source::running(&args.place)?).await?;
     let table = |by| match by {
@@ -107,7 +108,7 @@ async fn ask(args: &RewardsArgs, source: &Source) -> anyhow::Result<Rewards> {
         let first = part.epochs.first().map(|one| one.epoch);
         anyhow::ensure!(
             to.is_none() || first <= to,
-            "{} answers about other epochs than were asked for",
+            "{} returned different epochs than requested",
             source.name()
         );
         all = Rewards::joined([all, part]);
@@ -120,7 +121,7 @@ async fn ask(args: &RewardsArgs, source: &Source) -> anyhow::Result<Rewards> {
 
 fn headline(all: &Rewards) -> String {
     let Some((first, last)) = all.epochs.first().zip(all.epochs.last()) else {
-        return "none of these epochs can be known yet: that takes two more".to_owned();
+        return "rewards for these epochs are not available yet: they lag by two epochs".to_owned();
     };
     let mut text = format!("epochs {} to {}: ", first.epoch, last.epoch);
     text += &match &all.total.gwei {
@@ -131,10 +132,10 @@ fn headline(all: &Rewards) -> String {
     };
     let missed = all.total.gwei.as_ref().map(api::Amounts::missed_payloads).unwrap_or_default();
     if let Some(gwei) = missed.gwei {
-        text += &format!("\nbeside that, the payloads of missed blocks would have paid {} ETH", ether(gwei));
+        text += &format!("\nin addition, the payloads of missed blocks would have paid {} ETH", ether(gwei));
     }
     if missed.unknown > 0 {
-        text += &format!("\nmissed blocks whose payload's value is unknown: {}", missed.unknown);
+        text += &format!("\nmissed blocks with unknown payload value: {}", missed.unknown);
     }
     let unknown =
         all.epochs.iter().filter(|one| one.sums.as_ref().is_none_or(|sums| sums.unknown > 0)).count();

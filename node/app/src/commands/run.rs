@@ -18,9 +18,9 @@ use super::check;
 use crate::output::Output;
 
 const HELP: &str = "\
-Every setting can be given in the file, as a variable, or (the common ones) as a flag. Flags win
-over variables, variables over the file. A variable is CAPSTAN__, the section, __ and the key;
-lists are separated by commas:
+Every setting can be given in the file, as an environment variable, or (the common ones) as a flag.
+Flags override variables, and variables override the file. Variables are named
+CAPSTAN__SECTION__KEY; lists are comma-separated:
   CAPSTAN__API__PORT=16001
   CAPSTAN__BEACON__URLS=http://10.0.0.2:5052,http://10.0.0.3:5052
 
@@ -38,17 +38,18 @@ A configuration file:
   [p2p]
   external_address = \"203.0.113.7\"
 
-Relative paths in the file start at its folder. SIGHUP does what `capstan reload` does.
+Relative paths in the file are relative to the file's directory. SIGHUP does what `capstan reload`
+does.
 
 Examples:
   capstan run --config capstan.toml --check
-      shows every setting with its source; tries keys, folders, ports and nodes; exits
+      shows every setting with its source; tests keys, directories, ports and nodes; exits
   capstan run --config capstan.toml
 
 Exit codes:
   0 stopped as asked   1 failed   2 command line or configuration
-  3 an operator must decide: wrong network, wrong key, damaged or foreign history, a second
-    live copy of this operator";
+  3 manual action required: wrong network, wrong key, corrupt or mismatched slashing protection
+    database, or a duplicate instance of this operator";
 
 /// `capstan run`
 #[derive(Debug, Args)]
@@ -57,13 +58,13 @@ pub struct RunArgs {
     /// Configuration file (TOML)
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
-    /// Show the effective configuration with its sources, check what it points to, and exit
+    /// Show the effective configuration with its sources, test the files, ports and clients, and exit
     #[arg(long)]
     pub check: bool,
-    /// Exit with 0 in place of 2 and 3: for containers, which are restarted after any other code
+    /// Exit with 0 instead of 2 or 3, so that a container is not restarted when a restart cannot help
     #[arg(long, conflicts_with = "check")]
     pub stay_down: bool,
-    /// Folder of the databases
+    /// Data directory
     #[arg(long, value_name = "DIR", help_heading = "Settings")]
     pub data_dir: Option<String>,
     /// Name of a built-in network, or a network file
@@ -90,28 +91,28 @@ pub struct RunArgs {
     /// File with the password of the operator key
     #[arg(long, value_name = "FILE", help_heading = "Settings")]
     pub operator_password_file: Option<String>,
-    /// Without an operator key: follow the validators of this owner; repeat for several
+    /// Observer mode (no operator key): follow the validators of this owner; repeat for several
     #[arg(long, value_name = "0xADDRESS", value_delimiter = ',', help_heading = "Settings")]
     pub observe_owner: Vec<String>,
-    /// Without an operator key: follow the validators of this operator; repeat for several
+    /// Observer mode (no operator key): follow the validators of this operator; repeat for several
     #[arg(long, value_name = "ID", value_delimiter = ',', help_heading = "Settings")]
     pub observe_operator: Vec<String>,
-    /// Without an operator key: follow the validators of this cluster; repeat for several
+    /// Observer mode (no operator key): follow the validators of this cluster; repeat for several
     #[arg(long, value_name = "0xOWNER:1-2-3-4", help_heading = "Settings")]
     pub observe_cluster: Vec<String>,
     /// Address to listen on for other operators
     #[arg(long, value_name = "IP", help_heading = "Settings")]
     pub p2p_listen: Option<String>,
-    /// Port for connections among operators
+    /// TCP port for p2p connections
     #[arg(long, value_name = "N", help_heading = "Settings")]
     pub p2p_tcp_port: Option<String>,
-    /// Port for discovery
+    /// UDP port for discovery
     #[arg(long, value_name = "N", help_heading = "Settings")]
     pub p2p_udp_port: Option<String>,
-    /// Address or host name told to other operators
+    /// IP address or host name advertised to peers
     #[arg(long, value_name = "IP|NAME", help_heading = "Settings")]
     pub p2p_external_address: Option<String>,
-    /// Port of the HTTP interface
+    /// Port of the HTTP API
     #[arg(long, value_name = "N", help_heading = "Settings")]
     pub api_port: Option<String>,
     /// Log filter: a level, or crate=level pairs
@@ -169,14 +170,14 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let loaded = load(&layers)?;
     layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
-    let runtime = runtime.context("the runtime cannot be started")?;
+    let runtime = runtime.context("cannot start the async runtime")?;
     if args.check {
         return runtime.block_on(check::run(loaded, out));
     }
     let filter = logging::start(&loaded.config.log)?;
     let _inside = runtime.enter();
     let stop = stop_on_signals()?;
-    let hangups = signal(SignalKind::hangup()).context("signals cannot be caught")?;
+    let hangups = signal(SignalKind::hangup()).context("cannot install signal handlers")?;
     let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;

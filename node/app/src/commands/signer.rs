@@ -24,8 +24,9 @@ use crate::output::Output;
 /// `capstan signer`
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("place").required(true).args(["listen", "socket"])), after_long_help = "\
-Signs for the nodes of one operator, which name it under [signer] and hold no key themselves. It
-checks every vote and block against its own signing history, and connects to nothing.
+Signs for the nodes of one operator, which configure it under [signer] and hold no keys themselves.
+The signer checks every attestation and block against its own slashing protection database, and
+makes no outbound connections.
 
 Examples:
   capstan signer --network mainnet --data-dir signer-data --key operator.json \\
@@ -34,36 +35,36 @@ Examples:
 
 Exit codes:
   0 stopped as asked   1 failed   2 command line, or a file that it names
-  3 an operator must decide: damaged or foreign history")]
+  3 manual action required: corrupt or mismatched slashing protection database")]
 pub struct SignerArgs {
     /// Name of a built-in network, or a network file
     #[arg(long, value_name = "NAME|FILE")]
     pub network: String,
-    /// Folder of the signer's own signing history; created when absent
+    /// Directory for the signer's slashing protection database; created if missing
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
     /// The operator key file
     #[arg(long, value_name = "FILE")]
     pub key: PathBuf,
-    /// File with its password; asked for at the terminal when absent
+    /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
     /// Listen here for mutual TLS
     #[arg(long, value_name = "IP:PORT", requires_all = ["tls_ca", "tls_cert", "tls_key"])]
     pub listen: Option<SocketAddr>,
-    /// The authority of the nodes' certificates, PEM; whoever has one from it is let in
+    /// CA certificate for the nodes' client certificates, PEM; any certificate from this CA is accepted
     #[arg(long, value_name = "FILE")]
     pub tls_ca: Option<PathBuf>,
     /// The signer's certificate (chain), PEM
     #[arg(long, value_name = "FILE")]
     pub tls_cert: Option<PathBuf>,
-    /// Its secret key, PEM
+    /// The certificate's private key, PEM
     #[arg(long, value_name = "FILE")]
     pub tls_key: Option<PathBuf>,
-    /// Listen on this unix socket instead; the signer's user and group are let in
+    /// Listen on this unix socket instead; the signer's user and group have access
     #[arg(long, value_name = "PATH", conflicts_with_all = ["tls_ca", "tls_cert", "tls_key"])]
     pub socket: Option<PathBuf>,
-    /// Sign no voluntary exit, even if the validator's owner asked for it
+    /// Refuse to sign voluntary exits, even if the validator's owner requested one
     #[arg(long)]
     pub refuse_exits: bool,
     /// Sign with the blst library alone, without Capstan's faster, unaudited arithmetic
@@ -72,7 +73,7 @@ pub struct SignerArgs {
     /// Log filter: a level, or crate=level pairs
     #[arg(long, value_name = "FILTER", default_value = "info")]
     pub log_level: String,
-    /// How log lines look
+    /// Log format
     #[arg(long, value_name = "FORMAT", default_value = "text", value_parser = ["text", "json"])]
     pub log_format: String,
 }
@@ -90,7 +91,7 @@ impl SignerArgs {
                 .await
                 .with_context(|| format!("cannot listen on {address} (--listen)"));
         }
-        let path = self.socket.as_ref().context("--listen or --socket is needed")?;
+        let path = self.socket.as_ref().context("--listen or --socket is required")?;
         Listener::unix(path).await.with_context(|| format!("cannot listen on {} (--socket)", path.display()))
     }
 }
@@ -106,7 +107,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     network.warning().inspect(|warning| tracing::warn!("{warning}"));
     if args.data_dir.join(store::DatabaseFile::Journal.name()).exists() {
         return Err(usage(format!(
-            "{} is the data folder of a node: give the signer one of its own",
+            "{} is a node's data directory: use a separate directory for the signer",
             args.data_dir.display()
         )));
     }
@@ -114,7 +115,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     files::create_folder(&args.data_dir)?;
     databases::refuse_lost_history(
         &args.data_dir,
-        "make sure that no other signer of this operator runs, and begin with an empty data folder (see deploy/SIGNER.md)",
+        "make sure that no other signer for this operator is running, and start with an empty data directory (see SIGNER.md in the manual)",
     )?;
     let vault =
         ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
@@ -126,5 +127,5 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     let served =
         listener.serve(if args.refuse_exits { service.without_exits() } else { service }, stop).await;
     // Code 1 whatever the cause: the next start tells whether an operator must decide.
-    served.map_err(|error| anyhow!("the signing history cannot recover: {error}"))
+    served.map_err(|error| anyhow!("cannot recover the slashing protection database: {error}"))
 }

@@ -1,8 +1,8 @@
 //! The long help of the commands for stakers and operators' owners, at most 98 columns wide.
 
 pub(crate) const OPERATORS: &str = "\
-Fees, privacy and load come from the contract. Who was heard comes from the node or observer at
---api-url, for the committees that it follows. `capstan operator show` lists a whitelist.
+Fees, privacy and load come from the contract. Participation data comes from the node or observer
+at --api-url, for the committees that it follows. `capstan operator show` lists a whitelist.
 
 Example:
   capstan operators --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -15,7 +15,7 @@ Example:
 
 pub(crate) const OPERATOR_FEE: &str = "\
 A higher fee is declared, and executed within a window that opens after a waiting period; `capstan
-operator show` tells the window. The registry limits each increase. A lower fee needs no waiting.
+operator show` prints the window. The registry limits each increase. A lower fee needs no waiting.
 
 Examples:
   capstan operator fee declare --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -32,7 +32,7 @@ Example:
       --id 7 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_PRIVACY: &str = "\
-Validators that are registered already stay.
+Validators that are already registered are not affected.
 
 Example:
   capstan operator private --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -46,8 +46,8 @@ Example:
       --id 7,8 --accounts 0x0123456789abcdef0123456789abcdef01234567 --signer-key-file owner.key";
 
 pub(crate) const OPERATOR_REMOVE: &str = "\
-Its earnings are paid out. Its clusters go on with one operator less. Its id and key cannot be
-used again.
+The operator's earnings are paid out, and its clusters continue with one operator fewer. Its id and
+key cannot be used again.
 
 Example:
   capstan operator remove --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -65,17 +65,17 @@ Example:
 
 pub(crate) const CLUSTER_LIST: &str = "\
 The runway is the time until anyone may liquidate the cluster, at today's fees. With --beacon-url
-it counts stake that the oracles have not reported yet. LIQUIDATABLE means that it is used up.
+it counts stake that the oracles have not reported yet. LIQUIDATABLE means that no runway is left.
 
 Example:
   capstan cluster list --network mainnet --execution-url http://127.0.0.1:8545 \\
       --owner 0x0123456789abcdef0123456789abcdef01234567";
 
 pub(crate) const CLUSTER_DEPOSIT: &str = "\
-With --days it can run on a timer: it pays only once the runway is below --below-days, and ends
-with exit code 3 without paying if the cluster is liquidated. Give --beacon-url, so that stake
-counts which the oracles have not reported yet. If that node fails, it pays without it and ends
-with exit code 1.
+With --days the command can run on a timer: it pays only once the runway is below --below-days, and
+exits with code 3 without paying if the cluster is liquidated. Pass --beacon-url to include stake
+that the oracles have not reported yet. If the beacon node fails, the command pays without that
+data and exits with code 1.
 
 Example:
   capstan cluster deposit --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -84,8 +84,7 @@ Example:
 
 pub(crate) const CLUSTER_WITHDRAW: &str = "\
 A cluster with validators must keep its collateral. With --keep-days nothing is sent if the runway
-is no longer than that. Give --beacon-url, so that stake counts which the oracles have not
-reported yet.
+is no longer than that. Pass --beacon-url to include stake that the oracles have not reported yet.
 
 Example:
   capstan cluster withdraw --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -107,8 +106,8 @@ Example:
       --operators 1,2,3,4 --days 365 --signer-key-file owner.key";
 
 pub(crate) const CLUSTER_MIGRATE: &str = "\
-Registry v2 only. The SSV balance is refunded, and a liquidated cluster is reactivated. There is
-no way back.
+Registry v2 only. The SSV balance is refunded, and a liquidated cluster is reactivated. This cannot
+be undone.
 
 Example:
   capstan cluster migrate --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -124,7 +123,7 @@ Example:
       --signer-key-file owner.key";
 
 pub(crate) const FEE_RECIPIENT: &str = "\
-Until it is set, the rewards go to the owner's account.
+Until a fee recipient is set, block rewards go to the owner's account.
 
 Example:
   capstan account fee-recipient --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -138,11 +137,12 @@ Example:
       --amount 300ssv --signer-key-file owner.key";
 
 pub(crate) const VALIDATOR_MOVE: &str = "\
-It checks that the new registration will work, removes the old one, waits until the beacon node
-has seen whole epochs without an attestation, and registers. Stop a validator client outside SSV
-once the command waits. For another owner, run it with each owner's signer. After an interruption,
-or with exit code 3, run the same command again. With --out, start the keys elsewhere only after
-exit code 0. `capstan validator split --moving` makes the new shares.
+Checks that the new registration will work, removes the old one, waits until the beacon node has
+seen whole epochs without an attestation, and registers. If the keys run in a validator client
+outside SSV, stop that client once the command starts waiting. To change the owner, run the command
+with each owner's signer. After an interruption, or with exit code 3, run the same command again.
+With --out, start the keys elsewhere only after exit code 0. `capstan validator split --moving`
+makes the new shares.
 
 Example:
   capstan validator move --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -151,18 +151,18 @@ Example:
 pub(crate) const VALIDATOR_EXIT: &str = "\
 Asks the operators to sign voluntary exits. Keep the validators registered and funded until the
 beacon chain shows them as exited; then remove them. A request may be repeated. `capstan validator
-status` shows what has become of it, and `capstan validator request exit` needs no operators.
+status` shows the request's progress, and `capstan validator request exit` needs no operators.
 
-A person at a terminal is asked first, except with --json.
+Asks for confirmation when run in a terminal, except with --json.
 
 Example:
   capstan validator exit --network mainnet --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --safe-batch exit.json";
 
 pub(crate) const VALIDATOR_READY: &str = "\
-Checks that each validator is registered with shares that nodes accept, that its cluster is
-funded, and that each operator is heard, has read the registry and can use its share. What cannot
-be checked is unknown, never yes.
+Checks that each validator is registered with shares that nodes accept, that its cluster is funded,
+and that each operator is online, has synced the registry and can use its share. A check that
+cannot be run is reported as unknown, never as passed.
 
 Exit codes: 0 all are ready, 1 some are not, 2 command line, 3 something is unknown
 
@@ -173,9 +173,9 @@ Example:
       --api-url http://127.0.0.1:16000 --operator-api 1=https://one.example";
 
 pub(crate) const VALIDATOR_STATUS: &str = "\
-Shows status, balance and withdrawal address, what waits in the beacon chain's queues, and the
-requests that have not arrived there: an exit asked of the operators, with the reason why it
-waits, and those of the withdrawal address. It works for any validator, on SSV or not.
+Shows status, balance and withdrawal address, entries in the beacon chain's queues, and requests
+that have not reached the beacon chain: exits requested from the operators (with the reason for the
+delay), and requests from the withdrawal address. Works for any validator, on SSV or not.
 
 Example:
   capstan validator status --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -192,7 +192,7 @@ Example:
 
 pub(crate) const REQUEST_WITHDRAWAL: &str = "\
 The signer must be the validators' withdrawal address (EIP-7002). At least 32 ETH stay in each
-validator. It can neither exit nor be consolidated until the withdrawal is paid.
+validator. The validator can neither exit nor be consolidated until the withdrawal is paid.
 
 Example:
   capstan validator request withdrawal --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -201,17 +201,17 @@ Example:
 
 pub(crate) const REQUEST_COMPOUNDING: &str = "\
 The signer must be the validators' withdrawal address (EIP-7251). A 0x02 validator stakes up to
-2048 ETH, its rewards included, and can be the target of a consolidation. There is no way back.
+2048 ETH, its rewards included, and can be the target of a consolidation. This cannot be undone.
 
 Example:
   capstan validator request compounding --network mainnet --execution-url http://127.0.0.1:8545 \\
       --beacon-url http://127.0.0.1:5052 --public-key 0xa99a... --signer-key-file withdrawal.key";
 
 pub(crate) const REQUEST_CONSOLIDATION: &str = "\
-The signer must be the withdrawal address of the validators that give up their stake (EIP-7251).
-They exit, and the stake belongs to the target. The target's cluster is charged for it from the
-oracles' next report on, and is liquidated if it cannot pay: deposit first. To find that cluster,
-the registrations of all owners are read.
+The signer must be the withdrawal address of the source validators (EIP-7251). The sources exit,
+and their stake moves to the target. The target's cluster is charged for that stake from the next
+oracle report on, and is liquidated if it cannot pay: deposit first. To find that cluster, the
+registrations of all owners are read.
 
 Example:
   capstan validator request consolidation --network mainnet \\

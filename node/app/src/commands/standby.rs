@@ -17,22 +17,23 @@ use crate::output::Output;
 /// `capstan standby ...`
 #[derive(Debug, Subcommand)]
 pub enum StandbyCommand {
-    /// Found the group in etcd on this machine's signing history
+    /// Create the standby group in etcd from this machine's slashing protection database
     #[command(after_long_help = "\
-Run it once, on the machine that signed last, while its node is stopped. Further machines join with
-`capstan run`.
+Run this command once, on the machine that signed last, while its node is stopped. Further machines
+join with `capstan run`.
 
 Example:
   capstan standby init --config capstan.toml
 
 Exit codes:
-  0 founded   1 etcd does not answer   2 configuration
-  3 the node runs, there is a group already, or this history may be incomplete")]
+  0 created   1 etcd does not answer   2 configuration
+  3 the node is running, a group exists, or the slashing protection database may be incomplete")]
     Init(NodeArgs),
     /// Delete the group from etcd, so that this machine can run alone
     #[command(after_long_help = "\
-Stop every machine first. This one takes over all that the group has signed; remove [standby] from
-its configuration afterwards. The others sign nothing until a new group is founded.
+Stop every machine first. This machine imports the group's slashing protection records; remove
+[standby] from its configuration afterwards. The other machines sign nothing until a new group is
+created.
 
 Example:
   capstan standby dissolve --config capstan.toml
@@ -43,7 +44,7 @@ Exit codes:
         /// Which node
         #[command(flatten)]
         node: NodeArgs,
-        /// Leave even if etcd is down or has lost data. Only you can make sure then that no other machine runs. Costs this operator's votes until the next epoch
+        /// Leave even if etcd is down or has lost data. You must then make sure that no other machine is running. This operator does not attest until the next epoch
         #[arg(long)]
         force: bool,
     },
@@ -64,7 +65,7 @@ fn open(node: &NodeArgs, out: Output) -> anyhow::Result<(Group, HistoryDb)> {
             Err(decide(format!("a node is running on {}: stop it first", folder.display())))
         }
         Err(StoreError::Missing { .. }) => Err(usage(format!(
-            "{} has no signing history: use the machine that signed last. A new operator starts its node once first",
+            "{} has no slashing protection database: use the machine that signed last. For a new operator, start the node once first",
             folder.display()
         ))),
         Err(error) => Err(unopened(error)),
@@ -81,7 +82,7 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
             let (group, history) = open(&node, out)?;
             let rows = standby::found(&group, &history).await.map_err(with_exit_code)?;
             let text = format!(
-                "standby group founded with {} of signing history: start this node, then the other machines",
+                "standby group created with {} of slashing protection data: start this node, then the other machines",
                 plural(rows, "row")
             );
             out.result(&json!({ "rows": rows }), text)
@@ -90,9 +91,10 @@ pub async fn run(command: StandbyCommand, out: Output) -> anyhow::Result<()> {
             let (group, history) = open(&node, out)?;
             let is_removed = standby::dissolve(&group, &history, force).await.map_err(with_exit_code)?;
             let others = if is_removed {
-                "The group is gone from etcd."
+                "The group was deleted from etcd."
             } else {
-                "etcd did not answer and may still hold the group: KEEP THE OTHER MACHINES STOPPED, or they sign beside this one when it is back."
+                "etcd did not answer and may still hold the group: KEEP THE OTHER MACHINES STOPPED, or they will sign \
+                 alongside this machine when etcd is back."
             };
             out.result(
                 &json!({ "removed_from_etcd": is_removed }),

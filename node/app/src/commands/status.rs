@@ -13,17 +13,17 @@ use crate::output::Output;
 /// `capstan status`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Asks the running node. With --json the answer is that of /v1/status.
+Queries the running node. With --json, prints the response of /v1/status.
 
 Examples:
   capstan status
   capstan status --config capstan.toml --json
 
 Exit codes:
-  0 told, ready or not   1 no node answers, or with --ready it is not ready
-  2 command line or configuration   3 a node that does not answer holds the data folder")]
+  0 done, ready or not   1 no node answers, or with --ready it is not ready
+  2 command line or configuration   3 the data directory is locked by an unresponsive node")]
 pub struct StatusArgs {
-    /// End with code 1 unless the node is ready, for health checks
+    /// Exit with code 1 unless the node is ready, for health checks
     #[arg(long)]
     pub ready: bool,
     /// Which node
@@ -79,15 +79,17 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
     let mut found: Vec<_> =
         runway.map(|days| format!("{} of runway", plural(days, "day"))).into_iter().collect();
     if let Some(ether) = cluster.unreported_ether().filter(|ether| *ether > 0 && runway.is_some()) {
-        found.push(format!("that counts {ether} ETH which the oracles have not reported yet"));
+        found.push(format!("includes {ether} ETH that the oracles have not reported yet"));
     }
     let raised = cluster.runway_days_at_declared_fees;
     found.extend(raised.map(|days| format!("{} at declared fees", plural(days, "day"))));
     let unasked = cluster.stake_problem.as_ref();
+    found.extend(unasked.map(|problem| {
+        format!("cannot read the effective balance, so the runway may be shorter: {problem}")
+    }));
     found.extend(
-        unasked.map(|problem| format!("effective balance not read, so the runway may be shorter: {problem}")),
+        cluster.problem.as_ref().map(|problem| format!("cannot read the cluster's funds: {problem}")),
     );
-    found.extend(cluster.problem.as_ref().map(|problem| format!("funds not read: {problem}")));
     if let Some(committee) = &cluster.committee {
         match committee.taking_part.checked_sub(committee.quorum) {
             None => found.push("no quorum".to_owned()),
@@ -184,7 +186,8 @@ impl fmt::Display for StatusText<'_> {
         if *failed_here > 0 || *failed_elsewhere > 0 {
             writeln!(
                 f,
-                "            of the last {judged} votes {failed_here} failed here, {failed_elsewhere} through others"
+                "            of the last {judged} attestation and sync duties, {failed_here} failed locally, \
+                 {failed_elsewhere} due to other operators"
             )?;
         }
         if self.0.failed_proposals > 0 {
@@ -201,9 +204,9 @@ impl fmt::Display for ValidatorsText<'_> {
         let ValidatorsStatus { mine, ready, waiting_shares, blocked_shares, unknown, slashed, .. } = *self.0;
         write!(f, "{mine}, {} can sign", plural(ready.saturating_sub(blocked_shares), "share"))?;
         let troubles = [
-            (waiting_shares, "not armed yet"),
-            (blocked_shares, "with marks above the chain"),
-            (unknown, "that no beacon node has told about"),
+            (waiting_shares, "not activated yet"),
+            (blocked_shares, "with watermarks ahead of the chain"),
+            (unknown, "with no status from a beacon node"),
             (slashed, "SLASHED"),
         ];
         troubles
@@ -218,38 +221,38 @@ struct RegistryText<'a>(&'a RegistryStatus);
 
 impl fmt::Display for RegistryText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Some(block) = self.0.block else { return f.write_str("nothing read yet") };
+        let Some(block) = self.0.block else { return f.write_str("not synced yet") };
         let Completeness { is_proven, proven_block, holes, repaired, snapshot, checkpoint } =
             &self.0.completeness;
-        write!(f, "read up to block {block}")?;
+        write!(f, "synced to block {block}")?;
         match (is_proven, proven_block) {
             _ if checkpoint.as_ref().is_some_and(api::Basis::is_in_use) => {}
-            (true, _) => write!(f, ", proven complete")?,
-            (false, Some(proven)) => write!(f, ", proven complete up to block {proven} so far")?,
-            (false, None) => write!(f, ", not proven complete yet")?,
+            (true, _) => write!(f, ", verified complete")?,
+            (false, Some(proven)) => write!(f, ", verified complete up to block {proven} so far")?,
+            (false, None) => write!(f, ", not verified complete yet")?,
         }
         if *holes > 0 {
             write!(
                 f,
-                "\n            {holes} {} missing in an execution client's answers, and read from the chain",
+                "\n            {holes} {} missing from an execution client's logs, and recovered from the chain",
                 by_count(*holes, "block was", "blocks were")
             )?;
         }
         if *repaired > 0 {
             write!(
                 f,
-                "\n            {} something was missing in what was stored, and put right",
+                "\n            stored registry repaired {}: events were missing",
                 plural(*repaired, "time")
             )?;
         }
         if let Some(api::Snapshot { block, finding, .. }) = snapshot {
             let words = match finding.as_str() {
-                "unread" => "is not compared with the chain yet: nothing is signed before",
-                "same" => "is what the chain says",
+                "unread" => "is not verified against the chain yet: nothing is signed until then",
+                "same" => "matches the chain",
                 "other_block" => "was WRONG and is not used: its block is not in the chain",
-                _ => "was WRONG and is not used: the state at its block is another one",
+                _ => "was WRONG and is not used: the state at its block differs",
             };
-            write!(f, "\n            the snapshot of block {block} that it began from {words}")?;
+            write!(f, "\n            the initial snapshot at block {block} {words}")?;
         }
         checkpoint.iter().try_for_each(|basis| write!(f, "\n            {basis}"))
     }
@@ -296,7 +299,7 @@ mod tests {
         };
         assert_eq!(troubles(&growing), [""; 0]);
         for (cluster, words) in [
-            (Cluster { runway_days: Some(0), ..growing.clone() }, "that counts 2016 ETH"),
+            (Cluster { runway_days: Some(0), ..growing.clone() }, "includes 2016 ETH"),
             (
                 Cluster { runway_days_at_declared_fees: Some(280), ..growing.clone() },
                 "280 days at declared fees",
@@ -319,8 +322,8 @@ mod tests {
         };
         let text = StatusText(&status).to_string();
         for words in [
-            "5, 3 shares can sign, 2 with marks above the chain, 1 SLASHED",
-            "of the last 9 votes 4 failed here, 0 through others",
+            "5, 3 shares can sign, 2 with watermarks ahead of the chain, 1 SLASHED",
+            "of the last 9 attestation and sync duties, 4 failed locally, 0 due to other operators",
             "1 proposal FAILED",
         ] {
             assert!(text.contains(words), "{text}");
@@ -331,20 +334,20 @@ mod tests {
     fn how_complete_the_registry_is_stands_in_words() {
         let proven =
             |block, is_proven| Completeness { proven_block: block, is_proven, ..Completeness::default() };
-        assert_eq!(read(proven(Some(90), true)), "read up to block 90, proven complete");
+        assert_eq!(read(proven(Some(90), true)), "synced to block 90, verified complete");
         assert_eq!(
             read(proven(Some(40), false)),
-            "read up to block 90, proven complete up to block 40 so far"
+            "synced to block 90, verified complete up to block 40 so far"
         );
-        assert_eq!(read(proven(None, false)), "read up to block 90, not proven complete yet");
+        assert_eq!(read(proven(None, false)), "synced to block 90, not verified complete yet");
         let snapshot = |finding: &str| {
             let snapshot =
                 api::Snapshot { block: 7, finding: finding.to_owned(), ..api::Snapshot::default() };
             read(Completeness { holes: 2, repaired: 1, snapshot: Some(snapshot), ..proven(Some(90), true) })
         };
         let told = snapshot("same");
-        assert!(told.contains("2 blocks were missing") && told.contains("1 time something"), "{told}");
-        assert!(told.contains("the snapshot of block 7 that it began from is what the chain says"), "{told}");
+        assert!(told.contains("2 blocks were missing") && told.contains("repaired 1 time:"), "{told}");
+        assert!(told.contains("the initial snapshot at block 7 matches the chain"), "{told}");
         for wrong in ["other_block", "other_state"] {
             assert!(snapshot(wrong).contains("WRONG"), "{wrong}");
         }

@@ -29,7 +29,7 @@ pub struct ValidatorMoveArgs {
     max_epochs: u32,
     #[command(flatten)]
     risks: Risks,
-    /// Count nonces and owners from the execution client's logs without checking them against the blocks
+    /// Trust the execution client's logs for nonces and owners, without verifying them against the blocks
     #[arg(long)]
     trust_logs: bool,
     #[command(flatten)]
@@ -41,7 +41,7 @@ struct Risks {
     /// Move validators that are not active yet. Delete their keys from every validator client first
     #[arg(long)]
     allow_pending: bool,
-    /// End a move out even while the chain does not finalise
+    /// Complete a move out of SSV even while the chain is not finalizing
     #[arg(long, requires = "out")]
     allow_unfinalized: bool,
 }
@@ -55,7 +55,7 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     let target = match args.selection.keyshares.as_slice() {
         _ if args.out => None,
         [file] => Some(Keyshares::read(file)?),
-        _ => return Err(usage("give the one keyshares file with the new shares, or --out")),
+        _ => return Err(usage("pass exactly one keyshares file with the new shares, or --out")),
     };
     let mut how = Move::new(args.funding.funding());
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);

@@ -28,24 +28,24 @@ pub struct ValidatorReadyArgs {
     days: u32,
     #[command(flatten)]
     listener: ListenerArgs,
-    /// HTTP API of an operator's own node, which alone knows whether its shares decrypt; once for each operator
+    /// HTTP API of an operator's node, the only source for whether its shares decrypt; repeat for each operator
     #[arg(long, value_name = "ID=URL", value_parser = operator_api)]
     operator_api: Vec<(OperatorId, Url)>,
     #[command(flatten)]
     deposits: DepositArgs,
-    /// HTTP API of a beacon node: tells earlier deposits and effective balances. Otherwise the nodes above are asked
+    /// HTTP API of a beacon node, to read earlier deposits and effective balances. By default the nodes above are queried
     #[arg(long, value_name = "URL")]
     beacon_url: Option<String>,
-    /// The effective balance of each validator of the clusters, in whole ether, if it will be more than the sources tell
+    /// Effective balance of each validator in the clusters, in whole ETH, if it will be higher than the other sources show
     #[arg(long, value_name = "ETHER", value_parser = clap::value_parser!(u32).range(32..=2048))]
     effective_balance: Option<u32>,
-    /// The account that the rewards of blocks must go to
+    /// The expected fee recipient
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     fee_recipient: Option<Address>,
-    /// Checks to leave out
+    /// Checks to skip
     #[arg(long, value_name = "CHECK,..", value_delimiter = ',', value_parser = PossibleValuesParser::new(Finding::CHECKS))]
     waive: Vec<String>,
-    /// Count the owner's nonces from the execution client's logs without checking them against the blocks
+    /// Trust the execution client's logs for the owner's nonces, without verifying them against the blocks
     #[arg(long)]
     trust_logs: bool,
 }
@@ -55,22 +55,22 @@ struct DepositArgs {
     /// The deposit_data files that will be deposited
     #[arg(long, value_name = "FILE", num_args = 1.., requires = "withdrawal")]
     deposit_data: Vec<PathBuf>,
-    /// The account that the deposits must withdraw to
+    /// The expected withdrawal address of the deposits
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     withdrawal: Option<Address>,
-    /// The kind that the withdrawal credentials must be
+    /// The expected type of withdrawal credentials
     #[arg(long, value_name = "KIND", value_parser = ["0x01", "0x02"], requires = "withdrawal")]
     credentials: Option<String>,
-    /// The deposits add to validators that have their 32 ETH already
+    /// The deposits top up validators that already have 32 ETH
     #[arg(long, requires = "deposit_data")]
     top_up: bool,
-    /// Genesis fork version of the beacon chain, in hex. Needed for deposit data with a network file
+    /// Genesis fork version of the beacon chain, in hex. Required for deposit data with a network file
     #[arg(long, value_name = "HEX")]
     fork_version: Option<ForkVersion>,
 }
 
 fn operator_api(text: &str) -> Result<(OperatorId, Url), &'static str> {
-    const FORM: &str = "give it as 7=http://HOST:PORT";
+    const FORM: &str = "expected ID=URL, such as 7=http://HOST:PORT";
     let (id, url) = text.split_once('=').ok_or(FORM)?;
     Ok((id.trim().parse().map_err(|_| FORM)?, parse_url(url).map_err(|_| FORM)?))
 }
@@ -104,7 +104,7 @@ pub async fn run(args: &ValidatorReadyArgs, out: Output) -> anyhow::Result<()> {
     match report.ready {
         Answer::Yes => Ok(()),
         Answer::Unknown => {
-            Err(reported(Exit::Decide, "no fault was found, but not everything could be checked"))
+            Err(reported(Exit::Decide, "no problem was found, but some checks could not be run"))
         }
         Answer::No => Err(reported(Exit::Failed, "not all validators are ready: do not deposit yet")),
     }

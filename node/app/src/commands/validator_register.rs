@@ -29,11 +29,11 @@ pub struct ValidatorRegisterArgs {
     /// Which refusals to override.
     #[command(flatten)]
     pub overrides: Overrides,
-    /// Do not hold the owner's registrations against the blocks of the chain. One that the execution client leaves out then makes
-    /// nodes refuse the validators, which are paid for all the same
+    /// Do not verify the owner's registration logs against the blocks. If the execution client omits one, nodes reject the new
+    /// validators, and you still pay for them
     #[arg(long)]
     pub trust_logs: bool,
-    /// Also write Safe files that cannot check that the file before them was executed. If one fails, reject all later ones
+    /// Also write Safe files that cannot check that the previous file was executed. If one file fails, reject all later files
     #[arg(long, requires = "safe_batch")]
     pub trust_order: bool,
     /// Whether calls may be left for later runs.
@@ -47,10 +47,10 @@ pub struct ValidatorRegisterArgs {
 /// Refusals that prevent a loss, turned off.
 #[derive(Debug, Default, Args)]
 pub struct Overrides {
-    /// Register validators that the beacon node sees at work. If anything else still signs for them, they get slashed
+    /// Register validators that the beacon node reports as live. If another client still signs for them, they will be slashed
     #[arg(long)]
     pub allow_live: bool,
-    /// Register validators that another owner has. Nodes ignore them, and they are paid for all the same
+    /// Register validators that another owner has registered. Nodes ignore them, and you still pay for them
     #[arg(long)]
     pub ignore_other_owner: bool,
 }

@@ -18,7 +18,7 @@ pub struct ValidatorRemoveArgs {
     /// Which validators.
     #[command(flatten)]
     pub selection: SelectionArgs,
-    /// Ids of the operators they are assigned to; read from the chain if left out
+    /// Ids of the validators' operators; read from the chain by default
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', conflicts_with = "keyshares")]
     pub operators: Vec<OperatorId>,
     /// How to send the calls.
@@ -31,10 +31,10 @@ pub struct ValidatorRemoveArgs {
 pub struct RemoveArgs {
     #[command(flatten)]
     of: ValidatorRemoveArgs,
-    /// HTTP API of a beacon node: validators that have not exited are then refused
+    /// HTTP API of a beacon node, used to refuse validators that have not exited
     #[arg(long, value_name = "URL", help_heading = None)]
     beacon_url: Option<String>,
-    /// Remove them even if they have not exited: they are offline and penalised from then on
+    /// Remove validators even if they have not exited: they go offline and are penalised
     #[arg(long, help_heading = None)]
     allow_live: bool,
     #[command(flatten, next_help_heading = None)]

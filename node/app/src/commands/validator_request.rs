@@ -15,16 +15,16 @@ use crate::output::Output;
 /// `capstan validator request ...`
 #[derive(Debug, Subcommand)]
 pub enum RequestCommand {
-    /// Exit validators, also when their operators are gone
+    /// Exit validators, even if their operators are offline
     #[command(after_long_help = help::REQUEST_EXIT)]
     Exit(RequestArgs),
     /// Withdraw a part of the balance of 0x02 validators
     #[command(after_long_help = help::REQUEST_WITHDRAWAL)]
     Withdrawal {
-        /// How much of each validator, such as 8eth
+        /// Amount per validator, such as 8eth
         #[arg(long, value_name = "AMOUNT")]
         amount: Amount,
-        /// Withdraw although an earlier withdrawal of a validator is still under way
+        /// Withdraw even if a validator has a pending withdrawal
         #[arg(long)]
         allow_repeat: bool,
         /// Which validators, and how to ask.
@@ -34,7 +34,7 @@ pub enum RequestCommand {
     /// Switch validators from 0x01 to 0x02 credentials
     #[command(after_long_help = help::REQUEST_COMPOUNDING)]
     Compounding(RequestArgs),
-    /// Move the whole stake of validators to another one
+    /// Consolidate validators: move their whole stake to a target validator
     #[command(after_long_help = help::REQUEST_CONSOLIDATION)]
     Consolidation {
         /// The public key of the 0x02 validator that gets the stake
@@ -43,7 +43,7 @@ pub enum RequestCommand {
         /// Accept a target with another withdrawal address, which then owns the stake
         #[arg(long)]
         allow_other_address: bool,
-        /// Go on although the target's cluster is left with a runway of less than 30 days
+        /// Continue even if the target's cluster is left with a runway of less than 30 days
         #[arg(long)]
         allow_short_runway: bool,
         /// Which validators, and how to ask.
@@ -57,10 +57,10 @@ pub enum RequestCommand {
 pub struct RequestArgs {
     #[command(flatten)]
     validators: ValidatorStatusArgs,
-    /// The highest fee to pay the system contract for one request; 0.0001eth if left out
+    /// Maximum system contract fee per request; 0.0001eth by default
     #[arg(long, value_name = "AMOUNT")]
     max_fee: Option<Amount>,
-    /// Ask for the validators that fit although others do not; the exit code is then 1
+    /// Skip ineligible validators and continue with the rest; the exit code is then 1
     #[arg(long)]
     skip_unfit: bool,
     #[command(flatten)]
@@ -107,7 +107,7 @@ fn whole_gwei(amount: Amount) -> anyhow::Result<u64> {
     let (gwei, rest) = amount.units.div_rem(U256::from(1_000_000_000_u64));
     if !rest.is_zero() {
         return Err(usage(format!(
-            "the beacon chain pays whole gwei, not {amount}: give --amount with a unit, such as 8eth"
+            "{amount} is not a whole number of gwei: pass --amount with a unit, such as 8eth"
         )));
     }
     Ok(gwei.saturating_to())

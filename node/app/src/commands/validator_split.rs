@@ -32,26 +32,25 @@ pub struct ValidatorSplitArgs {
     /// Ids of 4, 7, 10 or 13 operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub operators: Vec<OperatorId>,
-    /// A further committee; may be repeated. The validators are divided evenly among all committees
+    /// An additional committee; may be repeated. The validators are divided evenly among all committees
     #[arg(long, value_name = "ID,ID,..")]
     pub spread: Vec<String>,
-    /// EIP-2335 keystores, or folders of them (by name); they take consecutive nonces in this order
+    /// EIP-2335 keystores, or directories of keystores (sorted by name); they use consecutive nonces in this order
     #[arg(long, value_name = "FILE|FOLDER", num_args = 1.., required = true)]
     pub keystore: Vec<PathBuf>,
     /// File with the password of the keystores
     #[arg(long, value_name = "FILE")]
     pub password_file: PathBuf,
-    /// Nonce of the first validator, when other files of this owner are to be registered before this one. The owner's next nonce if
-    /// left out
+    /// Nonce of the first validator, if other files of this owner will be registered first. By default the owner's next nonce
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
-    /// The shares are for `capstan validator move`, so the owner may have the validators registered already
+    /// The shares are for `capstan validator move`, so the validators may already be registered by the owner
     #[arg(long)]
     pub moving: bool,
-    /// The version that the file states. The layout is the same, but each release of ssv-keys reads only its own
+    /// Version to write in the file. The layout is the same, but each ssv-keys release reads only its own version
     #[arg(long, value_name = "VERSION", default_value = VERSION, value_parser = ["v1.1.0", VERSION])]
     pub file_version: String,
-    /// The keyshares file to write. What takes more than one transaction is also written in numbered files beside it, one for each
+    /// The keyshares file to write. If several transactions are needed, one numbered file per transaction is also written
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
 }
@@ -99,8 +98,8 @@ impl fmt::Display for ValidatorsSplit {
             by_count(count, "it", "them")
         )?;
         match self.registrations_before {
-            0 => f.write_str("before anything else of this account")?,
-            before => write!(f, "after exactly {} of this account", plural(before, "other registration"))?,
+            0 => f.write_str("before any other registration by this account")?,
+            before => write!(f, "after exactly {} by this account", plural(before, "other registration"))?,
         }
         if self.batches.is_empty() {
             return Ok(());
@@ -108,8 +107,8 @@ impl fmt::Display for ValidatorsSplit {
         let count = self.batches.len();
         write!(
             f,
-            "\nThat takes {count} transactions, which `capstan validator register` makes of this file. For tools that take one transaction at a \
-             time, the same validators are in these files; register them in this order:"
+            "\nThis takes {count} transactions, which `capstan validator register` sends from this one file. For tools that \
+             send one transaction per file, the same validators are in these files; register them in this order:"
         )?;
         for BatchFile { file, validators, first_nonce } in &self.batches {
             write!(
@@ -146,10 +145,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
     let parts = batches::numbered(&args.out, counts.sum());
     if let Some(taken) = std::iter::once(&args.out).chain(&parts).find(|file| file.exists()) {
-        return Err(usage(format!(
-            "{} is there already: move it away or give another --out",
-            taken.display()
-        )));
+        return Err(usage(format!("{} already exists: move it away or use another --out", taken.display())));
     }
     let password = Arc::new(password::from_file(&args.password_file, out)?);
     let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();
@@ -185,7 +181,7 @@ fn committees(args: &ValidatorSplitArgs) -> anyhow::Result<Vec<Vec<OperatorId>>>
         })?)?;
         if all.contains(&ids) {
             return Err(usage(format!(
-                "committee {text} is named twice: each must differ in at least one operator"
+                "duplicate committee {text}: committees must differ in at least one operator"
             )));
         }
         all.push(ids);
@@ -212,6 +208,6 @@ mod tests {
         };
         let text = done.to_string();
         assert!(text.contains("1 validator in out.json: register it as"), "{text}");
-        assert!(text.contains("exactly 1 other registration of"), "{text}");
+        assert!(text.contains("exactly 1 other registration by"), "{text}");
     }
 }

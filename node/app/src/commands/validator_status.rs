@@ -12,7 +12,7 @@ use crate::output::Output;
 pub struct ValidatorStatusArgs {
     #[command(flatten)]
     chain: ChainArgs,
-    /// HTTP address of a beacon node of the network's chain
+    /// HTTP API of a beacon node
     #[arg(long, value_name = "URL")]
     beacon_url: String,
     #[command(flatten)]

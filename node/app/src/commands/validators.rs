@@ -13,13 +13,13 @@ use crate::output::Output;
 /// `capstan validators`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Asks the running node. The states:
-  ready            it has duties here
-  share_unusable   this operator's share of it cannot sign; the cause says which check failed
-  liquidated       its cluster is liquidated
-  not_yet_active   the beacon chain has not activated it, or no beacon node has told about it
-  exiting          it leaves the beacon chain, has left it, or was slashed
-  removed          it was assigned to this operator until lately
+Queries the running node. The states:
+  ready            this node performs the validator's duties
+  share_unusable   this operator's share cannot sign; the cause says which check failed
+  liquidated       the validator's cluster is liquidated
+  not_yet_active   not active on the beacon chain, or no beacon node has reported its status
+  exiting          exiting, exited or slashed
+  removed          recently removed from this operator
 
 Examples:
   capstan validators
@@ -27,25 +27,25 @@ Examples:
   capstan validators --validator 412345 --json
 
 Exit codes:
-  0 told   1 no node answers   2 command line or configuration
-  3 a node that does not answer holds the data folder")]
+  0 done   1 no node answers   2 command line or configuration
+  3 the data directory is locked by an unresponsive node")]
 pub struct ValidatorsArgs {
-    /// Only those in this state
+    /// Only validators in this state
     #[arg(long, value_name = "STATE", value_parser = PossibleValuesParser::new(VALIDATOR_STATES))]
     pub state: Option<String>,
-    /// Only this one, by number or public key
+    /// Only this validator, by index or public key
     #[arg(long, value_name = "INDEX|0xKEY")]
     pub validator: Option<String>,
-    /// Only those of this owner
+    /// Only validators of this owner
     #[arg(long, value_name = "0xADDRESS")]
     pub owner: Option<String>,
-    /// Only those whose committee has all of these operators
+    /// Only validators whose committee includes all of these operators
     #[arg(long, value_name = "1,2,..")]
     pub operators: Option<String>,
-    /// Only those with a greater key than this one: the `next` of the page before
+    /// Only validators whose public key sorts after this key: the `next` value of the previous page
     #[arg(long, value_name = "0xKEY")]
     pub after: Option<String>,
-    /// How many are listed at most, up to 1000
+    /// Maximum number of validators to list, up to 1000
     #[arg(long, value_name = "N", default_value_t = 100)]
     pub limit: usize,
     /// Which node

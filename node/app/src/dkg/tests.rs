@@ -255,7 +255,8 @@ async fn keys_are_made_signed_anew_and_given_to_others() {
     let words = format!("resign --operators 1,2,3,4 --first-nonce 40 {foreign}");
     let error = world.run(&words, OWNER, "none").await.unwrap_err().to_string();
     assert!(
-        error.contains("operator 1 refused, saying \"the owner 0x9d8A62") && error.contains("operator 4"),
+        error.contains("operator 1 refused the request: \"the owner 0x9d8A62")
+            && error.contains("operator 4"),
         "{error}"
     );
     assert!(!world.path("none").exists());
@@ -296,7 +297,7 @@ async fn certificates_are_checked_unless_told_otherwise_and_who_is_silent_is_nam
     let plain = execution_client().replace("http:", "https:");
     fs::write(&file, fs::read_to_string(&file).unwrap().replace(&nobody, &plain)).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
-    assert!(error.to_string().contains("this port has no TLS"), "{error}");
+    assert!(error.to_string().contains("this port does not use TLS"), "{error}");
     assert!(!world.path("none").exists());
 }
 
@@ -317,7 +318,7 @@ async fn an_operators_own_certificate_is_believed_when_it_is_given() {
     assert!(world.command(&ping("own.pem")).await.is_err(), "under another name");
     fs::copy(certificate("own.pem"), world.path("ca.pem")).unwrap();
     let error = world.run("init --operators 1,2,3,4 --first-nonce 0", OWNER, "none").await.unwrap_err();
-    assert!(error.to_string().contains("an address that the certificate names, or --insecure"), "{error}");
+    assert!(error.to_string().contains("an address that the certificate covers, or --insecure"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -36,7 +36,7 @@ impl Step {
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
-            Self::PreSignature => "partial signature before consensus",
+            Self::PreSignature => "pre-consensus partial signature",
             Self::Proposal => "proposal",
             Self::Prepare => "prepare",
             Self::Commit => "commit",

@@ -38,8 +38,7 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
         by_count.entry(count).or_default().push(operator);
     }
     if by_count.values().map(Vec::len).sum::<usize>() > NAMED {
-        sentences
-            .push("most other operators were missing: look at the peers and ports of this node".to_owned());
+        sentences.push("most other operators were missing: check this node's peers and ports".to_owned());
     } else {
         for (count, missing) in by_count.into_iter().rev() {
             let verb = if missing.len() == 1 { "was" } else { "were" };
@@ -54,9 +53,9 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
         let whole = records.iter().map(|record| record.slot).collect::<BTreeSet<_>>().len();
         let within = failed.iter().map(|record| record.slot).collect::<BTreeSet<_>>().len();
         if first == last && whole > 1 {
-            sentences.push(format!("all of them are in slot {first}"));
+            sentences.push(format!("all failures are in slot {first}"));
         } else if within.saturating_mul(4) <= whole && last.get().saturating_sub(first.get()) < 32 {
-            sentences.push(format!("all of them are in slots {first} to {last}"));
+            sentences.push(format!("all failures are in slots {first} to {last}"));
         }
     }
     sentences
@@ -88,7 +87,7 @@ mod tests {
             [
                 "operators 3 and 4 were missing in 4 of 4",
                 "in 4 of 4 a beacon node said: no head",
-                "all of them are in slot 41"
+                "all failures are in slot 41"
             ]
         );
     }

@@ -35,7 +35,7 @@ pub enum Validator {
 
 /// Text that names no validator.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("neither the number of a validator nor its public key (0x and 96 hex digits)")]
+#[error("expected a validator index or public key (0x and 96 hex digits)")]
 pub struct NoValidator;
 
 impl std::str::FromStr for Validator {
@@ -172,7 +172,7 @@ fn tally<'a>(
     let row = |(name, count): (&str, usize)| Count {
         name: name.to_owned(),
         count,
-        meaning: meaning(name).unwrap_or("This version of the program does not know it."),
+        meaning: meaning(name).unwrap_or("Unknown to this version of Capstan."),
     };
     let mut rows: Vec<Count> = counts.into_iter().map(row).collect();
     rows.sort_by_key(|row| std::cmp::Reverse(row.count));
@@ -184,10 +184,10 @@ impl Display for Digest {
         writeln!(f, "slots {} to {}, from {}", self.from_slot, self.to_slot, self.source)?;
         let Self { submitted, failed, running, not_selected, included, .. } = self;
         writeln!(f, "{}: {submitted} submitted, {failed} failed, {running} running", duties(self.scheduled))?;
-        writeln!(f, "{included} seen in a block; {not_selected} more were not selected to aggregate")?;
+        writeln!(f, "{included} included in a block; {not_selected} more were not selected to aggregate")?;
         write_counts(f, "why duties failed", &self.reasons)?;
         if !self.common.is_empty() {
-            writeln!(f, "\nwhat they have in common")?;
+            writeln!(f, "\nwhat the failures have in common")?;
         }
         for sentence in &self.common {
             writeln!(f, "  {sentence}")?;
@@ -203,9 +203,9 @@ impl Display for Digest {
             writeln!(f, "{}", row.collect::<Vec<_>>().join("  ").trim_end())?;
         }
         if self.left_out > 0 {
-            writeln!(f, "{} older ones are not shown: --limit says how many are", self.left_out)?;
+            writeln!(f, "{} older duties are not shown: raise --limit to see more", self.left_out)?;
         }
-        writeln!(f, "`capstan duty SLOT` tells what happened to one")
+        writeln!(f, "`capstan duty SLOT` shows the details of a duty")
     }
 }
 

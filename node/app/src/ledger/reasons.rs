@@ -16,10 +16,10 @@ pub fn page() -> String {
 <!-- Written from `duty::FailureReason` and `duty::Warning`. After a change there: {COMMAND} -->
 
 Every duty that this node scheduled ends once: submitted, failed with a reason, or not selected (there was nothing to do). The same names
-stand in `/v1/duties` (`reason`, `room`, `warnings`), in `/metrics` (`capstan_duties_ended_total`, `capstan_duty_warnings_total`), in the log, and
-here. `capstan duty SLOT` tells what happened to the duties of one slot, with the operators' names.
+appear in `/v1/duties` (`reason`, `room`, `warnings`), in `/metrics` (`capstan_duties_ended_total`, `capstan_duty_warnings_total`), in the log, and
+here. `capstan duty SLOT` shows what happened to the duties of one slot, with the operators' names.
 
-## The phases of a duty, in their order
+## The phases of a duty, in order
 
 | Phase (`room` in the API) | What happens there |
 |---|---|
@@ -44,9 +44,9 @@ here. `capstan duty SLOT` tells what happened to the duties of one slot, with th
     page += "
 ## Warnings
 
-A beacon node took what was signed, and yet not all went well on the chain. Every block is looked at once for what came of the duties; an epoch
-after its slot a duty's account is closed. Aggregates, contributions and registrations cannot be seen in blocks. The last four are about this
-node, and stand beside any outcome.
+A warning means that a beacon node accepted the signed duty, but the result on chain was not ideal. The node checks each block once for its
+duties, and closes a duty's record one epoch after its slot. Aggregates, contributions and registrations cannot be seen in blocks. The last four
+warnings are about this node, and can accompany any outcome.
 
 | Warning | What happened | What to do |
 |---|---|---|

@@ -137,7 +137,7 @@ fn write_group(f: &mut fmt::Formatter<'_>, group: &[&ExplainedDuty]) -> fmt::Res
     let validators = named("validator", group.iter().map(|explained| explained.record.validator_index));
     writeln!(f, "{} of {validators}{}: {}", duty(record.role), committee(record), ending(record))?;
     if record.outcome == Outcome::NotSelected {
-        return writeln!(f, "  Nothing was to be done: the selection proof chose other validators.");
+        return writeln!(f, "  Nothing to do: the validator was not selected to aggregate.");
     }
     if let Some(meaning) = first.meaning {
         writeln!(f, "  {meaning}")?;
@@ -177,7 +177,7 @@ fn ending(record: &DutyRecord) -> String {
             None => "submitted".to_owned(),
         },
         Outcome::Failed => {
-            let reason = record.reason.as_deref().unwrap_or("for a reason that was not noted");
+            let reason = record.reason.as_deref().unwrap_or("reason not recorded");
             let phase = record.room.as_deref().unwrap_or_default();
             let phase = DutyPhase::ALL.into_iter().find(|known| known.name() == phase);
             match phase {
@@ -203,7 +203,7 @@ fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
         };
         let judged: Vec<String> = parts.iter().filter_map(right).collect();
         let judged = if judged.is_empty() { String::new() } else { format!("; {}", judged.join(", ")) };
-        writeln!(f, "  It is in the block of slot {}{distance}{judged}.", included.slot)?;
+        writeln!(f, "  Included in the block at slot {}{distance}{judged}.", included.slot)?;
     }
     if record.outcome == Outcome::Submitted
         && record.included.is_none()
@@ -212,7 +212,7 @@ fn chain(f: &mut fmt::Formatter<'_>, record: &DutyRecord) -> fmt::Result {
     {
         writeln!(
             f,
-            "  It was not seen in a block so far; blocks are looked at for an epoch, while the node runs."
+            "  Not seen in a block so far; the node checks blocks for one epoch, while it is running."
         )?;
     }
     for warning in record.warnings.iter().filter_map(|name| Warning::from_name(name)) {
@@ -283,11 +283,11 @@ fn wrong(record: &DutyRecord) -> Vec<String> {
     let mut lines = Vec::new();
     if !record.bad_partial_signatures.is_empty() {
         let who = operators(&record.bad_partial_signatures);
-        lines.push(format!("{who}: partial signatures that do not verify"));
+        lines.push(format!("{who}: invalid partial signatures"));
     }
     if !record.disagreeing.is_empty() {
         let who = operators(&record.disagreeing);
-        lines.push(format!("{who}: signed something else than this node before consensus"));
+        lines.push(format!("{who}: signed different pre-consensus data than this node"));
     }
     lines
 }
@@ -304,9 +304,9 @@ fn own(record: &DutyRecord) -> Vec<String> {
     };
     let own_step = |step: Step| record.own_operator.and_then(|own| step.times(record).get(&own).copied());
     at(micros.start, format!("started{cause}"));
-    at(own_step(Step::PreSignature), "sent its partial signature before consensus".to_owned());
-    at(micros.pre_quorum, "had a quorum of them".to_owned());
-    at(micros.data, "had the answer of its beacon node".to_owned());
+    at(own_step(Step::PreSignature), "sent its pre-consensus partial signature".to_owned());
+    at(micros.pre_quorum, "had a quorum of pre-consensus signatures".to_owned());
+    at(micros.data, "received duty data from its beacon node".to_owned());
     for (round, span) in record.rounds.iter().skip(1) {
         at(Some(span.start), format!("entered round {round}"));
     }
@@ -317,14 +317,14 @@ fn own(record: &DutyRecord) -> Vec<String> {
     };
     at(micros.proposal, proposal);
     at(own_step(Step::Prepare), "sent its prepare".to_owned());
-    at(record.prepared_at(), "had prepares of a quorum".to_owned());
+    at(record.prepared_at(), "had a quorum of prepares".to_owned());
     at(own_step(Step::Commit), "sent its commit".to_owned());
     at(micros.decided, format!("saw the committee decide{}", in_round(record)));
     at(own_step(Step::PostSignature), "sent its partial signature".to_owned());
     at(micros.post_quorum, "had a quorum of partial signatures".to_owned());
-    at(micros.submit_start, "handed the signed object to its beacon nodes".to_owned());
-    at(micros.submitted, "had the answer that it was taken".to_owned());
-    at(micros.included, "saw it in a block".to_owned());
+    at(micros.submit_start, "submitted the signed object to its beacon nodes".to_owned());
+    at(micros.submitted, "had the submission accepted".to_owned());
+    at(micros.included, "saw the duty included in a block".to_owned());
     if steps.is_empty() && record.outcome == Outcome::Failed {
         return vec!["nothing: the duty was not started".to_owned()];
     }
@@ -341,7 +341,7 @@ fn to_do(explained: &ExplainedDuty) -> Vec<String> {
     let (record, own) = (&explained.record, explained.record.own_operator);
     let is_alone = record.operators.iter().all(|other| Some(*other) == own || !record.heard.any_of(*other));
     if record.outcome == Outcome::Failed && is_alone && record.micros.start.is_some() && own.is_some() {
-        lines.push("No other operator was heard: this node is likely to be cut off. Look at peers in /v1/status first.".to_owned());
+        lines.push("No other operator was heard: this node is probably disconnected. Check peers in /v1/status first.".to_owned());
     }
     if explained.account.late.iter().any(|late| Some(late.operator) == own) {
         let slow = match (record.micros.start, record.micros.data) {
@@ -349,7 +349,7 @@ fn to_do(explained: &ExplainedDuty) -> Vec<String> {
             _ => 0,
         };
         lines.push(format!(
-            "This node itself was late: its beacon node took {} to answer. Look at that node, at this machine's clock and at its load.",
+            "This node was late: its beacon node took {} to answer. Check the beacon node, and this machine's clock and load.",
             seconds(slow)
         ));
     }

@@ -23,14 +23,14 @@ const USUAL: &str = "http://127.0.0.1:16000";
 /// Which node.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PlaceArgs {
-    /// Configuration of the node: its interface is asked, or its journal read if it does not run
-    #[arg(long, value_name = "FILE", help_heading = "Which node")]
+    /// Configuration of the node: queries the node's API, or reads its journal if the node is stopped
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
     pub config: Option<PathBuf>,
-    /// Interface of a running node [default: http://127.0.0.1:16000]
-    #[arg(long, value_name = "URL", help_heading = "Which node", conflicts_with = "data_dir")]
+    /// API URL of a running node [default: http://127.0.0.1:16000]
+    #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with = "data_dir")]
     pub api_url: Option<String>,
-    /// Folder of the databases of a stopped node
-    #[arg(long, value_name = "DIR", help_heading = "Which node")]
+    /// Data directory of a stopped node
+    #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
@@ -84,18 +84,18 @@ impl Source {
                     Self::journal(&folder, out)
                 }
             },
-            (Some(url), _) => Self::node(&url).await.context(
-                "name a running node with --api-url or --config, or the folder of a stopped one with --data-dir",
-            ),
+            (Some(url), _) => Self::node(&url)
+                .await
+                .context("pass --api-url or --config for a running node, or --data-dir for a stopped node"),
             (None, Some(folder)) => Self::journal(&folder, out),
-            (None, None) => Err(usage("which node? --config, --api-url or --data-dir says")),
+            (None, None) => Err(usage("no node specified: pass --config, --api-url or --data-dir")),
         }
     }
 
     /// The node's API, whether it answers at the moment or not.
     pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
         let (url, _) = place.resolve()?;
-        Self::at(&url.ok_or_else(|| usage("this needs a running node: name it with --api-url or --config"))?)
+        Self::at(&url.ok_or_else(|| usage("this command needs a running node: pass --api-url or --config"))?)
     }
 
     /// As [`Self::running`], for a configuration that is loaded already.
@@ -111,7 +111,7 @@ impl Source {
 
     fn at(url: &str) -> anyhow::Result<Self> {
         let url = api_client::parse_url(url)
-            .map_err(|_| usage("--api-url is not an address (http://HOST:PORT)"))?;
+            .map_err(|_| usage("--api-url is not a valid URL (http://HOST:PORT)"))?;
         Ok(Self::Node { client: Client::of_own_node(url, MAX_ANSWER)? })
     }
 
@@ -123,10 +123,10 @@ impl Source {
                 Ok(Self::Journal { log, folder: folder.to_owned() })
             }
             Err(LogError::Store(error @ StoreError::Missing { .. })) => {
-                Err(usage(format!("there is no duty journal in {shown}: {error}")))
+                Err(usage(format!("no duty journal in {shown}: {error}")))
             }
             Err(LogError::Store(StoreError::InUse { .. })) => Err(decide(format!(
-                "a node is running on {shown}: ask it (--api-url, or the api settings of --config), or stop it"
+                "a node is running on {shown}: query its API (--api-url, or the api settings in --config), or stop the node"
             ))),
             Err(error) => Err(error.into()),
         }
@@ -184,9 +184,7 @@ impl Source {
     /// The node does not answer, or does not run.
     pub async fn validators(&self, query: &[(&str, Option<String>)]) -> anyhow::Result<api::Validators> {
         if matches!(self, Self::Journal { .. }) {
-            return Err(usage(
-                "only a running node knows how its validators stand: start it, or name it with --api-url",
-            ));
+            return Err(usage("validator states need a running node: start the node, or pass --api-url"));
         }
         self.send(Method::GET, "/v1/validators", |request| request.query(query)).await
     }
@@ -197,7 +195,7 @@ impl Source {
     /// It does not answer, or this is a journal.
     pub async fn status(&self) -> anyhow::Result<api::Status> {
         if matches!(self, Self::Journal { .. }) {
-            return Err(usage("only a running node tells its status: start it, or name it with --api-url"));
+            return Err(usage("status needs a running node: start the node, or pass --api-url"));
         }
         self.ask("/v1/status").await
     }
@@ -214,7 +212,9 @@ impl Source {
         path: &str,
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> anyhow::Result<T> {
-        let Self::Node { client } = self else { anyhow::bail!("a journal answers no questions") };
+        let Self::Node { client } = self else {
+            anyhow::bail!("this request needs a running node, not a journal")
+        };
         Ok(client.send(method, path, complete).await?)
     }
 }

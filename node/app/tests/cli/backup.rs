@@ -38,7 +38,7 @@ fn an_empty_machine_gets_everything_but_the_password_and_a_newer_history_is_kept
     assert!(kept["target"] == 21 && kept["armed"] == true, "{kept}");
 
     let refused = place(nowhere()).run(&restore);
-    assert!(refused.code == 3 && refused.stderr.contains("another operator"), "{}", refused.stderr);
+    assert!(refused.code == 3 && refused.stderr.contains("a different operator"), "{}", refused.stderr);
 }
 
 /// Gives the folder a registry with a share that was armed in the history as it is now.
@@ -72,7 +72,8 @@ fn a_history_that_is_not_the_registrys_is_neither_saved_nor_begun_anew() {
         );
     };
     let backup = ["backup", "--data-dir", "data", "--out", "bad.tar"];
-    for (copy, cause) in [("older.redb", "is older"), ("other/history.redb", "is another one")] {
+    for (copy, cause) in [("older.redb", "is older"), ("other/history.redb", "is not the database in which")]
+    {
         fs::remove_file(data.join("history.lock")).unwrap();
         fs::copy(place.path(copy), &history).unwrap();
         refuses(&backup, cause);
@@ -200,8 +201,8 @@ fn an_import_says_if_no_node_has_run_in_the_folder() {
     let import =
         |folder| place.run(&["history", "import", "history.json", "--new", "--data-dir", folder]).stdout;
     let said = import("dtaa");
-    assert!(said.contains(&format!("made the new folder {}", place.path("dtaa").display())), "{said}");
-    assert!(import("dtaa").contains("no node has signed"));
+    assert!(said.contains(&format!("created the new directory {}", place.path("dtaa").display())), "{said}");
+    assert!(import("dtaa").contains("no node has ever signed"));
     assert!(!import("data").contains("WARNING"));
 }
 

@@ -160,7 +160,7 @@ fn the_validators_of_a_running_node_are_listed_with_their_states() {
     assert!(wrong.code == 1 && wrong.stderr.contains("1 to 1000"), "{}", wrong.stderr);
     journal(&place.path("data"));
     let stopped = place.run(&["validators", "--data-dir", "data"]);
-    assert!(stopped.code == 2 && stopped.stderr.contains("only a running node"), "{}", stopped.stderr);
+    assert!(stopped.code == 2 && stopped.stderr.contains("need a running node"), "{}", stopped.stderr);
 }
 
 #[test]
@@ -209,21 +209,25 @@ fn what_cannot_be_told_says_why() {
             assert!(ended.stderr.contains(words), "{words} in {}", ended.stderr);
         }
     };
-    failing(&["duty", "45", "--data-dir", "data"], 1, &["no duty in slot 45"]);
-    failing(&["duty", "51", "--data-dir", "data"], 1, &["the newest slot is 50"]);
-    failing(&["duty", "50", "--validator", "9", "--data-dir", "data"], 1, &["none of that validator"]);
+    failing(&["duty", "45", "--data-dir", "data"], 1, &["no duties for slot 45"]);
+    failing(&["duty", "51", "--data-dir", "data"], 1, &["the latest slot is 50"]);
+    failing(&["duty", "50", "--validator", "9", "--data-dir", "data"], 1, &["none for that validator"]);
     failing(&["duty", "50", "--data-dir", "absent"], 2, &["no duty journal in absent"]);
     assert!(!place.path("absent").exists(), "looking creates nothing");
-    failing(&["duty", "50", "--validator", "x", "--data-dir", "data"], 2, &["neither the number"]);
+    failing(&["duty", "50", "--validator", "x", "--data-dir", "data"], 2, &["expected a validator index"]);
     failing(&["duties", "--role", "x", "--data-dir", "data"], 2, &["sync_committee_contribution"]);
     failing(&["duties", "--from-slot", "51", "--data-dir", "data"], 2, &["after the last slot, 50"]);
-    failing(&["duties", "--from-slot", "0", "--to-slot", "9000", "--data-dir", "data"], 2, &["ask in parts"]);
+    failing(
+        &["duties", "--from-slot", "0", "--to-slot", "9000", "--data-dir", "data"],
+        2,
+        &["split the range"],
+    );
     failing(
         &["duty", "50", "--api-url", nowhere()],
         1,
         &["--data-dir", &format!("no node answers at {}", nowhere())],
     );
-    failing(&["duty", "50", "--api-url", "nonsense"], 2, &["is not an address"]);
+    failing(&["duty", "50", "--api-url", "nonsense"], 2, &["is not a valid URL"]);
     let _running = DutyLog::open(&place.path("data")).unwrap();
     failing(&["duty", "50", "--data-dir", "data"], 3, &["a node is running on data"]);
 }

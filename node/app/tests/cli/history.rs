@@ -120,7 +120,10 @@ fn a_running_node_a_missing_folder_and_damage_are_told_apart() {
     let place = Place::new();
     let absent = place.run(&["history", "show", "--data-dir", "data"]);
     assert_eq!(absent.code, 2);
-    assert!(absent.stderr.contains("--data-dir data") && absent.stderr.contains("no history database"));
+    assert!(
+        absent.stderr.contains("--data-dir data")
+            && absent.stderr.contains("no slashing protection database")
+    );
     assert!(!place.path("data").exists(), "looking creates nothing");
 
     let share = signed(&place.path("data"), 7, &[20]);

@@ -141,8 +141,10 @@ fn the_history_of_a_whole_validator_comes_with_a_warning() {
     place.write("whole.json", &document.to_string(), 0o644);
     let ended = place.run(&["history", "import", "--data-dir", "data", "whole.json"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    assert!(ended.stdout.contains("marks of 0 shares"), "{}", ended.stdout);
-    assert!(ended.stdout.contains("whole validators") && ended.stdout.contains("stop it for good"));
+    assert!(ended.stdout.contains("watermarks of 0 shares"), "{}", ended.stdout);
+    assert!(
+        ended.stdout.contains("whole validators") && ended.stdout.contains("stop that client permanently")
+    );
 }
 
 /// The node's settings take them like this, so the commands must too.

@@ -50,12 +50,12 @@ fn what_cannot_be_done_says_why() {
     };
     failing(&["digest", "--data-dir", "data"], 2, "data");
     failing(&["digest", "--api-url", &url], 1, &url);
-    failing(&["digest", "--block", "7"], 2, "which node?");
+    failing(&["digest", "--block", "7"], 2, "no node specified");
     failing(&["snapshot", "--data-dir", "data", "--out", "x"], 2, "data");
     assert!(!place.path("data").exists(), "looking creates nothing");
     let verify = ["verify", "--snapshot", "one.registry", "--execution-url"];
-    failing(&[&verify[..], &[&url, "--network", "mainnet"]].concat(), 2, "not of network mainnet");
-    failing(&[&verify[..], &["nonsense", "--network", "network.toml"]].concat(), 2, "not an address");
+    failing(&[&verify[..], &[&url, "--network", "mainnet"]].concat(), 2, "expected network mainnet");
+    failing(&[&verify[..], &["nonsense", "--network", "network.toml"]].concat(), 2, "not a valid URL");
     let low = start_chain(1, 7);
     failing(&[&verify[..], &[&low, "--network", "network.toml"]].concat(), 1, "newest block there is 7");
     failing(&["verify", "--snapshot", "network.toml", "--execution-url", &url], 2, "no snapshot");
@@ -84,7 +84,7 @@ fn a_new_node_begins_from_a_snapshot_of_its_own_network() {
     // A link to itself fails the lookup for root too.
     std::os::unix::fs::symlink("registry", place.path("data/registry")).unwrap();
     let failed = place.run(&restore);
-    assert!(failed.code == 1 && failed.stderr.contains("data: check the folder"), "{}", failed.stderr);
+    assert!(failed.code == 1 && failed.stderr.contains("data: check the directory"), "{}", failed.stderr);
     assert!(
         failed.stderr.contains("symbolic links"),
         "the lookup failed, not a later step: {}",

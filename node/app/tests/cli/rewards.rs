@@ -95,11 +95,11 @@ fn a_long_time_is_asked_for_in_parts_and_unknown_epochs_are_in_no_sum() {
     );
     assert!(text.contains("1 of 3 epochs") && text.contains("not_decided  0.000000026"), "{text}");
     assert!(
-        text.contains("would have paid 0.000000140 ETH") && text.contains("value is unknown: 2"),
+        text.contains("would have paid 0.000000140 ETH") && text.contains("unknown payload value: 2"),
         "{text}"
     );
     assert!(run(&url, "--operator 7").1.contains("no rewards are known"));
-    assert!(run(&url, "--from-epoch 601").1.contains("can be known yet"));
+    assert!(run(&url, "--from-epoch 601").1.contains("are not available yet"));
     assert_eq!([run(&url, "--owner 0x12").0, run(&url, "--csv --json").0], [1, 2]);
 }
 

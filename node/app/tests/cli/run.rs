@@ -107,7 +107,7 @@ fn the_check_names_the_cause_once_and_then_the_remedy() {
     let (_, report) = check(&place(&node::start()), &[]);
     let detail = finding(&report, "execution client")["detail"].as_str().unwrap();
     assert_eq!(detail.matches("Connection refused").count(), 1, "{detail}");
-    assert!(detail.contains("Check that it is running"), "{detail}");
+    assert!(detail.contains("Check that the client is running"), "{detail}");
     assert!(detail.ends_with("execution.urls in the configuration)"), "{detail}");
 }
 

@@ -21,7 +21,7 @@ fn half_a_standby_section_is_refused_with_what_it_lacks() {
         (format!("{tls}cert_file = \"own.pem\""), "needs standby.key_file"),
         (format!("{tls}ca_file = \"network.toml\""), "holds no PEM certificate"),
         (tls.replace("//", "//user:secret@"), "takes no user or password"),
-        (tls, "has no signing history"),
+        (tls, "has no slashing protection database"),
     ] {
         place.write("capstan.toml", &format!("{alone}[standby]\n{section}\n"), 0o644);
         let ended = place.run(&["standby", "init", "--config", "capstan.toml"]);

@@ -80,5 +80,5 @@ async fn the_chain_knows_the_operators_and_takes_their_keys() {
     let file = world.path("operators.json");
     let words = format!("init --operators 1,2,3,4 --operators-file {}", file.display());
     let error = run(&world, &words, "none").await.unwrap_err().to_string();
-    assert!(error.contains("operator 2 has another key on the chain than in the file"), "{error}");
+    assert!(error.contains("the key of operator 2 in the file differs from its key on chain"), "{error}");
 }

@@ -25,11 +25,11 @@ async fn the_wrong_chain_or_contract_is_for_a_person_to_decide() {
     expect(world.chain().open().await, "is on chain 31337, but network local is on chain 1", Exit::Decide);
     world.write("network.toml", &network_file(31337, 3), 0o644);
     world.anvil.place(&[]);
-    expect(world.chain().open().await, &format!("there is no contract at {CONTRACT}"), Exit::Decide);
+    expect(world.chain().open().await, &format!("no contract at {CONTRACT}"), Exit::Decide);
     // One that answers nothing, and one that reverts.
     for code in [&[0x00][..], &[0x5f, 0x5f, 0xfd]] {
         world.anvil.place(code);
-        expect(world.chain().open().await, "is not a registry this program knows", Exit::Decide);
+        expect(world.chain().open().await, "is not a supported SSV registry", Exit::Decide);
     }
 }
 
@@ -105,16 +105,16 @@ async fn keystores_and_operators_that_cannot_be_used_are_named() {
         |keystores: &'static [&'static str], ids: &'static [u64]| world.split(keystores, ids, "out.json");
     expect(split(&["1.json"], &[1, 2, 3, 9]).await, "operator 9 is not registered", Exit::Failed);
     expect(split(&["1.json"], &[1, 2, 3]).await, "4, 7, 10 or 13 operators, not 3", Exit::Usage);
-    expect(split(&["1.json", "copy.json"], &[1, 2, 3, 4]).await, "hold the same key", Exit::Failed);
+    expect(split(&["1.json", "copy.json"], &[1, 2, 3, 4]).await, "duplicate key in", Exit::Failed);
     expect(split(&["broken.json"], &[1, 2, 3, 4]).await, "broken.json", Exit::Usage);
-    expect(split(&["empty"], &[1, 2, 3, 4]).await, "no keystore (EIP-2335) in folder", Exit::Usage);
+    expect(split(&["empty"], &[1, 2, 3, 4]).await, "no keystore (EIP-2335) found in directory", Exit::Usage);
     world.write("password", "wrong", 0o600);
     expect(split(&["1.json"], &[1, 2, 3, 4]).await, "1.json: wrong password", Exit::Usage);
     assert!(!world.path("out.json").exists());
 
     world.write("password", PASSWORD, 0o600);
     world.split(&["1.json"], &four, "out.json").await.unwrap();
-    expect(world.split(&["1.json"], &four, "out.json").await, "out.json is there already", Exit::Usage);
+    expect(world.split(&["1.json"], &four, "out.json").await, "out.json already exists", Exit::Usage);
     world.register("out.json").await.unwrap();
     expect(world.split(&["1.json"], &four, "new.json").await, "is already registered by", Exit::Failed);
 }
@@ -131,11 +131,7 @@ async fn operators_that_left_or_never_had_a_key_are_named() {
     world.keystore("1.json", 1);
     let split = |ids: &'static [u64]| world.split(&["1.json"], ids, "out.json");
     expect(split(&[1, 2, 3, 4]).await, "operator 2 was removed", Exit::Failed);
-    expect(
-        split(&[1, 3, 4, 5]).await,
-        "operator 5 registered something that is not an RSA-2048",
-        Exit::Failed,
-    );
+    expect(split(&[1, 3, 4, 5]).await, "the registered key of operator 5 is not an RSA-2048", Exit::Failed);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -150,14 +146,14 @@ async fn shares_of_another_owner_or_nonce_are_not_registered() {
     stranger.send = world.signed_by(2);
     expect(
         validator_register::register_all(&stranger, OUT).await,
-        "but the signer key is that of",
+        "but the signer key belongs to",
         Exit::Failed,
     );
     world.register("one.json").await.unwrap();
     expect(world.register("two.json").await, "signed for nonce 0", Exit::Failed);
     let text = std::fs::read_to_string(world.path("two.json")).unwrap();
     world.write("forged.json", &text.replace("\"ownerNonce\": 0", "\"ownerNonce\": 1"), 0o600);
-    expect(world.register("forged.json").await, "the signature is not the validator's", Exit::Failed);
+    expect(world.register("forged.json").await, "invalid validator signature", Exit::Failed);
 }
 
 /// Whoever signs elsewhere learns before it is paid for that the registry would refuse.
@@ -191,7 +187,7 @@ async fn key_shares_for_another_key_than_an_operators_own_are_not_registered() {
     world.write("keyshares.json", &file.to_string(), 0o644);
     let before = world.rpc().await.block_number().await.unwrap();
     let refused = world.register("keyshares.json").await;
-    expect(refused, "has another key for operator 3 than the contract", Exit::Failed);
+    expect(refused, "has a key for operator 3 that differs from the registered key", Exit::Failed);
     assert_eq!(world.rpc().await.block_number().await.unwrap(), before, "nothing was sent");
 }
 
@@ -209,7 +205,7 @@ async fn an_operator_that_nodes_ignore_gets_no_shares() {
     let registry = world.registry().await;
     world.sender(&registry, 0, std::time::Duration::from_secs(60)).await.send(CONTRACT, call).await.unwrap();
     world.keystore("key", 1);
-    expect(world.split(&["key"], &[2, 3, 4, 5], "out").await, "operator 5 is ignored by nodes", Exit::Failed);
+    expect(world.split(&["key"], &[2, 3, 4, 5], "out").await, "nodes ignore operator 5", Exit::Failed);
 
     // The client's index has lost the operator that was there first.
     world.behind_a_faulty_client().omitted.store(1, std::sync::atomic::Ordering::SeqCst);

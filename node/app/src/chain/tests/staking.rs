@@ -126,7 +126,7 @@ async fn clusters_may_alternate_in_one_file() {
     let first = validator_register::register_all(&shown, OUT).await.unwrap();
     let sizes: Vec<_> = first.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
     assert_eq!((sizes, first.bulk.remaining), (vec![2, 1], 1));
-    assert!(first.to_string().contains("1 validator is left"), "{first}");
+    assert!(first.to_string().contains("1 validator remains"), "{first}");
 
     let done = validator_register::register_all(&args, OUT).await.unwrap();
     let sizes: Vec<_> = done.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
@@ -154,7 +154,7 @@ async fn two_files_can_be_split_before_the_first_is_registered() {
     assert!(split.to_string().contains("after exactly 2 other registrations"), "{split}");
 
     let early = format!("{:#}", world.register("second.json").await.unwrap_err());
-    assert!(early.contains("Register the 2 validators with the nonces before it first"), "{early}");
+    assert!(early.contains("First register the 2 validators with the preceding nonces"), "{early}");
     world.register("first.json").await.unwrap();
     world.register("second.json").await.unwrap();
     for (nonce, (public_key, shares)) in (0..).zip(added(&world).await) {
@@ -166,7 +166,7 @@ async fn two_files_can_be_split_before_the_first_is_registered() {
     let mut used = world.split_args(&["3.json"], &FOUR, "third.json");
     used.first_nonce = Some(2);
     let used = validator_split::split(&used, OUT).await.unwrap_err().to_string();
-    assert!(used.contains("--first-nonce 2 was used already: the owner's next nonce is 3"), "{used}");
+    assert!(used.contains("--first-nonce 2 is already used: the owner's next nonce is 3"), "{used}");
 }
 
 /// A nonce that was counted too low makes nodes refuse validators that were paid for.
@@ -251,7 +251,9 @@ async fn validators_are_spread_over_committees_with_consecutive_nonces() {
     (1..=3).for_each(|number| world.keystore(&number.to_string(), number));
     let mut args = world.split_args(&["1", "2", "3"], &FOUR, "all.json");
     args.spread = vec!["4,3,2,1".to_owned()];
-    assert!(validator_split::split(&args, OUT).await.unwrap_err().to_string().contains("named twice"));
+    assert!(
+        validator_split::split(&args, OUT).await.unwrap_err().to_string().contains("duplicate committee")
+    );
     (args.spread, args.file_version) = (vec!["5,1,2,3".to_owned()], "v1.1.0".to_owned());
     let split = validator_split::split(&args, OUT).await.unwrap();
     let places: Vec<_> =

@@ -92,7 +92,7 @@ fn is_litter(name: &Path) -> bool {
 
 /// The name that an extension gives the next member, if any.
 fn long_name(entry: &mut tar::Entry<'_, impl Read>) -> anyhow::Result<Option<PathBuf>> {
-    ensure!(entry.size() <= MAX_EXTENSION, "a name in it is too long");
+    ensure!(entry.size() <= MAX_EXTENSION, "an entry name is too long");
     let path = |bytes: &[u8]| PathBuf::from(OsStr::from_bytes(bytes.strip_suffix(b"\0").unwrap_or(bytes)));
     if let Some(attributes) = entry.pax_extensions()? {
         return Ok(attributes
@@ -113,49 +113,53 @@ impl Archive {
         archive.verify().map_err(|error| {
             // The tar library quotes the bytes that it cannot read.
             let why = if error.is::<io::Error>() {
-                "it is no whole, uncompressed tar file: copy it again".to_owned()
+                "truncated, or not an uncompressed tar file: copy it again".to_owned()
             } else {
                 error.to_string()
             };
-            usage(format!("{shown} is not a usable file of `capstan backup`: {why}"))
+            usage(format!("{shown} is not a valid Capstan backup: {why}"))
         })?;
         Ok(archive)
     }
 
     fn verify(&mut self) -> anyhow::Result<()> {
-        const PACK: &str = "`tar -cf backup.tar -C FOLDER .`";
-        ensure!(!self.file.metadata()?.is_dir(), "it is a folder: pack an unpacked backup with {PACK}");
+        const PACK: &str = "`tar -cf backup.tar -C DIR .`";
+        ensure!(!self.file.metadata()?.is_dir(), "found a directory: repack an extracted backup with {PACK}");
         let mut start = Vec::new();
         (&self.file).take(16).read_to_end(&mut start)?;
         if let Some(packer) = common::text::packer(&start) {
             bail!(
-                "it is packed with {packer}: unpack it, and if that gives no tar file, pack what it gives with {PACK}"
+                "compressed with {packer}: decompress it, and if the result is not a tar file, repack the contents with {PACK}"
             );
         }
         let mut found = BTreeMap::new();
         self.each(|name, mut content| {
-            ensure!(found.len() < MAX_MEMBERS, "it has too many files");
-            ensure!(found.insert(name.to_owned(), sha256(&mut content)?).is_none(), "it has {name:?} twice");
+            ensure!(found.len() < MAX_MEMBERS, "too many files");
+            ensure!(
+                found.insert(name.to_owned(), sha256(&mut content)?).is_none(),
+                "duplicate entry {name:?}"
+            );
             Ok(())
         })?;
         let manifest =
             found.keys().filter(|name| name.ends_with(MANIFEST)).min_by_key(|name| name.iter().count());
         self.root = manifest.and_then(|name| name.parent()).unwrap_or(Path::new("")).to_owned();
-        let manifest = self.read(MANIFEST)?.context("its manifest is missing: copy it again, and whole")?;
+        let manifest =
+            self.read(MANIFEST)?.context("the manifest is missing: copy the complete file again")?;
         let manifest: Manifest = serde_json::from_slice(&manifest)?;
-        ensure!(manifest.format == FORMAT, "it has format {}, which needs a newer Capstan", manifest.format);
+        ensure!(manifest.format == FORMAT, "backup format {} needs a newer Capstan", manifest.format);
         found.remove(&self.root.join(MANIFEST));
         // What lay in a database's folder was saved with it.
         for (name, sum) in manifest.sha256.iter().filter(|(name, _)| !is_litter(name)) {
             let found = found.remove(&self.root.join(name));
-            ensure!(found.is_some(), "it is damaged, {name:?} is missing: take another copy");
+            ensure!(found.is_some(), "corrupt archive, {name:?} is missing: use another copy");
             ensure!(
                 found.as_ref() == Some(sum),
-                "it is damaged, the checksum of {name:?} does not match: take another copy"
+                "corrupt archive, checksum mismatch for {name:?}: use another copy"
             );
         }
         match found.keys().next() {
-            Some(name) => bail!("{name:?} does not belong in it: pack it again without"),
+            Some(name) => bail!("unexpected entry {name:?}: repack the backup without it"),
             None => Ok(()),
         }
     }
@@ -177,7 +181,7 @@ impl Archive {
                 continue;
             }
             let stays_inside = name.components().all(|part| matches!(part, Component::Normal(_)));
-            ensure!(stays_inside && kind.is_file(), "{name:?} does not belong in it");
+            ensure!(stays_inside && kind.is_file(), "unexpected entry {name:?}");
             visit(name.strip_prefix(&self.root).unwrap_or(&name), &mut entry)?;
         }
         Ok(())

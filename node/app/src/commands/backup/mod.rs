@@ -43,7 +43,8 @@ fn unsaved_files(loaded: &Loaded) -> impl Iterator<Item = PathBuf> {
 
 /// Whether there is such a file. A lookup that fails is an error, so that nothing is left out or left unchecked because of it.
 fn exists(path: &Path) -> anyhow::Result<bool> {
-    path.try_exists().with_context(|| format!("cannot read {}: check it and its permissions", path.display()))
+    path.try_exists()
+        .with_context(|| format!("cannot read {}: check the path and its permissions", path.display()))
 }
 
 /// A private folder on the same file system, removed on drop.
@@ -51,6 +52,6 @@ fn work_folder(inside: &Path, prefix: &str) -> anyhow::Result<TempDir> {
     let made =
         tempfile::Builder::new().prefix(prefix).permissions(Permissions::from_mode(0o700)).tempdir_in(inside);
     made.with_context(|| {
-        format!("cannot write in {}: check the folder and its permissions", inside.display())
+        format!("cannot write to {}: check the directory and its permissions", inside.display())
     })
 }

@@ -31,20 +31,21 @@ const WORK_PREFIX: &str = ".capstan-restore-";
 /// `capstan restore`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Restores the data folder of a stopped node, and writes the configuration and the keys where they
-are missing. A backup that is older than the signing history in the folder is refused.
+Restores the data directory of a stopped node, and writes the configuration and the keys if they
+are missing. A backup older than the existing slashing protection database is refused.
 
-A backup lacks what was signed after it. So the restored node first makes sure that no other copy
-of the operator runs, and votes from the next epoch on. Stop the old node for good before.
+A backup lacks anything signed after it was taken. So the restored node first checks for a
+duplicate instance of the operator, and attests from the next epoch on. Stop the old node
+permanently first.
 
 Example:
   capstan restore capstan-backup.tar --config capstan.toml
 
 Exit codes:
   0 restored   1 failed   2 command line, configuration or a damaged backup
-  3 the folder is in use, or has a newer history, another operator or another chain")]
+  3 the data directory is in use, has newer signing records, or is for another operator or chain")]
 pub struct RestoreArgs {
-    /// A file of `capstan backup`
+    /// A file written by `capstan backup`
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// Which node
@@ -96,7 +97,7 @@ fn refuse_other_operator(archive: &Archive, path: &Path) -> anyhow::Result<()> {
     let saved = OperatorKeyFile::parse(&text::decode(saved)?)?.public_key();
     if saved.zip(operator_key::parse(path)?.public_key()).is_some_and(|(saved, here)| saved != here) {
         return Err(decide(format!(
-            "{} is the key of another operator than the backup's: check both files",
+            "operator key mismatch: {} belongs to a different operator than the backup; check both files",
             path.display()
         )));
     }
@@ -109,7 +110,7 @@ fn claim(folder: &Path) -> anyhow::Result<fs::File> {
     let handle =
         fs::File::open(folder).with_context(|| format!("cannot open {shown}: check its permissions"))?;
     if matches!(handle.try_lock(), Err(fs::TryLockError::WouldBlock)) {
-        return Err(decide(format!("another restore is running on {shown}: wait until it has ended")));
+        return Err(decide(format!("another restore is running on {shown}: wait for it to finish")));
     }
     Ok(handle)
 }
@@ -160,7 +161,7 @@ impl Restored {
         let work = work.path();
         if fs::metadata(work)?.uid() == 0 && fs::metadata(folder)?.uid() != 0 {
             return Err(usage(format!(
-                "the node could not open files that root writes into {shown}: run this as the node's user"
+                "refusing to restore into {shown} as root, since the node could not open the files: run this as the node's user"
             )));
         }
         // Every node holds this lock, an observer too.
@@ -210,10 +211,12 @@ impl Restored {
         let path = folder.join("history.redb");
         let shown = path.display();
         let saved: HistoryBackup = match archive.read(HISTORY)? {
-            Some(bytes) => serde_json::from_slice(&bytes).context("the backup's signing history")?,
+            Some(bytes) => {
+                serde_json::from_slice(&bytes).context("the backup's slashing protection database")?
+            }
             None if exists(&path)? => {
                 return Err(decide(format!(
-                    "the backup has no signing history, and there is {shown}: check data_dir"
+                    "the backup has no slashing protection database, but {shown} exists: check data_dir"
                 )));
             }
             None => return Ok(None),
@@ -223,9 +226,9 @@ impl Restored {
         let ahead = saved.shares_ahead(&db)?;
         if ahead > 0 {
             return Err(decide(format!(
-                "the backup is older than {shown}, which has later entries for {}: no data was restored. Start the node with \
-                 the history that it has, or restore a newer backup. If the operator has run elsewhere since it ran here, move that file \
-                 away and restore again",
+                "the backup is older than {shown}, which has newer records for {}: no data was restored. Start the node with \
+                 its existing slashing protection database, or restore a newer backup. If the operator has since run on \
+                 another machine, move that file away and restore again",
                 plural(ahead, "share")
             )));
         }
@@ -242,13 +245,16 @@ impl fmt::Display for Restored {
             paths.iter().try_for_each(|path| writeln!(f, "{word:9} {}", path.display()))?;
         }
         if !self.missing.is_empty() {
-            writeln!(f, "The backup does not hold the MISSING files: copy them here before the start.")?;
+            writeln!(
+                f,
+                "The files marked MISSING are not in the backup: copy them here before starting the node."
+            )?;
         }
         write!(
             f,
-            "{} {} from the epoch after the start. Make sure that the old node is off.",
+            "{} {} from the epoch after the node starts. Make sure that the old node is stopped.",
             self.shares,
-            by_count(self.shares, "share votes", "shares vote")
+            by_count(self.shares, "share attests", "shares attest")
         )
     }
 }

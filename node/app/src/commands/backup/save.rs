@@ -34,14 +34,15 @@ const WORK_PREFIX: &str = ".capstan-backup-";
 /// `capstan backup`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Writes one tar file that only its owner can read: signing history, registry and journal, and with
---config also the configuration, the operator key and the network key. The node may be running.
-The key's password, tokens and other secret files are left out: keep them in another place.
+Writes one tar file that only its owner can read: slashing protection database, registry and
+journal, and with --config also the configuration, the operator key and the network key. The node
+may be running. The key's password, tokens and other secret files are not included: back them up
+separately.
 
 Example:
   capstan backup --config capstan.toml --out capstan-backup.tar")]
 pub struct BackupArgs {
-    /// The file to write; one that is there is not overwritten
+    /// The file to write; an existing file is not overwritten
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
     /// Which node
@@ -75,13 +76,13 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         return Err(usage(format!("no node has run in {}: check data_dir", folder.display())));
     }
     if !has_history {
-        let lack = format!("{} has no signing history", folder.display());
+        let lack = format!("{} has no slashing protection database", folder.display());
         match &config {
             Some(loaded) if !loaded.config.observer.selection().is_observer() => {
                 return Err(decide(format!("{lack}: keep the earlier backups, and restore one")));
             }
             Some(_) => {}
-            None => out.note(format_args!("warning: {lack}, which is right for an observer only")),
+            None => out.note(format_args!("warning: {lack}, which is expected only for an observer")),
         }
     }
     let beside = files::folder_of(&args.out);
@@ -105,7 +106,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
     if let Some(bound) = bound
         && let Some(cause) = mismatch(bound, history.is_some(), last_commit)
     {
-        return Err(decide(format!("the signing history in {} {cause}", folder.display())));
+        return Err(decide(format!("the slashing protection database in {} {cause}", folder.display())));
     }
     if let Some(history) = &history {
         writer.add(HISTORY, Cursor::new(serde_json::to_vec(history)?))?;
@@ -115,25 +116,29 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
         args.node.config.iter().map(|path| (CONFIG, path)).chain(config.iter().flat_map(saved_files))
     {
         if name != OPERATOR_KEY && !exists(path)? {
-            out.note(format_args!("warning: there is no {}", path.display()));
+            out.note(format_args!("warning: {} not found", path.display()));
             continue;
         }
         if name == OPERATOR_KEY && !operator_key::is_encrypted(path)? {
-            out.note("warning: the operator key has no password, so whoever reads the backup has it");
+            out.note(
+                "warning: the operator key is not encrypted, so anyone who can read the backup has the key",
+            );
         }
         writer.add(name, File::open(path).with_context(|| format!("cannot read {}", path.display()))?)?;
         contents.push(name);
     }
     if config.is_none() {
-        out.note("warning: without --config the backup holds no keys");
+        out.note("warning: without --config the backup contains no keys");
     }
 
     if config.as_ref().is_some_and(|loaded| loaded.config.operator.public_key.is_some()) {
-        out.note("warning: the operator key is at the signer and not in this backup: keep a copy of it");
+        out.note(
+            "warning: the operator key is on the remote signer and not in this backup: back it up separately",
+        );
     }
 
     let file = writer.finish()?;
-    Archive::open(file.path()).context("the backup does not read back: try again")?;
+    Archive::open(file.path()).context("backup verification failed after writing: try again")?;
     files::publish_new(file.path(), &args.out)?;
     let shares = history.as_ref().map_or(0, HistoryBackup::shares);
     let saved = Saved {
@@ -155,12 +160,15 @@ fn mismatch(
         _ if !has_history => "is missing".to_owned(),
         None => {
             return Some(
-                "cannot be checked, since `history.lock` is gone or unreadable: restart the node".to_owned(),
+                "cannot be checked, since `history.lock` is missing or unreadable: restart the node"
+                    .to_owned(),
             );
         }
-        Some((id, _)) if id != bound.id => "is another one than the shares were armed in".to_owned(),
+        Some((id, _)) if id != bound.id => {
+            "is not the database in which the shares were activated".to_owned()
+        }
         Some((_, found)) if found < bound.generation => format!(
-            "is older (commit {}) than the one the shares were armed in (commit {})",
+            "is older (commit {}) than the database in which the shares were activated (commit {})",
             found.0, bound.generation.0
         ),
         Some(_) => return None,
@@ -184,7 +192,9 @@ fn add_database<T: Table + Ord>(
         }
         Err(StoreError::Missing { .. }) => Ok(None),
         Err(StoreError::Damaged { detail, .. }) => {
-            out.note(format_args!("warning: the {name} is left out, no copy of it was whole ({detail})"));
+            out.note(format_args!(
+                "warning: the {name} is not in the backup: could not take a consistent copy ({detail})"
+            ));
             Ok(None)
         }
         Err(error) => Err(error.into()),
@@ -200,6 +210,6 @@ impl fmt::Display for Saved<'_> {
             plural(self.shares, "share"),
             self.contents.join(", ")
         )?;
-        self.left_out.iter().try_for_each(|path| write!(f, "\nnot in it: {}", path.display()))
+        self.left_out.iter().try_for_each(|path| write!(f, "\nnot included: {}", path.display()))
     }
 }

@@ -24,13 +24,13 @@ use crate::output::Output;
 
 #[derive(Debug, Subcommand)]
 pub enum CallCommand {
-    /// Take from a cluster's balance
+    /// Withdraw from a cluster's balance
     #[command(after_long_help = help::CLUSTER_WITHDRAW)]
     Withdraw(WithdrawArgs),
-    /// Stop a cluster and take its balance
+    /// Liquidate a cluster and collect its balance
     #[command(after_long_help = help::CLUSTER_LIQUIDATE)]
     Liquidate(Target),
-    /// Start a liquidated cluster again
+    /// Reactivate a liquidated cluster
     #[command(after_long_help = help::CLUSTER_REACTIVATE)]
     Reactivate(PayArgs),
     /// Move a cluster from paying in SSV to paying in ETH
@@ -46,7 +46,7 @@ pub struct Target {
     /// Ids of the cluster's operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     operators: Vec<OperatorId>,
-    /// The cluster's owner; the calling account if left out
+    /// The cluster's owner; the calling account by default
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     owner: Option<Address>,
     #[command(flatten)]
@@ -66,10 +66,10 @@ pub struct PayArgs {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("payment").args(["amount", "days"]).required(true))]
 pub struct DepositArgs {
-    /// Pay only if the runway is shorter than this; nine tenths of --days if left out
+    /// Deposit only if the runway is shorter than this; 90% of --days by default
     #[arg(long, value_name = "N", conflicts_with = "amount", value_parser = clap::value_parser!(u32).range(1..))]
     below_days: Option<u32>,
-    /// With --days, also pay into a liquidated cluster, which does not start it
+    /// With --days, deposit even into a liquidated cluster; this does not reactivate it
     #[arg(long)]
     allow_liquidated: bool,
     #[command(flatten)]
@@ -79,16 +79,16 @@ pub struct DepositArgs {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("how_much").required(true))]
 pub struct WithdrawArgs {
-    /// How much, in base units or such as 0.5eth
+    /// The amount, in base units or like 0.5eth
     #[arg(long, value_name = "AMOUNT", group = "how_much")]
     amount: Option<Amount>,
-    /// Everything beyond a runway of so many days
+    /// Withdraw everything above a runway of this many days
     #[arg(long, value_name = "N", group = "how_much", value_parser = clap::value_parser!(u32).range(1..))]
     keep_days: Option<u32>,
-    /// The whole balance, of a cluster without validators
+    /// Withdraw the whole balance of a cluster without validators
     #[arg(long, group = "how_much")]
     all: bool,
-    /// Withdraw --amount although the oracles' next report would liquidate the cluster
+    /// Withdraw --amount even if the next oracle report would liquidate the cluster
     #[arg(long)]
     allow_short_runway: bool,
     #[command(flatten)]
@@ -99,13 +99,13 @@ pub struct WithdrawArgs {
 
 #[derive(Debug, Args)]
 pub struct UpdateArgs {
-    /// The block of the oracles' root
+    /// The block of the oracles' Merkle root
     #[arg(long, value_name = "NUMBER")]
     block: u64,
-    /// The effective balance of all of the cluster's validators, in whole ether
+    /// Total effective balance of the cluster's validators, in whole ETH
     #[arg(long, value_name = "ETHER")]
     effective_balance: u32,
-    /// The Merkle proof, as an oracle gives it
+    /// The Merkle proof from an oracle
     #[arg(long, value_name = "HASH,..", value_delimiter = ',')]
     proof: Vec<B256>,
     #[command(flatten)]
@@ -136,7 +136,7 @@ pub async fn deposit(args: &DepositArgs, out: Output) -> anyhow::Result<()> {
             done.stake_problem = done.stake_problem.or(stake_problem);
             out.result(&done, &done)?;
             let short =
-                |why| reported(Exit::Failed, format!("the runway may be shorter than was counted, as {why}"));
+                |why| reported(Exit::Failed, format!("the runway may be shorter than calculated: {why}"));
             done.stake_problem.map(short).map_or(Ok(()), Err)
         }
         Err(staking::Error::Chain(error @ ChainError::Liquidated)) => {
@@ -163,7 +163,7 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
     if registry.generation == Generation::V1
         && matches!(command, CallCommand::Migrate(_) | CallCommand::UpdateBalance(_))
     {
-        bail!("this network's registry is v1, which has no such function: it came with v2");
+        bail!("not supported by this network's registry contract (v1): the function requires v2");
     }
     if let Some(stake) = stake {
         registry = stake.apply(registry).await?;
@@ -227,7 +227,7 @@ impl Subject<'_> {
         }
         ensure!(
             !amount.units.is_zero(),
-            "that leaves nothing to withdraw: the cluster holds {}",
+            "nothing left to withdraw: the cluster holds {}",
             asset.money(balance)
         );
         let left = Funds { balance: balance.saturating_sub(amount.units), ..funds };
@@ -235,7 +235,8 @@ impl Subject<'_> {
         if !funds.is_liquidated && left.balance >= self.funds.collateral {
             if left.is_liquidatable() && !args.allow_short_runway {
                 let why = format!(
-                    "{} would be left, and the cluster's effective balance needs a collateral of {}. The oracles' next report would liquidate it",
+                    "only {} would remain, but the cluster's effective balance needs a collateral of {}. The next oracle \
+                     report would liquidate the cluster",
                     asset.money(left.balance),
                     asset.money(left.collateral)
                 );
@@ -244,7 +245,7 @@ impl Subject<'_> {
             let is_short = |days: &u64| *days < SHORT_RUNWAY_DAYS.into();
             if let Some(days) = self.registry.runway_days(&left).filter(is_short) {
                 out.note(format_args!(
-                    "warning: that leaves a runway of {}. After it, anyone may liquidate the cluster",
+                    "warning: the remaining runway is {}. After that, anyone can liquidate the cluster",
                     plural(days, "day")
                 ));
             }
@@ -285,7 +286,7 @@ impl Subject<'_> {
     }
 
     async fn migrate(self, funding: &FundingArgs) -> anyhow::Result<Action> {
-        ensure!(self.is_legacy(), "IncorrectClusterVersion: the cluster pays in ETH already");
+        ensure!(self.is_legacy(), "IncorrectClusterVersion: the cluster already pays in ETH");
         let amount = self.opening_deposit(funding).await?;
         Ok(Action::new(format!("migrate to ETH with {amount}"), cluster::migrate(self.cluster, amount.units))
             .paying(amount.units))

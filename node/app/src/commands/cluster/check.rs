@@ -26,7 +26,7 @@ pub struct CheckArgs {
     /// The account that will register the validators
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     owner: Address,
-    /// How many validators it will add; those of --deposit-data, or else 1, if left out
+    /// Number of validators to add; by default the number in --deposit-data, or 1
     #[arg(long, value_name = "N")]
     validators: Option<u32>,
     /// The runway to quote a deposit for
@@ -100,7 +100,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     };
     if args.validators.is_some_and(|given| given != count) {
         return Err(usage(format!(
-            "--deposit-data holds {}: leave --validators out",
+            "--deposit-data contains {}: omit --validators",
             plural(count, "new validator")
         )));
     }

@@ -67,7 +67,7 @@ impl fmt::Display for Clusters {
                 _ if one.is_liquidated => f.write_str("LIQUIDATED"),
                 _ if one.is_liquidatable => f.write_str("LIQUIDATABLE"),
                 _ if one.is_liquidatable_after_report => {
-                    f.write_str("LIQUIDATABLE at the oracles' next report")
+                    f.write_str("LIQUIDATABLE at the next oracle report")
                 }
                 Some(days) => write!(f, "runway {} at {} a year", plural(days, "day"), one.cost_per_year),
                 None => f.write_str("pays no fees"),

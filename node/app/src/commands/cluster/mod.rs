@@ -12,13 +12,13 @@ use crate::output::Output;
 /// `capstan cluster ...`
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Whether an owner can use these operators, and what it costs
+    /// Check whether an owner can use these operators, and at what cost
     #[command(after_long_help = help::CLUSTER_CHECK)]
     Check(Box<check::CheckArgs>),
-    /// The clusters of some owners, with balance and runway
+    /// List the clusters of the given owners, with balance and runway
     #[command(after_long_help = help::CLUSTER_LIST)]
     List(Box<list::ListArgs>),
-    /// Pay into a cluster of any owner
+    /// Deposit into a cluster of any owner
     #[command(after_long_help = help::CLUSTER_DEPOSIT)]
     Deposit(Box<calls::DepositArgs>),
     /// The other commands that call the contract.

@@ -29,22 +29,22 @@ pub struct ReachArgs {
     /// An operator's address; its key is read from the chain. Repeat for each
     #[arg(long, value_name = "ID=URL", value_parser = named_url, requires = "execution_url")]
     pub operator_url: Vec<(OperatorId, String)>,
-    /// JSON-RPC address of an execution client. With it, keys of operators and the owner's next nonce are those of the chain
+    /// JSON-RPC URL of an execution client, to read operator keys and the owner's next nonce from the chain
     #[arg(long, value_name = "URL")]
     pub execution_url: Option<String>,
     /// What stands in for the contract's history.
     #[command(flatten)]
     pub basis: crate::chain::args::BasisArgs,
-    /// PEM file with more certificates to believe: of authorities, or the operators' own
+    /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
-    /// Take any certificate. Messages are signed by the operators all the same, but anybody on the way can read and stop them
+    /// Accept any TLS certificate. Operators still sign their messages, but anyone on the network path can read or block them
     #[arg(long)]
     pub insecure: bool,
-    /// The version to announce; v3.1.0 and v3.1.1 count as one. If left out, the one that all operators report, or else v3.1.1
+    /// Protocol version to announce; v3.1.0 and v3.1.1 are compatible. By default the version that all operators report, or else v3.1.1
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
-    /// How many ceremonies to hold at once. Take fewer if they fail as too slow
+    /// Number of concurrent ceremonies. Lower it if ceremonies fail as too slow
     #[arg(long, value_name = "N", default_value_t = AT_ONCE, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub at_once: u8,
 }
@@ -55,35 +55,35 @@ pub struct TermsArgs {
     /// Name of a built-in network, or a network file
     #[arg(long, value_name = "NAME|FILE")]
     pub network: String,
-    /// Genesis fork version of the beacon chain, in hex. Needed with a network file
+    /// Genesis fork version of the beacon chain, in hex. Required with a network file
     #[arg(long, value_name = "HEX")]
     pub fork_version: Option<ForkVersion>,
     /// The account that will register the validators
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     pub owner: Address,
-    /// Where the validators withdraw to, for ever
+    /// The validators' withdrawal address; cannot be changed after the deposit
     #[arg(long, value_name = "ADDRESS", value_parser = address::parse)]
     pub withdrawal: Address,
-    /// Let balances grow beyond 32 ether (withdrawal credentials 0x02)
+    /// Use compounding (0x02) withdrawal credentials, for balances above 32 ETH
     #[arg(long)]
     pub compounding: bool,
-    /// What will be deposited for each validator: from 32 to 2048 ether, in gwei
+    /// Deposit amount per validator, in gwei: from 32 to 2048 ETH
     #[arg(long, value_name = "GWEI", default_value_t = LEAST_STAKE)]
     pub amount: u64,
-    /// Sign one step of a deposit in two: --amount may be as little as 1 ether. Operators of ssv-dkg refuse less than 32
+    /// Sign one step of a two-step deposit: --amount may be as low as 1 ETH. Operators that run ssv-dkg refuse less than 32
     #[arg(long, requires = "amount")]
     pub partial: bool,
-    /// Nonce of the first validator. The owner's next nonce on the chain if left out
+    /// Nonce of the first validator; by default the owner's next nonce on chain
     #[arg(long, value_name = "N")]
     pub first_nonce: Option<u16>,
-    /// Folder to write the ceremony's folder into
-    #[arg(long, value_name = "FOLDER", default_value = ".")]
+    /// Parent directory for the ceremony's output
+    #[arg(long, value_name = "DIR", default_value = ".")]
     pub out: PathBuf,
 }
 
 fn named_url(text: &str) -> Result<(OperatorId, String), String> {
     // The text is not quoted: it may hold a password.
-    const FORM: &str = "it must be ID=https://host:port";
+    const FORM: &str = "expected ID=https://host:port";
     let (id, url) = text.split_once('=').ok_or(FORM)?;
     let id = id.trim().parse().map_err(|_| FORM)?;
     client::address(url).map_err(|_| FORM)?;
@@ -137,21 +137,24 @@ impl ChainState {
         let public = chain_of(&self.rules.name);
         let fork = match (args.fork_version, public) {
             (Some(given), Some(public)) if given != public => {
-                return Err(usage(format!("{} has the genesis fork version {public}", self.rules.name)));
+                return Err(usage(format!(
+                    "wrong --fork-version: the genesis fork version of {} is {public}",
+                    self.rules.name
+                )));
             }
             (given, public) => given.or(public).ok_or_else(|| {
-                usage(format!("--fork-version is needed: {} is no public chain", self.rules.name))
+                usage(format!("--fork-version is required: {} is not a public network", self.rules.name))
             })?,
         };
         let next = self.history.as_ref().map(History::next_nonce);
         let nonce = match (args.first_nonce.map(u64::from), next) {
             (Some(given), Some(next)) if given < next => {
                 return Err(usage(format!(
-                    "--first-nonce {given} was used already: the owner's next nonce is {next}"
+                    "--first-nonce {given} is already used: the owner's next nonce is {next}"
                 )));
             }
             (given, next) => given.or(next).ok_or_else(|| {
-                usage("--first-nonce is needed, or --execution-url to read the owner's next nonce from")
+                usage("--first-nonce is required, or --execution-url to read the owner's next nonce from the chain")
             })?,
         };
         let terms = Terms {
@@ -164,12 +167,12 @@ impl ChainState {
         terms.check().map_err(|error| usage(error.to_string()))?;
         if terms.is_partial() && !args.partial {
             return Err(usage(format!(
-                "an amount of {} gwei: a validator needs 32 ether. For one step of a deposit in two, give --partial",
+                "deposit amount of {} gwei is below the 32 ETH that a validator needs. For one step of a two-step deposit, pass --partial",
                 terms.amount
             )));
         }
         if !args.compounding && args.amount > LEAST_STAKE {
-            return Err(usage("more than 32 ether do nothing without --compounding"));
+            return Err(usage("a deposit above 32 ETH requires --compounding"));
         }
         Ok(terms)
     }
@@ -188,7 +191,7 @@ impl ChainState {
                 match (url, listed) {
                     (_, Some(entry)) if !operator.has_key(&entry.public_key) => {
                         return Err(usage(format!(
-                            "operator {} has another key on the chain than in the file: get a new file",
+                            "the key of operator {} in the file differs from its key on chain: get an up-to-date file",
                             entry.id
                         )));
                     }

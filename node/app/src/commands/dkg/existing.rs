@@ -29,10 +29,10 @@ const MAX_VALIDATORS: usize = 100;
 /// What the owner has, and how it agrees.
 #[derive(Debug, Clone, Args)]
 pub struct OwnedArgs {
-    /// The proofs.json of the ceremony that made the keys: of one validator, or of many
+    /// The proofs.json of the ceremony that generated the keys, for one or many validators
     #[arg(long, value_name = "FILE")]
     pub proofs: PathBuf,
-    /// The owner's signature of the text that this command prints without it
+    /// The owner's signature of the text that this command prints when run without a signature
     #[arg(long, value_name = "HEX", conflicts_with = "signer_key_file")]
     pub signature: Option<Bytes>,
     /// File with the owner's secret key, to sign with: 32 bytes in hex, mode 0600
@@ -71,7 +71,7 @@ pub struct ReshareArgs {
     /// Ids of the operators that have the shares
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub operators: Vec<OperatorId>,
-    /// Ids of the 4, 7, 10 or 13 operators that shall have them
+    /// Ids of the 4, 7, 10 or 13 new operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub new_operators: Vec<OperatorId>,
     /// What both requests need.
@@ -93,7 +93,7 @@ impl fmt::Display for ToSign {
         write!(
             f,
             "{text}\n\
-             Nothing was asked yet. Sign the text above as {owner}, as a message (personal_sign, or a message of a Safe), and run the same command \
+             No operator was contacted yet. Sign the text above as {owner}, as a message (personal_sign, or a Safe message), and run the same command \
              again with --first-nonce {first_nonce} and --signature, or with --signer-key-file"
         )
     }
@@ -104,12 +104,13 @@ fn read(path: &Path) -> anyhow::Result<Vec<Vec<SignedProof>>> {
     let text = text::read(path, MAX_PROOFS).with_context(|| format!("cannot read {}", path.display()))?;
     let all = SignedProof::of_validators(text.as_bytes()).map_err(|error| {
         let why = parse_errors::json_list(&text, &error);
-        usage(format!("{} is not a proofs.json of a ceremony: {why}", path.display()))
+        usage(format!("{} is not a valid ceremony proofs.json: {why}", path.display()))
     })?;
     match all.len() {
-        0 => Err(usage(format!("there is no proof in {}", path.display()))),
+        0 => Err(usage(format!("no proofs found in {}", path.display()))),
         count if count > MAX_VALIDATORS => Err(usage(format!(
-            "{count} validators in {}: an owner signs for {MAX_VALIDATORS} at once; take the files of single validators, or split it",
+            "too many validators ({count}) in {}: an owner can sign for at most {MAX_VALIDATORS} at once; use the \
+             per-validator files, or split the file",
             path.display()
         ))),
         _ => Ok(all),
@@ -153,7 +154,7 @@ async fn signature<T: Encode>(
         let accounts = Accounts::new(vec![url.clone()], None);
         if !accounts.signed(owner, owner_hash(messages), &signature).await? {
             bail!(
-                "{owner} did not sign this request: sign the text that the same command prints without a signature"
+                "{owner} did not sign this request: run the command without --signature, and sign the text that it prints"
             );
         }
     }

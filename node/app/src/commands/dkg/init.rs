@@ -14,7 +14,7 @@ pub struct InitArgs {
     /// Ids of 4, 7, 10 or 13 operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',', required = true)]
     pub operators: Vec<OperatorId>,
-    /// How many validators; they take consecutive nonces
+    /// Number of validators; they use consecutive nonces
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=500))]
     pub validators: u16,
     /// What the validators will be.

@@ -25,16 +25,16 @@ use crate::output::Output;
 /// `capstan dkg ...`
 #[derive(Debug, Subcommand)]
 pub enum DkgCommand {
-    /// Take part in ceremonies, as an operator
+    /// Take part in DKG ceremonies as an operator
     #[command(after_long_help = examples::DKG_OPERATOR)]
     Operator(Box<operator::OperatorArgs>),
-    /// Make validator keys that no machine ever has
+    /// Generate validator keys that no single machine ever holds
     #[command(after_long_help = examples::DKG_INIT)]
     Init(Box<init::InitArgs>),
-    /// Sign anew for keys of a ceremony: another nonce, withdrawal address or amount
+    /// Sign again with DKG keys, for a new nonce, withdrawal address or amount
     #[command(after_long_help = examples::DKG_RESIGN)]
     Resign(Box<existing::ResignArgs>),
-    /// Give keys of a ceremony to other operators
+    /// Reshare DKG keys to other operators
     #[command(after_long_help = examples::DKG_RESHARE)]
     Reshare(Box<existing::ReshareArgs>),
     /// Ask operators whether they are ready for a ceremony
@@ -107,8 +107,8 @@ async fn finish(
     let validators = made.iter().map(item).collect();
     if terms.is_partial() {
         out.note(
-            "note: these deposits activate no validator by themselves; `capstan dkg resign --partial --amount ...` signs the other step. \
-             Register the key shares of one of the two ceremonies, and keep those",
+            "note: these partial deposits do not activate a validator; sign the other step with `capstan dkg resign --partial \
+             --amount ...`. Register the key shares from only one of the two ceremonies, and keep those shares",
         );
     }
     let done = Finished { folder, keyshares, owner: terms.owner, operators, validators };
@@ -123,7 +123,7 @@ impl fmt::Display for Finished {
         let (count, folder, owner) = (self.validators.len(), self.folder.display(), self.owner);
         write!(
             f,
-            "{} in {folder}. Keep the proofs: without them there are no new signatures and no other operators.\n\
+            "{} in {folder}. Keep the proofs: resigning and resharing need them.\n\
              Register {} as {owner}: capstan validator register --keyshares {} ...",
             plural(count, "validator"),
             by_count(count, "it", "them"),

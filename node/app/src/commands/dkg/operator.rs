@@ -30,13 +30,13 @@ pub struct OperatorArgs {
     /// The operator key file
     #[arg(long, value_name = "FILE")]
     pub key: PathBuf,
-    /// File with its password; asked for at the terminal when absent
+    /// File with the key's password; prompted for if omitted
     #[arg(long, value_name = "FILE")]
     pub password_file: Option<PathBuf>,
     /// Certificate (chain) for HTTPS, PEM
     #[arg(long, value_name = "FILE")]
     pub tls_cert: PathBuf,
-    /// Its secret key, PEM
+    /// The certificate's private key, PEM
     #[arg(long, value_name = "FILE")]
     pub tls_key: PathBuf,
     /// Address to listen on
@@ -45,16 +45,16 @@ pub struct OperatorArgs {
     /// Port to listen on
     #[arg(long, value_name = "N", default_value_t = 3030)]
     pub port: u16,
-    /// Execution client, to check what owners sign; repeat for several. Without one, only new keys are made
+    /// Execution client, to verify owners' signatures; repeat for several. Without one, resign and reshare are refused
     #[arg(long, value_name = "URL")]
     pub execution_url: Vec<String>,
     /// Refuse requests for any other chain: name of a public network
     #[arg(long, value_name = "NAME")]
     pub network: Option<String>,
-    /// Folder for the files of finished ceremonies
-    #[arg(long, value_name = "FOLDER", default_value = "ceremonies")]
+    /// Directory for the files of finished ceremonies
+    #[arg(long, value_name = "DIR", default_value = "ceremonies")]
     pub out: PathBuf,
-    /// The version to announce; initiators with another are refused, but v3.1.0 and v3.1.1 count as one
+    /// Protocol version to announce; initiators with another version are refused, but v3.1.0 and v3.1.1 are compatible
     #[arg(long, value_name = "TEXT", default_value = VERSION)]
     pub protocol_version: String,
 }

@@ -23,16 +23,16 @@ pub struct PingArgs {
     /// Operators with their keys and addresses: the operators_info.json of ssv-dkg
     #[arg(long, value_name = "FILE")]
     pub operators_file: PathBuf,
-    /// Ask these alone
+    /// Ping only these operators
     #[arg(long, value_name = "ID,ID,..", value_delimiter = ',')]
     pub operators: Vec<OperatorId>,
-    /// PEM file with more certificates to believe: of authorities, or the operators' own
+    /// PEM file with additional trusted certificates: CAs, or the operators' self-signed certificates
     #[arg(long, value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
-    /// Take any certificate
+    /// Accept any TLS certificate
     #[arg(long)]
     pub insecure: bool,
-    /// The version that the ceremony will announce; operators that would refuse it are not ready. If left out, the one that all report, or else v3.1.1
+    /// Protocol version that the ceremony will announce; operators that would refuse it are not ready. By default the version that all operators report, or else v3.1.1
     #[arg(long, value_name = "TEXT")]
     pub protocol_version: Option<String>,
 }
@@ -70,7 +70,7 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
         bail!("operator {missing} is not in {}", args.operators_file.display());
     }
     if entries.is_empty() {
-        bail!("there is no operator in {}", args.operators_file.display());
+        bail!("no operators found in {}", args.operators_file.display());
     }
     let unready =
         |id, url, problem| Pong { id, url, version: None, is_chain_connected: false, problem: Some(problem) };
@@ -78,7 +78,7 @@ pub async fn run(args: &PingArgs, out: Output) -> anyhow::Result<()> {
     entries.retain(|entry| {
         let Err(why) = entry.check() else { return true };
         let url = entry.ip.clone().unwrap_or_default();
-        pongs.push(unready(entry.id, url, format!("cannot be asked: {why}")));
+        pongs.push(unready(entry.id, url, format!("cannot be contacted: {why}")));
         false
     });
     let exit = if pongs.is_empty() { Exit::Failed } else { Exit::Usage };

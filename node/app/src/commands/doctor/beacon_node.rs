@@ -21,7 +21,7 @@ const CLOCK_SAMPLING: Duration = Duration::from_secs(8);
 const ANY_KEY: &str =
     "0x97f1d3a73197d7942695638c4fa9ac0fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb";
 const REACH_IT: &str =
-    "check that it runs on this network, is synced, and that beacon.urls has its HTTP port";
+    "check that the beacon node is on this network and synced, and that beacon.urls has its HTTP port";
 
 pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
@@ -66,37 +66,42 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     let needs_relay =
         config.proposals.builder && !nodes.chain().await?.fork_at(rules.epoch_of(head)).is_gloas();
     let relay = (needs_relay && nodes.lacks_relay().await).then(|| {
-        let advice = "for builders' blocks give it mev-boost; leave proposals.builder on either way";
-        Grade::Warning.of("beacon relay", format!("{name}: has none, and builds its blocks itself"), advice)
+        let advice =
+            "for MEV blocks, connect the beacon node to mev-boost; leave proposals.builder on either way";
+        Grade::Warning.of(
+            "beacon relay",
+            format!("{name}: no MEV relay configured, builds blocks locally"),
+            advice,
+        )
     });
     let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
             format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
-            "its execution client is offline or behind: check that one",
+            "the beacon node's execution client is offline or behind: check the execution client",
         ),
         Grade::Failed.on_error(
             "beacon validators",
             validators.map(|_| format!("{name}: answers")),
-            "no duty is fetched without it: let POST or GET /eth/v1/beacon/states/head/validators pass every proxy",
+            "duties cannot be fetched without this route: allow POST or GET /eth/v1/beacon/states/head/validators through every proxy",
         ),
         Grade::at_most(latency.as_millis(), 100, 1_000).of(
             "beacon latency",
             format!("{name}: {}", millis(latency)),
-            "every duty waits for it: use a node that is nearer or less busy",
+            "this latency delays every duty: use a closer or less busy beacon node",
         ),
         Grade::Warning.on_error(
             "beacon events",
             event
                 .map(|_| format!("{name}: events arrive"))
-                .map_err(|_| format!("{name}: none in {EVENT_SLOTS} slots")),
-            "duties begin late without them: let /eth/v1/events pass every proxy unbuffered",
+                .map_err(|_| format!("{name}: no events in {EVENT_SLOTS} slots")),
+            "duties start late without head events: allow /eth/v1/events through every proxy, unbuffered",
         ),
         Grade::Warning.max(Grade::Failed.when(config.safety.doppelganger)).on_error(
             "beacon liveness",
             liveness
                 .map(|_| format!("{name}: answers"))
-                .map_err(|error| format!("safety.doppelganger needs it: {error}")),
+                .map_err(|error| format!("safety.doppelganger needs the liveness endpoint: {error}")),
             LIVENESS_FLAGS,
         ),
     ];
@@ -119,12 +124,12 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
         Grade::Warning.max(Grade::Failed.when(notice.is_urgent())).of(
             "forks",
             notice,
-            "upgrade what is named before that date",
+            "upgrade the named software before that date",
         )
     };
     let mut findings: Vec<_> = nodes.fork_notices().into_iter().map(fork).collect();
     if findings.is_empty() {
-        findings.push(Grade::Ok.of("forks", "this version knows every announced fork", ""));
+        findings.push(Grade::Ok.of("forks", "this version supports every scheduled fork", ""));
     }
     let status = nodes.status();
     findings.extend(status.nodes.iter().filter_map(|node| {
@@ -140,12 +145,12 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
 }
 
 fn clock(offsets: &[ClockOffset]) -> Finding {
-    let advice = "check that chrony or systemd-timesyncd runs here and at the beacon nodes (timedatectl)";
+    let advice = "check that chrony or systemd-timesyncd runs here and on the beacon nodes (timedatectl)";
     let state = ClockState::default().after(offsets);
     let Some(ahead) = state.ahead_millis else {
-        return Grade::Skipped.of("clock", "too few answers of the beacon nodes have a usable date", advice);
+        return Grade::Skipped.of("clock", "too few beacon node responses have a usable Date header", advice);
     };
-    let detail = format!("{ahead:+} ms against the beacon nodes, give or take {} ms", state.error_millis);
+    let detail = format!("{ahead:+} ms relative to the beacon nodes, give or take {} ms", state.error_millis);
     Grade::Warning
         .when(state.is_off)
         .max(Grade::Failed.when(state.obstacle().is_some()))

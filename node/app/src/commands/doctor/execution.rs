@@ -26,7 +26,7 @@ pub(crate) async fn check(
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
-            let advice = "check that it runs on this network, and that execution.urls has its JSON-RPC port";
+            let advice = "check that the execution client is on this network, and that execution.urls has its JSON-RPC port";
             return vec![Grade::Failed.of("execution client", error, advice)];
         }
     };
@@ -38,7 +38,7 @@ pub(crate) async fn check(
     let sync = sync.of(
         "execution client",
         format!("{name}: block {head}, {age} s old, {syncing}"),
-        "unless the chain itself lacks blocks, let it sync, and check the beacon node that drives it",
+        "unless the chain itself has stalled, let the execution client sync, and check its beacon node",
     );
     if *lags {
         return vec![sync, Grade::Skipped.of("execution history", name, "let the client sync")];
@@ -50,7 +50,7 @@ pub(crate) async fn check(
         Grade::at_most(latency.as_millis(), 500, 5_000).of(
             "execution latency",
             format!("{name}: {}", millis(*latency)),
-            "use a client that is nearer or less busy",
+            "use a closer or less busy execution client",
         ),
         history,
         Grade::Warning.when(!has_receipts).of(
@@ -59,7 +59,7 @@ pub(crate) async fn check(
                 "{name}: {} eth_getBlockReceipts",
                 if has_receipts { "answers" } else { "does not answer" }
             ),
-            "upgrade the client or allow this method: without it a chain that has no bloom filters cannot be followed",
+            "upgrade the client or allow this method: it is required on chains without bloom filters",
         ),
     ]
 }
@@ -68,8 +68,9 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
     let (what, name, first) = ("execution history", &client.name, rules.deploy_block);
     let read = match client.oldest_block(rules).await {
         Ok(oldest) if oldest > first => {
-            let detail =
-                format!("{name}: has the logs from block {oldest} on, the contract's first block is {first}");
+            let detail = format!(
+                "{name}: has logs only from block {oldest} on, but the contract's first block is {first}"
+            );
             return if_pruned.of(what, detail, client.advice_on_history().await);
         }
         Ok(_) => client.read_first_block(rules).await,
@@ -86,7 +87,7 @@ pub(crate) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
     Grade::Failed.on_error(
         "history client",
         detail,
-        "name a client that keeps all receipts in execution.history_urls",
+        "add a client that keeps all receipts to execution.history_urls",
     )
 }
 
@@ -117,7 +118,7 @@ pub(super) async fn registration(
                 return Grade::Failed.when(terms.is_removed).of(
                     what,
                     detail,
-                    "it was removed from the contract: register a new key",
+                    "the operator was removed from the contract: register a new key",
                 );
             }
             Ok(None) => {
@@ -130,7 +131,7 @@ pub(super) async fn registration(
             Err(error) => problem = error.to_string(),
         }
     }
-    Grade::Skipped.of(what, problem, "get an execution client to answer")
+    Grade::Skipped.of(what, problem, "fix the execution client connection first")
 }
 
 #[cfg(test)]

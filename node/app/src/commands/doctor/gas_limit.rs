@@ -19,19 +19,21 @@ pub(crate) async fn check(set: Option<u64>, urls: &[Url], rules: &NetworkRules) 
     }
     Grade::Skipped.of(
         "gas limit",
-        "no execution client tells the chain's",
-        "get one to answer, and let it sync",
+        "cannot read the chain's gas limit from any execution client",
+        "fix the execution client connection, and let the client sync",
     )
 }
 
 /// Far is more than a quarter of the chain's, either way.
 fn compare(set: Option<u64>, chain: u64) -> Finding {
-    let (ours, source) =
-        set.map_or((DEFAULT_GAS_LIMIT, "unless the committee signs another"), |set| (set, "as set"));
+    let (ours, source) = set
+        .map_or((DEFAULT_GAS_LIMIT, "by default, unless the committee signs another value"), |set| {
+            (set, "as configured")
+        });
     Grade::Warning.when(ours.abs_diff(chain) > chain / 4).of(
         "gas limit",
-        format!("{ours} {source}; the chain's is {chain}"),
-        "your blocks move the chain's limit towards yours: agree on proposals.gas_limit with the operators of your committees",
+        format!("{ours} {source}; the chain's gas limit is {chain}"),
+        "your blocks move the chain's gas limit towards your value: agree on proposals.gas_limit with the other operators in your committees",
     )
 }
 

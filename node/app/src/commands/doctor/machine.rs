@@ -65,7 +65,7 @@ fn memory(read: impl Fn(&str) -> String) -> Finding {
     let advice = "keep 1 GiB of memory available for the node";
     let kib = |line: &str| line.strip_prefix("MemAvailable:")?.split_whitespace().next()?.parse::<u64>().ok();
     let Some(available) = read("/proc/meminfo").lines().find_map(kib) else {
-        return Grade::Skipped.of("memory", "this system does not tell", advice);
+        return Grade::Skipped.of("memory", "not reported by this system", advice);
     };
     // A container sees all memory of the machine and may use less.
     let limit = read("/sys/fs/cgroup/memory.max").trim().parse().unwrap_or(u64::MAX);
@@ -78,7 +78,7 @@ fn open_files(node: Option<Process>) -> Finding {
     let whose = if node.is_some() { "the node" } else { "this shell" };
     let Process { open_files: Some(open), max_open_files: Some(limit) } = node.unwrap_or_else(Process::own)
     else {
-        return Grade::Skipped.of("open files", "this system does not tell", advice);
+        return Grade::Skipped.of("open files", "not reported by this system", advice);
     };
     Grade::at_least(limit.saturating_sub(open), 512, 64).of(
         "open files",

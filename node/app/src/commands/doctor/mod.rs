@@ -37,10 +37,10 @@ const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
 /// `capstan doctor`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Grades disk, memory, processor, open files, keys, execution clients, beacon nodes, forks, clock and
-the registration, and says what to do about each problem. With the node running also its readiness,
-its lag, peers, committees and whether others can reach it: a node that is not ready fails, with its
-own reasons. Run it as the node's user; it changes nothing.
+Checks disk, memory, CPU, open files, keys, execution clients, beacon nodes, forks, clock and the
+registration, and says what to do about each problem. If the node is running, also checks its
+readiness, lag, peers, committees and inbound reachability; a node that is not ready fails the
+check. Run this command as the node's user; it changes nothing.
 
 Example:
   capstan doctor --config capstan.toml
@@ -48,7 +48,7 @@ Example:
 Exit codes:
   0 nothing failed, though there may be warnings   1 something failed   2 configuration")]
 pub struct DoctorArgs {
-    /// Configuration file of the node; variables count as for `capstan run`
+    /// Configuration file of the node; environment variables apply as for `capstan run`
     #[arg(long, value_name = "FILE")]
     pub config: Option<PathBuf>,
 }
@@ -82,8 +82,8 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             "other files",
             EventSettings::read(&config)
                 .and_then(|_| ceremonies::certificate(&config.dkg))
-                .map(|_| "those of [api], [events] and [dkg] are usable"),
-            "the node does not start like this: correct the file, or remove the setting that names it",
+                .map(|_| "the files named in [api], [events] and [dkg] are usable"),
+            "the node will not start: fix the file, or remove the setting that names it",
         ),
     );
     let key = key.ok().flatten();
@@ -153,18 +153,20 @@ fn without_api(config: &NodeConfig) -> Vec<Finding> {
     let address = SocketAddr::new(config.api.listen, config.api.port);
     let silent = Grade::Failed.of(
         "node",
-        format!("it runs, but its API does not answer for this operator at {address}"),
-        "restart the node if [api] or the key has changed since its start; otherwise it may be starved: see `processor` above, and its log",
+        format!("the node is running, but no API for this operator answers at {address}"),
+        "restart the node if [api] or the key has changed since it started; otherwise it may be starved of CPU: see \
+         `processor` above, and the node's log",
     );
     let skipped =
-        |what| Grade::Skipped.of(what, "only the node's API knows", "run this again when it answers");
+        |what| Grade::Skipped.of(what, "requires the node's API", "run this again when the API answers");
     std::iter::once(silent).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 
 fn without_node(config: &NodeConfig) -> Vec<Finding> {
     let ports = check::ports(config).into_iter().map(|port| {
-        Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before the start")
+        Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before starting the node")
     });
-    let skipped = |what| Grade::Skipped.of(what, "the node is not running", "start it and run this again");
+    let skipped =
+        |what| Grade::Skipped.of(what, "the node is not running", "start the node and run this again");
     ports.chain(NEED_THE_NODE.map(skipped)).collect()
 }

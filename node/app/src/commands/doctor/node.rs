@@ -10,13 +10,17 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     let readiness = Grade::Failed.when(!status.ready).of(
         "node",
         state,
-        "mend what it names; `capstan status` shows the progress of a first start",
+        "fix the listed problems; `capstan status` shows the progress of the first sync",
     );
-    let lag = format!("the node's work begins {} ms late", status.lag.millis);
+    let lag = format!("scheduling delay is {} ms", status.lag.millis);
     let lag = Grade::Failed.when(status.lag.is_starved).of("lag", lag, ADVICE);
-    let note = |note| Grade::Warning.of("note", note, "this does not keep the node from being ready");
+    let note = |note| Grade::Warning.of("note", note, "this does not affect readiness");
     let basis = status.registry.completeness.checkpoint.iter().map(|basis| {
-        Grade::Warning.when(basis.is_wrong()).of("registry", basis.to_string(), "see CHECKPOINTS.md")
+        Grade::Warning.when(basis.is_wrong()).of(
+            "registry",
+            basis.to_string(),
+            "see CHECKPOINTS.md in the manual",
+        )
     });
     [readiness, lag].into_iter().chain(basis).chain(status.notes.iter().map(note)).collect()
 }
@@ -44,9 +48,6 @@ mod tests {
             [(Grade::Failed, "node"), (Grade::Failed, "lag"), (Grade::Warning, "note")]
         );
         let details: Vec<_> = check(&troubled).into_iter().map(|finding| finding.detail).collect();
-        assert_eq!(
-            details,
-            ["duties fail; no peers", "the node's work begins 900 ms late", "a spare is optimistic"]
-        );
+        assert_eq!(details, ["duties fail; no peers", "scheduling delay is 900 ms", "a spare is optimistic"]);
     }
 }

@@ -41,7 +41,7 @@ pub(super) fn probed((what, found): Probed) -> Finding {
     grade.of(
         what,
         found.unwrap_or_else(|why| why),
-        "the node starts nevertheless, and keeps trying; see PEERS.md",
+        "the node starts anyway and keeps retrying; see PEERS.md in the manual",
     )
 }
 
@@ -54,7 +54,7 @@ fn excuse_idle(findings: &mut [Finding]) {
     for finding in findings.iter_mut().filter(|finding| finding.advice == Some(OPEN_PORTS)) {
         finding.grade = Grade::Skipped;
         finding.advice = Some(
-            "others seek this node only once it has validators; until then, test p2p.tcp_port from another machine",
+            "peers look for this node only once it has validators; until then, test p2p.tcp_port from another machine",
         );
     }
 }
@@ -101,7 +101,7 @@ fn participation(committees: &[Committee]) -> Finding {
             committees.len(),
             by_count(with_quorum, "has", "have")
         ),
-        "tell these operators; `capstan duties --failed` has the details",
+        "contact these operators; `capstan duties --failed` has the details",
     )
 }
 
@@ -111,7 +111,8 @@ pub(crate) fn reachable(peers: &[Peer], external: Option<IpAddr>) -> Finding {
     let address = |peer: &&Peer| ip_in(peer.address.as_ref()?);
     let public = inbound.iter().filter_map(address).filter(|address| !is_private(*address)).count();
     let is_proven = public > 0 || (!inbound.is_empty() && external.is_some_and(is_private));
-    let detail = format!("{} dialled in, {public} from a public address", plural(inbound.len(), "peer"));
+    let detail =
+        format!("{} connected inbound, {public} from a public address", plural(inbound.len(), "peer"));
     Grade::Warning.when(!is_proven).of("reachable", detail, OPEN_PORTS)
 }
 

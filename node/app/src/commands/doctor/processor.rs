@@ -4,7 +4,7 @@
 
 use super::report::{Finding, Grade};
 
-pub(super) const ADVICE: &str = "duties wait for the processor: move other work off this machine, or raise the CPU limit of the container or unit";
+pub(super) const ADVICE: &str = "duties are waiting for CPU: move other work off this machine, or raise the CPU limit of the container or unit";
 /// The share of time in which work waits, in percent, that a machine with room to spare stays below.
 const BUSY_PERCENT: f64 = 25.0;
 /// The share of scheduling periods in which a container may hit its limit, in percent.
@@ -13,7 +13,7 @@ const THROTTLED_PERCENT: u64 = 10;
 /// `read` gives the text of a file, or nothing.
 pub(super) fn check(read: impl Fn(&str) -> String) -> Finding {
     let pressure = pressure(&read("/proc/pressure/cpu"))
-        .map(|percent| (percent > BUSY_PERCENT, format!("work waits for it {percent:.0} % of the time")));
+        .map(|percent| (percent > BUSY_PERCENT, format!("tasks wait for CPU {percent:.0} % of the time")));
     // The second is the place under cgroup v1.
     let throttling = ["/sys/fs/cgroup/cpu.stat", "/sys/fs/cgroup/cpu/cpu.stat"]
         .into_iter()
@@ -21,15 +21,15 @@ pub(super) fn check(read: impl Fn(&str) -> String) -> Finding {
         .map(|percent| {
             (
                 percent > THROTTLED_PERCENT,
-                format!("the container hit its limit in {percent} % of its periods"),
+                format!("the container was throttled in {percent} % of its CPU periods"),
             )
         });
     let (is_short, details): (Vec<_>, Vec<_>) = pressure.into_iter().chain(throttling).unzip();
     if details.is_empty() {
         return Grade::Skipped.of(
             "processor",
-            "this system does not tell",
-            "see the check `lag` while the node runs",
+            "not reported by this system",
+            "see the `lag` check while the node runs",
         );
     }
     Grade::Warning.when(is_short.contains(&true)).of("processor", details.join("; "), ADVICE)

@@ -17,7 +17,7 @@ pub(super) async fn check(
     rules: &NetworkRules,
     status: Option<&api::Status>,
 ) -> Vec<Finding> {
-    const ADVICE: &str = "without its signer this operator signs nothing";
+    const ADVICE: &str = "this operator cannot sign without its remote signer";
     let Some(signer) = ConfiguredSigner::read(config, rules).transpose() else { return Vec::new() };
     let (found, round_trip) = match async { signer?.probe().await }.await {
         Ok(answer) => answer,
@@ -31,7 +31,7 @@ pub(super) async fn check(
         Grade::at_most(round_trip, GOOD, BEARABLE).of(
             "signer delay",
             millis(round_trip),
-            "move the signer nearer to the node",
+            "move the signer closer to the node",
         ),
     ];
     if let Some(seen) = seen {
@@ -39,10 +39,12 @@ pub(super) async fn check(
         findings.push(Grade::Warning.when(seen.shares_missing > 0).of(
             "signer shares",
             shares,
-            "if it stays so, the node's log says why",
+            "if this persists, see the node's log for the cause",
         ));
         findings.extend(
-            seen.warning.iter().map(|warning| Grade::Warning.of("signer fork", warning, "see SIGNER.md")),
+            seen.warning
+                .iter()
+                .map(|warning| Grade::Warning.of("signer fork", warning, "see SIGNER.md in the manual")),
         );
     }
     findings

@@ -31,30 +31,33 @@ pub(super) async fn check(
         (answers.len(), if answers.iter().any(Result::is_ok) { Grade::Warning } else { Grade::Failed });
     let mut findings: Vec<_> = answers
         .into_iter()
-        .map(|answer| grade.on_error("etcd", answer, "without most members of etcd no machine signs"))
+        .map(|answer| grade.on_error("etcd", answer, "no machine can sign without an etcd quorum"))
         .collect();
     if members < MIN_MEMBERS {
-        findings.push(Grade::Warning.of("etcd members", members, "name three members in standby.etcd_urls"));
+        findings.push(Grade::Warning.of("etcd members", members, "list three members in standby.etcd_urls"));
     }
     if section.cert_file.is_none() {
         findings.push(Grade::Warning.of(
             "etcd access",
             "no client certificate",
-            "whoever can write to etcd can undo the protection against slashing: require certificates",
+            "anyone who can write to etcd can defeat slashing protection: require client certificates",
         ));
     }
     findings.push(match status.and_then(|status| status.standby.as_ref()) {
         Some(standby) => {
             let active = standby.machines.iter().find(|one| one.is_active).map(|one| one.name.as_str());
             let grade = Grade::Failed.when(active.is_none()).max(Grade::Warning.when(standby.spare() == 0));
-            let detail =
-                format!("{} is active, {} could take over", active.unwrap_or("no machine"), standby.spare());
-            grade.of("standby", detail, "`capstan status` lists the machines and their obstacles")
+            let detail = format!(
+                "{} is active, {} available for failover",
+                active.unwrap_or("no machine"),
+                standby.spare()
+            );
+            grade.of("standby", detail, "`capstan status` lists the machines and why they are not eligible")
         }
         None => Grade::Skipped.of(
             "standby",
-            "the node is not running in its group",
-            "start it and run this again",
+            "the node is not running in its standby group",
+            "start the node and run this again",
         ),
     });
     findings

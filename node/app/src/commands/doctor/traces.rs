@@ -10,13 +10,13 @@ pub(super) async fn check(section: &TracesSection) -> Option<Finding> {
     Some(match Receivers::read(section).transpose()? {
         Ok(receivers) => Grade::Warning.on_error(
             "traces",
-            receivers.probe().await.map(|()| "the receiver takes OTLP over HTTP"),
-            "check traces.urls, traces.headers_file and the receiver; duties do not depend on it",
+            receivers.probe().await.map(|()| "the receiver accepts OTLP over HTTP"),
+            "check traces.urls, traces.headers_file and the receiver; duties are not affected",
         ),
         Err(error) => Grade::Failed.of(
             "traces",
             format!("{error:#}"),
-            "the node does not start like this: correct traces.headers_file",
+            "the node will not start: fix traces.headers_file",
         ),
     })
 }

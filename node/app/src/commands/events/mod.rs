@@ -15,8 +15,8 @@ use crate::output::Output;
 #[command(
     override_usage = "capstan events [OPTIONS]\n       capstan events <COMMAND>",
     after_long_help = "\
-Prints one event a line, oldest first; with --json, as CloudEvents. Without --follow it also reads
-the journal of a stopped node. The types are listed in deploy/EVENTS.md.
+Prints one event per line, oldest first; with --json, as CloudEvents. Without --follow it also
+reads the journal of a stopped node. The types are listed in EVENTS.md in the manual.
 
 Examples:
   capstan events --type duty.missed
@@ -24,8 +24,8 @@ Examples:
   capstan events --follow --final --json --cursor-file events.cursor | ./react
 
 Exit codes:
-  0 done   1 no node answers, or the cursor is not of this node   2 command line or configuration
-  3 a node that does not answer holds the data folder"
+  0 done   1 no node answers, or the cursor is from another node   2 command line or configuration
+  3 the data directory is locked by an unresponsive node"
 )]
 pub struct EventsArgs {
     #[command(subcommand)]

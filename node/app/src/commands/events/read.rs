@@ -22,10 +22,10 @@ const MAX_CURSOR_FILE: u64 = 256;
 
 #[derive(Debug, Args)]
 pub(super) struct ReadArgs {
-    /// Keep printing new events, and wait for the node when it is away
+    /// Keep printing new events, and reconnect if the node is down
     #[arg(long, short, conflicts_with = "data_dir")]
     follow: bool,
-    /// Where to begin: a cursor, oldest or now
+    /// Where to start: a cursor, oldest or now
     #[arg(long, value_name = "CURSOR", default_value = "oldest")]
     after: Start,
     /// Continue from the cursor in this file if there is one, and store it after printing
@@ -43,7 +43,7 @@ pub(super) struct ReadArgs {
     /// Only events that name one of these owners
     #[arg(long, value_name = "ADDRESS,...")]
     owner: Vec<String>,
-    /// Only events that no reorganisation can revert
+    /// Only finalized events, which no reorg can revert
     #[arg(long = "final")]
     final_only: bool,
     #[command(flatten)]
@@ -89,7 +89,7 @@ pub(super) async fn run(args: &ReadArgs, out: Output) -> anyhow::Result<()> {
                     if args.follow && error.downcast_ref().is_some_and(api_client::Error::is_transient) =>
                 {
                     if !std::mem::replace(&mut is_announced, true) {
-                        out.note(format_args!("{error}; waiting for it"));
+                        out.note(format_args!("{error}; waiting for the node"));
                     }
                     tokio::time::sleep(RECONNECT).await;
                 }

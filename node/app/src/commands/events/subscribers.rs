@@ -14,13 +14,13 @@ use crate::output::Output;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum SubscribersCommand {
-    /// How delivery to each webhook and NATS stream stands
+    /// Show the delivery status of each webhook and NATS stream
     #[command(after_long_help = "Example:\n  capstan events subscribers --config capstan.toml")]
     Subscribers(PlaceArgs),
-    /// List the events that subscribers refused
+    /// List the events that subscribers rejected
     #[command(after_long_help = "Example:\n  capstan events dead-letters --subscriber receiver --json")]
     DeadLetters(SubscriberArgs),
-    /// Send dead letters again
+    /// Resend dead letters
     #[command(
         after_long_help = "Example:\n  capstan events resend --subscriber receiver --config capstan.toml"
     )]
@@ -60,7 +60,11 @@ pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Re
             let status: EventsStatus = Source::running(place)?.ask("/v1/events/subscribers").await?;
             out.result(
                 &status,
-                lines(&status.subscribers, subscriber, "no subscribers: events.subscribers_file names them"),
+                lines(
+                    &status.subscribers,
+                    subscriber,
+                    "no subscribers: configure them in events.subscribers_file",
+                ),
             )
         }
         SubscribersCommand::DeadLetters(SubscriberArgs { subscriber, place }) => {
@@ -78,7 +82,7 @@ pub(super) async fn run(command: &SubscribersCommand, out: Output) -> anyhow::Re
             out.result(
                 &done,
                 format_args!(
-                    "{} is in the log; `capstan events subscribers` shows whether it arrived",
+                    "{} was added to the event log; `capstan events subscribers` shows whether it was delivered",
                     done.id
                 ),
             )
@@ -94,7 +98,7 @@ impl ActionArgs {
             (file, _) => file.clone(),
         };
         let file = file.ok_or_else(|| {
-            usage("this needs the node's token: set api.token_file, and give --config or --token-file")
+            usage("API token required: set api.token_file, and pass --config or --token-file")
         })?;
         let (token, query) =
             (daemon::events::token(&file)?, [("subscriber", subscriber.as_deref()), ("id", id)]);

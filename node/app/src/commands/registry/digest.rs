@@ -11,26 +11,26 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 The digest covers operators, validators and owners, and depends on the contract alone: two nodes
-that show different ones for one block have read different histories. `capstan registry verify`
-tells which of them is wrong, and where.
+that show different digests for the same block have read different histories. `capstan registry
+verify` tells which node is wrong, and where.
 
 Without --config and --data-dir the running node on this machine is asked for its newest block.
-From a data folder, also that of a running node, --block gives the digest of one of the last 256
-blocks, so that nodes can be compared that are not equally far.
+With a data directory, even of a running node, --block selects one of the last 256 blocks, so that
+nodes at different heights can be compared.
 
 Examples:
   capstan registry digest
   capstan registry digest --data-dir data --block 24001234 --json
 
 Exit codes:
-  0 shown   1 no node answers, or nothing is read yet   2 command line or configuration
+  0 shown   1 no node answers, or nothing is synced yet   2 command line or configuration
   3 the database is damaged")]
 pub struct DigestArgs {
-    /// The block, one of the last 256; the newest that was read when absent
+    /// The block, one of the last 256; the last synced block by default
     #[arg(long, value_name = "NUMBER", conflicts_with = "api_url")]
     pub block: Option<u64>,
-    /// Interface of a running node [default: http://127.0.0.1:16000]
-    #[arg(long, value_name = "URL", help_heading = "Which node", conflicts_with_all = ["data_dir", "config"])]
+    /// API URL of a running node [default: http://127.0.0.1:16000]
+    #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with_all = ["data_dir", "config"])]
     pub api_url: Option<String>,
     /// Which node
     #[command(flatten)]
@@ -54,7 +54,7 @@ pub(super) async fn run(args: &DigestArgs, out: Output) -> anyhow::Result<()> {
     let source = Source::open(&place, out).await?;
     let status = source.status().await?;
     let Some(digest) = status.registry.digest else {
-        anyhow::bail!("{} has not read the contract to its head yet", source.name());
+        anyhow::bail!("{} has not finished syncing the registry yet", source.name());
     };
     let shown = NodeDigest { network: status.network, block: status.registry.block, digest };
     let text = format!(

@@ -19,13 +19,13 @@ use crate::output::Output;
 /// `capstan registry ...`
 #[derive(Debug, Subcommand)]
 pub enum RegistryCommand {
-    /// Show the digest of the registry's state: at one block every honest node has the same
+    /// Show the digest of the registry state, which is the same on all correct nodes at a given block
     Digest(Box<digest::DigestArgs>),
-    /// Read the history from another execution client, and name what this node knows otherwise
+    /// Resync from another execution client, and list differences from this node's registry
     Verify(Box<verify::VerifyArgs>),
     /// Write the registry's state to a file, with its block and digest
     Snapshot(snapshot::SnapshotArgs),
-    /// Begin the registry of a new node from a snapshot
+    /// Initialize a new node's registry from a snapshot
     Restore(restore::RestoreArgs),
 }
 
@@ -46,10 +46,10 @@ pub async fn run(command: RegistryCommand, out: Output) -> anyhow::Result<()> {
 #[derive(Debug, Clone, Default, Args)]
 pub struct Place {
     /// Configuration of the node
-    #[arg(long, value_name = "FILE", help_heading = "Which node")]
+    #[arg(long, value_name = "FILE", help_heading = "Node selection")]
     pub config: Option<PathBuf>,
-    /// Folder of the databases (`data_dir` of the configuration); the node may be running
-    #[arg(long, value_name = "DIR", help_heading = "Which node")]
+    /// Data directory (`data_dir` in the configuration); the node may be running
+    #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
@@ -64,7 +64,7 @@ impl Place {
     }
 
     fn read(&self, block: Option<u64>) -> anyhow::Result<Snapshot> {
-        let folder = self.folder()?.ok_or_else(|| usage("which node? --config or --data-dir says"))?;
+        let folder = self.folder()?.ok_or_else(|| usage("no node specified: pass --config or --data-dir"))?;
         Ok(Snapshot::of_data_folder(&folder, block)?)
     }
 }

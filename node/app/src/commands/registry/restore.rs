@@ -18,19 +18,20 @@ use crate::output::Output;
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 The node then knows the other operators at once and follows the contract from the snapshot's block.
-Nothing is signed by the snapshot: the node reads the contract's logs in the background, which takes
-as long as a first start without a snapshot, and begins its duties by what it has read. It then
-reads them once more and proves that nothing is missing. Log and `capstan status` say whether the
-snapshot was right.
+Nothing is signed based on the snapshot: the node syncs the contract's logs in the background,
+which takes as long as a first start without a snapshot, and only then starts its duties. A second
+pass verifies that no logs are missing. The log and `capstan status` show whether the snapshot was
+correct.
 
-Compare the digest that is shown with that of a node you trust, or name it with --digest.
+Compare the digest that is shown with that of a node you trust, or pass the trusted digest with
+--digest.
 
 Example:
   capstan registry restore mainnet.registry --config capstan.toml
 
 Exit codes:
-  0 done   1 no space or permission   2 command line, configuration, or a file that is no snapshot
-  3 the snapshot is of another network, or the node has a registry already")]
+  0 done   1 no space or permission   2 command line, configuration, or an invalid snapshot
+  3 the snapshot belongs to another network, or the node already has a registry")]
 pub struct RestoreArgs {
     /// The snapshot
     #[arg(value_name = "FILE")]
@@ -38,7 +39,7 @@ pub struct RestoreArgs {
     /// Configuration of the node, which must not be running
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
-    /// Refuse a snapshot with another digest than this one
+    /// Refuse the snapshot unless it has this digest
     #[arg(long, value_name = "0xDIGEST")]
     pub digest: Option<types::Root>,
 }
@@ -56,7 +57,10 @@ pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     let snapshot = read_file(&args.file)?;
     let digest = snapshot.digest();
     if let Some(wanted) = args.digest.filter(|wanted| *wanted != digest) {
-        return Err(usage(format!("{} has digest {digest}, not {wanted}", args.file.display())));
+        return Err(usage(format!(
+            "digest mismatch: {} has digest {digest}, expected {wanted}",
+            args.file.display()
+        )));
     }
     let key = key_text(operator_public_key(&config, out)?.as_ref());
     create_folder(&config.data_dir)?;
@@ -64,11 +68,11 @@ pub(super) fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
         let SnapshotError::Io(cause) = error else { return anyhow::Error::new(error) };
         let shown = config.data_dir.display();
         anyhow::Error::new(cause)
-            .context(format!("cannot write in {shown}: check the folder and its permissions"))
+            .context(format!("cannot write to {shown}: check the directory and its permissions"))
     })?;
     let restored = Restored { data_dir: config.data_dir, state: Shown::of(&snapshot) };
     let text = format!(
-        "{}\nbegun in    {}: duties follow when the node has read the contract's logs itself",
+        "{}\nrestored to {}: duties start once the node has synced the contract's logs itself",
         restored.state,
         restored.data_dir.display()
     );

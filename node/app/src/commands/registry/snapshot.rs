@@ -12,17 +12,17 @@ use crate::output::Output;
 /// `capstan registry snapshot`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-The file holds what the contract says and nothing of this operator: no key, no share, no history.
-The node may be running. `capstan registry verify --snapshot FILE` compares the file with the chain.
+The file contains only public contract state: no keys, shares or slashing protection data. The node
+may be running. `capstan registry verify --snapshot FILE` compares the file with the chain.
 
 Example:
   capstan registry snapshot --config capstan.toml --out mainnet.registry
 
 Exit codes:
-  0 written   1 nothing is read yet, or no space   2 command line or configuration
+  0 written   1 nothing is synced yet, or no space   2 command line or configuration
   3 the database is damaged")]
 pub struct SnapshotArgs {
-    /// The file to write; one that is there is not overwritten
+    /// The file to write; an existing file is not overwritten
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
     /// Which node

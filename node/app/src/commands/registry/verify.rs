@@ -23,19 +23,19 @@ use crate::output::Output;
 /// `capstan registry verify`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Reads everything the contract ever said from the given execution client, as a new node would, and
-compares what comes of it with the registry of this node at its newest block. The node may be
-running. Every block's header is read, which takes hours on a public network.
+Syncs all contract events from the given execution client, as a new node would, and compares the
+result with this node's registry at its latest block. The node may be running. Every block's header
+is read, which takes hours on a public network.
 
-Give another client than the node uses: one that left something out once may do it again.
+Use a different client than the node does: a client that omitted logs once may omit them again.
 
 Examples:
   capstan registry verify --config capstan.toml --execution-url http://10.0.0.3:8545
   capstan registry verify --snapshot mainnet.registry --execution-url http://127.0.0.1:8545
 
 Exit codes:
-  0 the same   1 the client cannot be read from   2 command line or configuration
-  3 they differ: what differs is listed; or the client is on another chain")]
+  0 identical   1 cannot read from the client   2 command line or configuration
+  3 mismatch (the differences are listed), or the client is on another chain")]
 pub struct VerifyArgs {
     /// Execution client to read the history from, with all logs; repeat for several
     #[arg(long, value_name = "URL", required = true)]
@@ -43,10 +43,10 @@ pub struct VerifyArgs {
     /// A snapshot to verify instead of a node's registry
     #[arg(long, value_name = "FILE", conflicts_with = "data_dir")]
     pub snapshot: Option<PathBuf>,
-    /// Name of a built-in network, or a network file; that of --config, or of the registry, when absent
+    /// Name of a built-in network, or a network file; by default taken from --config or the registry
     #[arg(long, value_name = "NAME|FILE")]
     pub network: Option<String>,
-    /// How many differences of a kind are listed at most
+    /// Maximum number of differences to list per kind
     #[arg(long, value_name = "N", default_value_t = 40)]
     pub limit: usize,
     /// Which node
@@ -67,7 +67,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     };
     let rules = rules(args, &ours)?;
     let parse = |text: &String| {
-        Url::parse(text).map_err(|error| usage(format!("--execution-url is not an address: {error}")))
+        Url::parse(text).map_err(|error| usage(format!("--execution-url is not a valid URL: {error}")))
     };
     let urls: Vec<Url> = args.execution_url.iter().map(parse).collect::<Result<_, _>>()?;
     let first = rules.deploy_block;
@@ -77,7 +77,11 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     drop(progress);
     if truth.block != ours.block {
         // It took so long that the block went out of reach: a running node has gone on as well.
-        ensure!(args.snapshot.is_none(), "reading took so long that block {} went out of reach", ours.block);
+        ensure!(
+            args.snapshot.is_none(),
+            "the sync took too long: block {} is no longer available for comparison",
+            ours.block
+        );
         ours = args.place.read(Some(truth.block))?;
     }
     let verified = Verified::new(&ours, &truth, args.limit);
@@ -85,7 +89,7 @@ pub(super) async fn run(args: &VerifyArgs, out: Output) -> anyhow::Result<()> {
     if verified.same {
         return Ok(());
     }
-    Err(reported(Exit::Decide, "the registry is not what this execution client tells, see above"))
+    Err(reported(Exit::Decide, "the registry does not match this execution client's logs, see above"))
 }
 
 fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {
@@ -93,11 +97,11 @@ fn rules(args: &VerifyArgs, ours: &Snapshot) -> anyhow::Result<NetworkRules> {
         (Some(network), _) => networks::by_name_or_file(network)?,
         (None, Some(file)) => setup::rules(&load_config(Some(file))?.config)?,
         (None, None) => networks::by_name_or_file(&ours.of.network)
-            .context("name the registry's network with --network or --config")?,
+            .context("specify the registry's network with --network or --config")?,
     };
     if registry::RegistryName::of(&rules) != ours.of {
         return Err(usage(format!(
-            "the registry is of {}, not of {}",
+            "the registry belongs to {}, expected {}",
             ours.of,
             registry::RegistryName::of(&rules)
         )));
@@ -165,13 +169,16 @@ impl Display for Verified {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { same, block, digest, digest_of_chain, .. } = self;
         if *same {
-            return write!(f, "the same at block {block}: digest {digest}");
+            return write!(f, "identical at block {block}: digest {digest}");
         }
         writeln!(f, "different at block {block}")?;
-        writeln!(f, "digest here      {digest}")?;
-        writeln!(f, "digest of chain  {digest_of_chain}")?;
+        writeln!(f, "local digest     {digest}")?;
+        writeln!(f, "chain digest     {digest_of_chain}")?;
         if let Some(hash) = &self.other_block_hash {
-            writeln!(f, "that block is {hash} in this client's chain: one of them is on another branch")?;
+            writeln!(
+                f,
+                "this client has hash {hash} for that block: the registry and the client are on different forks"
+            )?;
         }
         for (kind, Listed { differ, listed }) in
             [("operator", &self.operators), ("validator", &self.validators), ("owner", &self.owners)]

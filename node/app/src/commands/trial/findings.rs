@@ -13,11 +13,13 @@ use crate::commands::doctor::report::{Finding, Grade, millis};
 /// One in so many duties, slots or messages may go wrong with a warning: the chain has late blocks and reorganisations, and the network bad peers.
 const BEARABLE: u64 = 50;
 
-const REPORT_IT: &str = "if the clients and the machine are well, please report this with report.json";
+const REPORT_IT: &str =
+    "if the clients and the machine are healthy, please report this and attach report.json";
 const OPEN_PORTS: &str = "open and forward the trial's TCP and UDP port, and check --p2p-external-address";
 
 pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
-    let failure = seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "mend what it names"));
+    let failure =
+        seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "fix the reported problem"));
     let mut findings: Vec<_> = failure.collect();
     findings.push(validators(seen));
     // Without validators the node is on no subnet, and nobody seeks it.
@@ -25,8 +27,8 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
     if seen.first_slot.is_none() {
         findings.push(Grade::Skipped.of(
             "duties",
-            "none were judged",
-            "mend what is named above, and try again",
+            "no duties were evaluated",
+            "fix the problems above, and try again",
         ));
         return findings;
     }
@@ -35,13 +37,21 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
     findings.extend(duties(tally));
     findings.extend(tally.questions.iter().map(|(question, answers)| answers_to(*question, answers, rules)));
     if order.asks_block && !tally.questions.contains_key(&Question::Block) {
-        let detail = "none was asked for: every slot was near the proposal of an SSV validator";
-        findings.push(Grade::Skipped.of("block", detail, "try for longer, or do without by --no-block"));
+        let detail = "no block was requested: every slot was close to an SSV validator's proposal";
+        findings.push(Grade::Skipped.of(
+            "block",
+            detail,
+            "run the trial for longer, or skip this check with --no-block",
+        ));
     }
     findings.extend(guards(&seen.trips, tally.slots));
     findings.extend([messages(seen), peers(seen), resources(seen)]);
     let sent = seen.counters.messages.sent;
-    findings.push(Grade::Failed.when(sent > 0).of("sent", format!("{sent} messages of its own"), REPORT_IT));
+    findings.push(Grade::Failed.when(sent > 0).of(
+        "sent",
+        format!("{sent} messages published by the trial"),
+        REPORT_IT,
+    ));
     findings
 }
 
@@ -53,22 +63,22 @@ fn share(wrong: u64, all: u64) -> Grade {
 fn validators(seen: &Seen) -> Finding {
     let what = "validators";
     match &seen.validators {
-        None => Grade::Skipped.of(what, "the contract was not read", "mend what is named above"),
+        None => Grade::Skipped.of(what, "the registry was not synced", "fix the problems above"),
         Some(_) if seen.status.validators.mine == 0 && !matches!(&seen.validators, Some(Ok(both)) if both.there > 0) => {
-            Grade::Skipped.of(what, "the contract gives this operator none", "check --operator and the network")
+            Grade::Skipped.of(what, "this operator has no validators on the contract", "check --operator and the network")
         }
         Some(Err(why)) => Grade::Skipped.of(
             what,
-            format!("{} here; the running node's are not known: {why}", seen.status.validators.mine),
-            "turn its API on (SSVAPIPort; Anchor's --http), or name it with --node-api-url",
+            format!("{} in the trial; cannot list the running node's validators: {why}", seen.status.validators.mine),
+            "enable the running node's API (SSVAPIPort; Anchor's --http), or pass --node-api-url",
         ),
         Some(Ok(both)) if both.is_equal() && both.here == 0 => {
-            Grade::Skipped.of(what, "none could be compared", "try again when one is active")
+            Grade::Skipped.of(what, "no validators to compare", "try again when a validator is active")
         }
         Some(Ok(both)) => Grade::Failed.when(!both.is_equal()).of(
             what,
-            format!("{} here, {} at the running node, {} the same", both.here, both.there, both.equal),
-            "one of the two has misread the contract, or the running node cannot open a share: see `capstan registry verify`",
+            format!("{} in the trial, {} on the running node, {} in common", both.here, both.there, both.equal),
+            "the trial or the running node has a wrong registry, or the running node cannot decrypt a share: see `capstan registry verify`",
         ),
     }
 }
@@ -84,7 +94,7 @@ fn length(tally: &Tally, epochs: u64, rules: &NetworkRules) -> Finding {
     grade.of(
         "length",
         format!("{} of {wanted} slots", tally.slots),
-        "let it run to its end, and for an epoch at least",
+        "let the trial finish, and run it for at least one epoch",
     )
 }
 
@@ -93,8 +103,8 @@ fn running_node(tally: &Tally) -> Finding {
     let grade = if signed == 0 { Grade::Skipped } else { Grade::Warning.when(signed < due - due / 10) };
     grade.of(
         "running node",
-        format!("it was heard to sign {signed} of {due} votes"),
-        "check that it works as this operator, and that the trial has peers",
+        format!("seen signing {signed} of {due} attestation and sync duties"),
+        "check that the running node is this operator, and that the trial has peers",
     )
 }
 
@@ -122,7 +132,7 @@ fn duties(tally: &Tally) -> Vec<Finding> {
             .filter(|(outcome, count)| *count > 0 || **outcome == Outcome::Done);
         let named: Vec<_> = named.map(|(outcome, count)| format!("{count} {}", outcome.name())).collect();
         let advice = if grade == Grade::Skipped {
-            "too few were decided: try again when the committees have active validators and a quorum"
+            "too few duties were decided: try again when the committees have active validators and a quorum"
         } else {
             "the reasons are listed below"
         };
@@ -131,7 +141,7 @@ fn duties(tally: &Tally) -> Vec<Finding> {
     if tally.dropped > 0 {
         findings.push(Grade::Skipped.of(
             "duties",
-            format!("{} values were not looked at", tally.dropped),
+            format!("{} decided values were not checked", tally.dropped),
             REPORT_IT,
         ));
     }
@@ -141,15 +151,14 @@ fn duties(tally: &Tally) -> Vec<Finding> {
 /// What a lack of attestation data costs is graded with the duties, and aggregates earn nothing.
 fn answers_to(question: Question, answers: &Answers, rules: &NetworkRules) -> Finding {
     let Answers { asked, failed, slowest, last_failure } = answers;
-    let mut detail = format!("{} of {asked} given", asked - failed);
+    let mut detail = format!("{} of {asked} requests answered", asked - failed);
     if failed < asked {
         detail += &format!(", the slowest in {}", millis(*slowest));
     }
     detail.extend(last_failure.iter().map(|failure| format!("; the last failure: {failure}")));
     let is_slow = slowest.as_millis() > u128::from(rules.slot_millis() / 6);
     if question == Question::Block && failed == asked {
-        let advice =
-            "some beacon nodes build none for a stranger or without a signature: then use --no-block";
+        let advice = "some beacon nodes refuse to build a block for another node's validator or without a signature: if so, use --no-block";
         return Grade::Skipped.of(question.name(), detail, advice);
     }
     let grade =
@@ -157,7 +166,7 @@ fn answers_to(question: Question, answers: &Answers, rules: &NetworkRules) -> Fi
     grade.of(
         question.name(),
         detail,
-        "as a leader, Capstan would have lost its round: see the beacon node's log",
+        "as leader, Capstan would have missed its round: see the beacon node's log",
     )
 }
 
@@ -167,15 +176,15 @@ fn guards(trips: &[Trip], slots: u64) -> Vec<Finding> {
             format!("in {} from slot {}: {}", plural(trip.slots, "slot"), trip.first_slot, trip.message);
         if trip.is_obstacle {
             let grade = Grade::at_most(trip.slots, 0, (slots / BEARABLE).max(1));
-            grade.of("guard", detail, "the node would not have been ready: see GUARDS.md")
+            grade.of("guard", detail, "the node would not have been ready: see GUARDS.md in the manual")
         } else {
-            Grade::Warning.of("note", detail, "this would not have kept the node from being ready")
+            Grade::Warning.of("note", detail, "this would not have affected readiness")
         }
     };
     let none = trips
         .iter()
         .all(|trip| !trip.is_obstacle)
-        .then(|| Grade::Ok.of("guard", "none would have tripped", ""));
+        .then(|| Grade::Ok.of("guard", "no guard would have tripped", ""));
     none.into_iter().chain(trips.iter().map(finding)).collect()
 }
 
@@ -208,7 +217,9 @@ fn port(seen: &Seen, config: &NodeConfig) -> Finding {
     let (detail, port) = (&found.detail, config.p2p.tcp_port);
     let (grade, detail) = match &seen.port {
         _ if found.grade == Grade::Ok => return found,
-        Some((_, Ok(()))) => (Grade::Warning, format!("{detail}; TCP port {port} answers this machine")),
+        Some((_, Ok(()))) => {
+            (Grade::Warning, format!("{detail}; TCP port {port} is reachable from this machine"))
+        }
         Some((_, Err(why))) => {
             (Grade::Failed, format!("TCP port {port} is closed at the announced address ({why}); {detail}"))
         }
@@ -222,7 +233,11 @@ fn resources(seen: &Seen) -> Finding {
         Some((usage, usage.processor_millicores?, usage.memory_mib?, usage.peak_memory_mib?))
     });
     let Some((usage, millicores, memory, peak)) = told else {
-        return Grade::Skipped.of("resources", "this system does not tell", "run it on Linux, with /proc");
+        return Grade::Skipped.of(
+            "resources",
+            "not reported by this system",
+            "run the trial on Linux, with /proc",
+        );
     };
     let detail = format!(
         "{}.{} % of a core, {memory} MiB (at most {peak}), {} kbit/s down and {} up",

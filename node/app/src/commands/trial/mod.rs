@@ -24,12 +24,12 @@ use crate::output::Output;
 const REPORTS: [&str; 2] = ["report.txt", "report.json"];
 
 const HELP: &str = "\
-Reads the contract, joins the operator's subnets, asks its clients for what its duties need, and
-checks each decided value as if it had to sign. It opens no key file, writes in --data-dir alone,
+Reads the contract, joins the operator's subnets, fetches duty data from the clients, and checks
+each decided value as if it had to sign. The trial opens no key file, writes only to --data-dir,
 sends nothing in the operator's name, and submits and registers nothing.
 
-The report ends in a verdict and holds no secret. It is also saved in --data-dir, as report.txt and
-report.json. Ctrl-C ends the trial early, with the report so far.
+The report ends in a verdict and contains no secrets. It is also saved in --data-dir, as report.txt
+and report.json. Ctrl-C ends the trial early, with the report so far.
 
 Examples:
   capstan trial config.yaml --operator 42 --data-dir /var/tmp/capstan-trial
@@ -43,59 +43,59 @@ Exit codes:
 #[derive(Debug, Args)]
 #[command(after_long_help = HELP)]
 pub struct TrialArgs {
-    /// The Go node's config.yaml or variables, Anchor's command line, or a capstan.toml
+    /// The Go node's config.yaml or environment file, Anchor's command line, or a capstan.toml
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// The operator's id
     #[arg(long, value_name = "ID")]
     pub operator: u64,
-    /// Folder of the trial, apart from the running node's; a later trial starts sooner from it
+    /// Data directory for the trial, separate from the running node's; reuse it to start later trials faster
     #[arg(long, value_name = "DIR")]
     pub data_dir: String,
-    /// For how many epochs duties are judged
+    /// Number of epochs to evaluate
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=100_000))]
     pub epochs: u64,
-    /// Ask for no block, as for a beacon node that also serves validators outside SSV
+    /// Do not request a block, for example if the beacon node also serves validators outside SSV
     #[arg(long)]
     pub no_block: bool,
     /// The running node's HTTP API, which lists its validators
-    #[arg(long, value_name = "URL", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "URL", help_heading = "Overrides for FILE")]
     pub node_api_url: Option<String>,
     /// Name of a built-in network, or a network file
-    #[arg(long, value_name = "NAME|FILE", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "NAME|FILE", help_heading = "Overrides for FILE")]
     pub network: Option<String>,
     /// Execution client; repeat for several
-    #[arg(long, value_name = "URL", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "URL", help_heading = "Overrides for FILE")]
     pub execution_url: Vec<String>,
     /// Execution client for old blocks only; repeat for several
-    #[arg(long, value_name = "URL", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "URL", help_heading = "Overrides for FILE")]
     pub history_url: Vec<String>,
     /// Source of a checkpoint: a file, its URL, or a node's API; repeat for several
-    #[arg(long, value_name = "FILE|URL", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "FILE|URL", help_heading = "Overrides for FILE")]
     pub checkpoint: Vec<String>,
     /// Digest of that checkpoint; without it, sources must agree
-    #[arg(long, value_name = "0xDIGEST", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "0xDIGEST", help_heading = "Overrides for FILE")]
     pub checkpoint_digest: Option<String>,
     /// Beacon node; repeat for several
-    #[arg(long, value_name = "URL", help_heading = "Where FILE does not tell")]
+    #[arg(long, value_name = "URL", help_heading = "Overrides for FILE")]
     pub beacon_url: Vec<String>,
     /// Address to listen on for other operators
-    #[arg(long, value_name = "IP", help_heading = "The trial's own")]
+    #[arg(long, value_name = "IP", help_heading = "Trial node")]
     pub p2p_listen: Option<String>,
-    /// Port for connections among operators [default: 13101]
-    #[arg(long, value_name = "N", help_heading = "The trial's own")]
+    /// TCP port for p2p connections [default: 13101]
+    #[arg(long, value_name = "N", help_heading = "Trial node")]
     pub p2p_tcp_port: Option<u16>,
-    /// Port for discovery [default: 12101]
-    #[arg(long, value_name = "N", help_heading = "The trial's own")]
+    /// UDP port for discovery [default: 12101]
+    #[arg(long, value_name = "N", help_heading = "Trial node")]
     pub p2p_udp_port: Option<u16>,
-    /// Address told to other operators
-    #[arg(long, value_name = "IP", help_heading = "The trial's own")]
+    /// Address advertised to peers
+    #[arg(long, value_name = "IP", help_heading = "Trial node")]
     pub p2p_external_address: Option<String>,
-    /// Port of the HTTP interface [default: 16100]
-    #[arg(long, value_name = "N", help_heading = "The trial's own")]
+    /// Port of the HTTP API [default: 16100]
+    #[arg(long, value_name = "N", help_heading = "Trial node")]
     pub api_port: Option<u16>,
     /// Log filter: a level, or crate=level pairs [default: warn]
-    #[arg(long, value_name = "FILTER", help_heading = "The trial's own")]
+    #[arg(long, value_name = "FILTER", help_heading = "Trial node")]
     pub log_level: Option<String>,
 }
 
@@ -138,7 +138,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     }
     let layers = node.layers(operator, args.flags())?;
     let loaded = load(&layers)
-        .with_context(|| format!("what is not given by its flag is from {}", args.file.display()))?;
+        .with_context(|| format!("settings not given as flags are read from {}", args.file.display()))?;
     let config = loaded.config.clone();
     let rules = rules(&config)?;
     folder::claim(&config.data_dir, &node.folders)?;
@@ -150,7 +150,7 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     let order = Order { operator, node, epochs: args.epochs, asks_block: !args.no_block };
 
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("capstan").build();
-    let runtime = runtime.context("the runtime cannot be started")?;
+    let runtime = runtime.context("cannot start the async runtime")?;
     out.note("testing the clients; this takes a few slots");
     let (mut checks, can_begin) = runtime.block_on(Box::pin(clients::check(&config, &rules)))?;
     let seen = if can_begin {
@@ -164,12 +164,12 @@ pub fn run(args: &TrialArgs, out: Output) -> anyhow::Result<()> {
     let json = serde_json::to_string_pretty(&report)?;
     for (name, text) in REPORTS.into_iter().zip([report.to_string(), json]) {
         if let Err(error) = files::replace(&config.data_dir.join(name), format!("{text}\n").as_bytes()) {
-            out.note(format_args!("warning: {name} cannot be saved: {error}"));
+            out.note(format_args!("warning: cannot save {name}: {error}"));
         }
     }
     out.result(&report, &report)?;
     match report.verdict {
         Verdict::Good => Ok(()),
-        Verdict::Bad | Verdict::Unknown => Err(reported(Exit::Failed, "the verdict is not good, see above")),
+        Verdict::Bad | Verdict::Unknown => Err(reported(Exit::Failed, "the trial did not pass, see above")),
     }
 }

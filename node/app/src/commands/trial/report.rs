@@ -11,7 +11,7 @@ use super::secrets::Secrets;
 use crate::commands::doctor::report::{self as doctor, Finding, Grade};
 
 /// What no trial can see.
-const NEEDS_A_KEY: &str = "opening shares, signing, submitting, exits, builders' blocks";
+const NEEDS_A_KEY: &str = "decrypting shares, signing, submitting, exits, MEV builder blocks";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -111,13 +111,13 @@ impl Report {
             *beacon_requests.entry(requests.call).or_default() += requests.took.count();
         }
         let mut not_tried = vec![NEEDS_A_KEY];
-        not_tried.extend((!order.asks_block).then_some("asking for a block (--no-block)"));
+        not_tried.extend((!order.asks_block).then_some("requesting a block (--no-block)"));
         let is_judged =
             |role| duties.get(role).is_some_and(|outcomes| outcomes.keys().any(|name| *name != "excused"));
-        not_tried.extend((!is_judged("proposer")).then_some("checking a decided block: none came"));
+        not_tried
+            .extend((!is_judged("proposer")).then_some("checking a decided block: no block was decided"));
         if !is_judged("validator_registration") && !is_judged("proposer_preferences") {
-            not_tried
-                .push("comparing fee recipient and gas limit: no registration or preferences were heard");
+            not_tried.push("comparing fee recipient and gas limit: no registration or preferences were seen");
         }
         Self {
             verdict: Verdict::of(&checks),
@@ -168,8 +168,8 @@ impl fmt::Display for Report {
             self.findings
         )?;
         if let Some(both) = &self.validators {
-            both.only_here.iter().try_for_each(|one| writeln!(f, "only here: {one}"))?;
-            both.only_there.iter().try_for_each(|one| writeln!(f, "only at the running node: {one}"))?;
+            both.only_here.iter().try_for_each(|one| writeln!(f, "only in the trial: {one}"))?;
+            both.only_there.iter().try_for_each(|one| writeln!(f, "only on the running node: {one}"))?;
         }
         for Reason { role, outcome, reason, count, slot, validator, detail } in &self.reasons {
             let whose = validator.map(|validator| format!(", validator {validator}")).unwrap_or_default();

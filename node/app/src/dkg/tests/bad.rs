@@ -194,11 +194,11 @@ impl Conduct {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn whoever_does_not_do_its_part_is_named_in_time_and_nothing_is_left() {
-    let other_owner = format!("signed for another owner, {OTHER_OWNER}");
+    let other_owner = format!("signed for a different owner, {OTHER_OWNER}");
     let cases = [
         (Conduct::Silent, "did not answer: "),
         (Conduct::Late, "did not answer: no answer within 30 s"),
-        (Conduct::WrongSignature, "sent a wrong partial signature"),
+        (Conduct::WrongSignature, "sent an invalid partial signature"),
         (Conduct::OtherOwner, other_owner.as_str()),
     ];
     let tries = cases.iter().flat_map(|case| (1..=4).map(move |operator| (operator, case)));
@@ -237,5 +237,5 @@ async fn an_operator_that_is_to_leave_cannot_keep_its_shares_by_not_going_on() {
     let foreign = format!("--proofs {} --signature 0x{}", proofs.display(), "11".repeat(65));
     let words = format!("reshare --operators 1,2,3,4 --new-operators 2,3,4,5 --first-nonce 1 {foreign}");
     let error = before.run(&words, OWNER, "none").await.unwrap_err().to_string();
-    assert!(error.contains("operator 1 refused") && !error.contains("not asked"), "{error}");
+    assert!(error.contains("operator 1 refused") && !error.contains("not contacted"), "{error}");
 }

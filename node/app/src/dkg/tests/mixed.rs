@@ -46,7 +46,10 @@ async fn a_deposit_is_signed_in_two_steps_unless_an_operator_cannot() {
 
     let world = World::with("server", Some((3, Conduct::Reference(VERSION)))).await;
     let error = world.failure(&format!("{small} --partial")).await;
-    assert!(error.starts_with("operator 3 refused") && error.contains("sign no deposit below 32"), "{error}");
+    assert!(
+        error.starts_with("operator 3 refused") && error.contains("do not sign deposits below 32"),
+        "{error}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -70,7 +73,7 @@ async fn each_operator_is_asked_in_its_version_and_ping_agrees_with_the_ceremony
     let error = world
         .failure(&format!("reshare --new-operators 2,3,4,5 --operators 1,2,3,4 --first-nonce 1 {owned}"))
         .await;
-    assert!(error.contains("operator 5 speaks version v3.0.3, not v3.1.1"), "{error}");
+    assert!(error.contains("operator 5 uses protocol version v3.0.3, expected v3.1.1"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -133,9 +136,9 @@ async fn an_entry_that_cannot_be_used_spoils_no_other() {
     assert!(Exit::of(&unready) == Exit::Usage);
     world.run(INIT, OWNER, "first").await.unwrap().unwrap();
     let error = world.run("init --operators 1,2,3,5 --first-nonce 0", OWNER, "none").await.unwrap_err();
-    assert!(error.to_string().starts_with("operator 5: its \"ip\" is missing"), "{error}");
+    assert!(error.to_string().starts_with("operator 5: \"ip\" is missing"), "{error}");
     fs::write(&file, "[]").unwrap();
-    assert!(world.ping("").await.unwrap_err().to_string().starts_with("there is no operator in"));
+    assert!(world.ping("").await.unwrap_err().to_string().starts_with("no operators found in"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -145,7 +148,7 @@ async fn a_ceremony_that_fails_is_tried_three_times() {
     assert_eq!((made(&folders(&folder)[0]).shares.data.owner_nonce, world.kept(1)), (0, 1));
     let error = World::with("server", Some((2, Conduct::Fails(3)))).await.failure(INIT).await;
     assert!(
-        error.starts_with("operator 2 says that the ceremony failed") && error.contains("--at-once"),
+        error.starts_with("operator 2 reported a ceremony failure") && error.contains("--at-once"),
         "{error}"
     );
 }
@@ -162,7 +165,7 @@ async fn ceremonies_can_be_held_one_by_one() {
 async fn late_deals_are_not_called_bad() {
     let error = World::with("server", Some((2, Conduct::Overloaded))).await.failure(INIT).await;
     assert!(error.contains("operator 2 took ") && error.contains("too slow: "), "{error}");
-    assert!(!error.contains("dealt badly") && error.contains("--at-once"), "{error}");
+    assert!(!error.contains("sent bad deals") && error.contains("--at-once"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

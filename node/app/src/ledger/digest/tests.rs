@@ -51,7 +51,7 @@ fn the_sums_balance_and_the_most_frequent_reason_comes_first() {
 fn filters_choose_what_is_summed_and_what_is_listed() {
     let failed = digest(&Filter { failed: true, ..Filter::default() }, 2);
     assert_eq!((failed.duties.len(), failed.left_out, failed.submitted), (2, 1, 2));
-    assert!(failed.to_string().contains("1 older ones are not shown"));
+    assert!(failed.to_string().contains("1 older duties are not shown"));
     let warned = digest(&Filter { warned: true, ..Filter::default() }, 40);
     assert_eq!(warned.duties.len(), 1);
     let validators = vec!["8".parse().unwrap()];

@@ -21,26 +21,26 @@ attestation of validator 7 (operators 1, 2, 3 and 4; this node is operator 2): F
     operators 3 and 4 were not heard at all
   what this node did
       0.800 s  started, on the head event
-      0.820 s  had the answer of its beacon node
+      0.820 s  received duty data from its beacon node
       0.850 s  accepted the proposal of operator 1 (round 1)
       0.853 s  sent its prepare
   what to do
     Contact the operators that are named as missing or late. If this node's own messages were late, look at its clock and at its beacon node.
 
 attestation of validator 6 (operators 1, 2, 3 and 4; this node is operator 2): submitted 0.960 s into the slot
-  It was not seen in a block so far; blocks are looked at for an epoch, while the node runs.
+  Not seen in a block so far; the node checks blocks for one epoch, while it is running.
   what this node did
       0.800 s  started, on the head event
-      0.820 s  had the answer of its beacon node
+      0.820 s  received duty data from its beacon node
       0.850 s  accepted the proposal of operator 1 (round 1)
       0.853 s  sent its prepare
-      0.856 s  had prepares of a quorum
+      0.856 s  had a quorum of prepares
       0.872 s  sent its commit
       0.900 s  saw the committee decide in round 1
       0.915 s  sent its partial signature
       0.940 s  had a quorum of partial signatures
-      0.945 s  handed the signed object to its beacon nodes
-      0.960 s  had the answer that it was taken
+      0.945 s  submitted the signed object to its beacon nodes
+      0.960 s  had the submission accepted
 ";
     assert_eq!(told(records), expected);
 }
@@ -54,7 +54,7 @@ fn validators_whose_duties_went_the_same_way_are_told_of_together() {
     other.bad_partial_signatures = vec![OperatorId(3)];
     let text = told(vec![submitted(6), other]);
     assert_eq!(text.matches("attestation of").count(), 2, "{text}");
-    assert!(text.contains("who was wrong\n    operator 3: partial signatures that do not verify"), "{text}");
+    assert!(text.contains("who was wrong\n    operator 3: invalid partial signatures"), "{text}");
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn an_own_lateness_is_said_to_the_own_operator() {
     record.micros.data = Some(1_900_000);
     record.heard.prepares = times(&[(1, 851), (2, 1_910), (3, 856), (4, 860)]);
     let text = told(vec![record]);
-    assert!(text.contains("This node itself was late: its beacon node took 1.100 s to answer."), "{text}");
+    assert!(text.contains("This node was late: its beacon node took 1.100 s to answer."), "{text}");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_node_that_hears_nobody_looks_at_itself_first() {
     record.heard.round_changes = times(&[(2, 1_500)]);
     let text = told(vec![record]);
     assert!(text.contains("operators 1, 3 and 4 were not heard at all"), "{text}");
-    assert!(text.contains("this node is likely to be cut off"), "{text}");
+    assert!(text.contains("this node is probably disconnected"), "{text}");
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn what_the_chain_made_of_it_is_told() {
     let text = told(vec![record]);
     assert!(
         text.contains(
-            "It is in the block of slot 42, 2 slots later; head WRONG, target right, source right."
+            "Included in the block at slot 42, 2 slots later; head WRONG, target right, source right."
         ),
         "{text}"
     );
@@ -120,7 +120,7 @@ fn what_the_chain_made_of_it_is_told() {
         text.contains("included_late: The vote is in the chain, but") && text.contains("wrong_head: "),
         "{text}"
     );
-    assert!(text.contains("6.300 s  saw it in a block"), "{text}");
+    assert!(text.contains("6.300 s  saw the duty included in a block"), "{text}");
 }
 
 #[test]
@@ -129,9 +129,7 @@ fn duties_without_work_and_old_records_are_told_briefly() {
     idle.outcome = Outcome::NotSelected;
     let text = told(vec![idle]);
     assert!(
-        text.ends_with(
-            "not selected\n  Nothing was to be done: the selection proof chose other validators.\n"
-        ),
+        text.ends_with("not selected\n  Nothing to do: the validator was not selected to aggregate.\n"),
         "{text}"
     );
     let mut old = failed(scheduled(7, BeaconRole::Attester), FailureReason::NeverStarted);
@@ -144,7 +142,10 @@ fn duties_without_work_and_old_records_are_told_briefly() {
         ),
         "{text}"
     );
-    assert!(text.contains("nothing: the duty was not started") && !text.contains("cut off"), "{text}");
+    assert!(
+        text.contains("nothing: the duty was not started") && !text.contains("probably disconnected"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -65,7 +65,7 @@ fn calldata_that_leaves_validators_out_is_no_success_unless_rounds_are_expected(
     let shown = chain.ends(1, show);
     assert_eq!((&shown["remaining"], shown["transactions"].as_array().unwrap().len()), (&json!(1), 1));
     assert_eq!(chain.ok(&format!("{show} --in-rounds")), shown);
-    assert!(chain.notes(&format!("{PREPARE} safe")).contains("warning: 1 validator is left out"));
+    assert!(chain.notes(&format!("{PREPARE} safe")).contains("warning: 1 validator is not covered yet"));
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn batches_for_a_safe_execute_later_and_only_in_order() {
     chain.set("setValidatorsPerOperatorLimit(uint32)", 4);
     chain.refused(&prepare("first.json"), "operator 1 has room for 4 validators, not 5");
     chain.set("setValidatorsPerOperatorLimit(uint32)", 5);
-    chain.refused(&prepare("first.json").replace("1eth", "6000eth"), "is to pay 12000 ETH");
+    chain.refused(&prepare("first.json").replace("1eth", "6000eth"), "but needs 12000 ETH");
 
     assert_eq!(chain.ok(&prepare("first.json"))["remaining"], 1);
     chain.rpc.call("anvil_mine", &json!([5]));
@@ -142,7 +142,7 @@ fn no_safe_file_follows_one_whose_failure_it_would_not_notice() {
         }
         assert_eq!(chain.ok(&format!("{prepare} guarded"))["remaining"], 1);
         for way in [format!("{prepare} all --trust-order"), prepare.replace("safe-batch", "calldata")] {
-            assert!(chain.notes(&way).contains("reject all later ones"));
+            assert!(chain.notes(&way).contains("reject all later calls"));
         }
         assert!(chain.execute("all-1") && chain.execute("all-2"));
     }
@@ -183,7 +183,7 @@ fn a_rerun_pays_the_amount_if_the_rest_needs_a_deposit() {
 fn nothing_is_sent_unless_the_account_covers_all_deposits() {
     let chain = Chain::start(&[]);
     chain.keyshares("keys", &[FOUR, OTHER]);
-    chain.refused(&REGISTER.replace("1eth", "6000eth"), "is to pay 12000 ETH");
+    chain.refused(&REGISTER.replace("1eth", "6000eth"), "but needs 12000 ETH");
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn safe_files_of_an_earlier_run_must_be_deleted_first() {
     let prepare = format!("{PREPARE} safe.json");
     chain.ok(&prepare);
     let told = chain.ends(2, &prepare).to_string();
-    assert!(told.contains("delete the files of the earlier run"), "{told}");
+    assert!(told.contains("delete the files from the earlier run"), "{told}");
     for name in ["safe-1.json", "safe-2.json"] {
         std::fs::remove_file(chain.place.path(name)).unwrap();
     }

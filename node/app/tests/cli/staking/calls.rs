@@ -38,7 +38,7 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
         assert_eq!(chain.cluster()["asset"], asset);
 
         chain.ends(2, &of_cluster(&format!("deposit --amount 1{other}")));
-        chain.refused(&of_cluster(&format!("deposit --amount 2000000{asset}")), "fund it first");
+        chain.refused(&of_cluster(&format!("deposit --amount 2000000{asset}")), "insufficient funds");
         chain.ok(&of_cluster("deposit --days 100"));
         assert_eq!(chain.cluster()["runway_days"], 99);
         assert_eq!(chain.ok(&of_cluster("deposit --days 50"))["action"], Value::Null);
@@ -48,7 +48,7 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
 
         let stranger = format!("--operators 1,2,3,4 --owner {OWNER} --signer-key-file operator");
         chain.refused(&format!("cluster liquidate {stranger}"), "ClusterNotLiquidatable");
-        chain.refused(&format!("cluster withdraw --amount 1 {stranger}"), "the signer key is that of");
+        chain.refused(&format!("cluster withdraw --amount 1 {stranger}"), "the signer key belongs to");
         chain.refused(&of_cluster("reactivate --days 20"), "ClusterAlreadyEnabled");
         chain.ok(&of_cluster("liquidate"));
         assert_eq!(chain.cluster()["is_liquidated"], true);
@@ -129,7 +129,9 @@ fn a_short_runway_and_a_forgotten_unit_are_told() {
     let days = |count: u64| 5 * FEE * 7200 * count;
     assert!(!chain.notes(&of_cluster(&format!("withdraw --amount {}", days(5)))).contains("warning"));
     assert!(
-        chain.notes(&of_cluster(&format!("withdraw --amount {}", days(10)))).contains("a runway of 24 days")
+        chain
+            .notes(&of_cluster(&format!("withdraw --amount {}", days(10))))
+            .contains("the remaining runway is 24 days")
     );
     for call in ["deposit", "withdraw"] {
         assert!(chain.notes(&of_cluster(&format!("{call} --amount 5"))).contains("write 5eth"));
@@ -174,7 +176,7 @@ fn cluster_commands_count_the_stake_that_the_oracles_have_not_reported() {
     chain.ok(&seen(&of_cluster("withdraw --keep-days 20")));
     assert_eq!(listed()["runway_days"], 19);
     let too_much = seen(&of_cluster(&format!("withdraw --amount {}", 64 * 5 * FEE * 7200 * 20)));
-    assert!(chain.ends(3, &too_much).to_string().contains("report would liquidate it"));
+    assert!(chain.ends(3, &too_much).to_string().contains("report would liquidate the cluster"));
     chain.ok(&format!("{too_much} --allow-short-runway"));
 
     chain.ok(&of_cluster("liquidate"));
@@ -192,7 +194,7 @@ fn a_cluster_of_the_first_generation_is_read_and_migrated_after_the_upgrade() {
     let before = chain.block();
     chain.ok(&by_owner("validator register --keyshares keys --days 30"));
     assert_eq!(chain.block(), before + 1, "no second approval");
-    chain.refused(&of_cluster("migrate --days 5"), "it came with v2");
+    chain.refused(&of_cluster("migrate --days 5"), "the function requires v2");
     chain.set("setFirstGeneration(bool)", 0);
     let state = || ["asset", "runway_days"].map(|field| chain.cluster()[field].take());
     assert_eq!(state(), [json!("SSV"), json!(29)]);
@@ -276,9 +278,9 @@ fn a_keystore_and_a_remote_signer_sign() {
     }
     for (signer, reason) in [
         (format!("{keystore} wrong"), "wrong password"),
-        (format!("{keystore} right --from {OPERATOR}"), "but the signer key is that of"),
-        (format!("{remote} --from {CONTRACT}"), "has no key of"),
-        (remote, "name one with --from"),
+        (format!("{keystore} right --from {OPERATOR}"), "but the signer key belongs to"),
+        (format!("{remote} --from {CONTRACT}"), "has no key for"),
+        (remote, "select one with --from"),
         ("--safe-batch safe".to_owned(), "with --from"),
     ] {
         let told = chain.ends(2, &format!("account fee-recipient --recipient {OWNER} {signer}")).to_string();
@@ -300,7 +302,7 @@ fn a_fixed_amount_is_not_moved_again_after_a_pending_transaction() {
         (&deposit, &of_cluster("deposit --days 1"), 0),
     ] {
         mine_at_once(false);
-        chain.refused(&format!("{first} --wait-seconds 0"), "is not in a block");
+        chain.refused(&format!("{first} --wait-seconds 0"), "was not mined within");
         let mut rerun = chain.command(second).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
         let mut notes = BufReader::new(rerun.stderr.take().unwrap()).lines();
         assert!(notes.any(|line| line.unwrap().contains("waiting for a pending")));

@@ -184,7 +184,7 @@ fn a_node_begins_from_a_file_with_its_digest_and_audits_it_when_it_gets_the_hist
     has(new.get("/metrics").unwrap(), &format!("\ncapstan_registry_checkpoint_block {block}\n"));
     has(
         new.place.run(&["status", "--api-url", &new.url()]).stdout,
-        &format!("rests on the checkpoint of block {block}"),
+        &format!("based on the checkpoint of block {block}"),
     );
     has(new.get("/v1/checkpoint").unwrap(), "set checkpoint.serve");
     // The client has no event of these clusters.
@@ -211,7 +211,7 @@ fn a_node_begins_from_nodes_that_agree_and_catches_up_from_them_after_a_long_pau
     let first = world.registry(&new);
     assert_eq!(first["digest"], world.registry(&one)["digest"]);
     let status = new.get("/v1/status").unwrap();
-    has(&status, &format!("a checkpoint source fails: {}", nowhere()));
+    has(&status, &format!("checkpoint source failed: {}", nowhere()));
     new.stop();
     assert!(!status.contains("secret") && !new.log().contains("secret"), "{}", new.log());
 
@@ -270,14 +270,14 @@ fn the_staking_commands_begin_from_a_node_or_a_checkpoint() {
         |file: &str, source: &str| format!("{} {source}", REGISTER.replace("keys ", &format!("{file} ")));
     world.keyshares("next", 2, 2);
     for command in [&list, remove, &register("next", "")] {
-        chain.refused(command, "--node-url (a node of your own) or --checkpoint");
+        chain.refused(command, "--node-url (your own node) or --checkpoint");
     }
     let digest = node.write(&chain.place.path("file"))["digest"].take();
     let (own, file) = (
         format!("--node-url {}", node.url()),
         format!("--checkpoint file --checkpoint-digest {}", digest.as_str().unwrap()),
     );
-    has(chain.ends(2, &format!("{list} --checkpoint file")), "different sources must agree");
+    has(chain.ends(2, &format!("{list} --checkpoint file")), "distinct sources must agree");
     assert_eq!(chain.ok(&format!("{list} {own}"))["clusters"].as_array().unwrap().len(), 2);
 
     // The nonce and the tuple come from the checkpoint first, and then from the events since.
@@ -322,7 +322,7 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
             reason,
         );
     };
-    refused(checkpoint::Head { chain_id: 1, ..head }, &|_| {}, "of another network");
+    refused(checkpoint::Head { chain_id: 1, ..head }, &|_| {}, "belongs to another network");
     refused(
         checkpoint::Head { block_hash: keccak256("other"), ..head },
         &|_| {},
@@ -335,7 +335,7 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
                 row.tuple.balance += U256::ONE;
             }
         },
-        "is in another state",
+        "has a different state",
     );
     refused(
         head,
@@ -344,14 +344,14 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
                 row.next_nonce = 1;
             }
         },
-        "is used already",
+        "is already used",
     );
     let give_away = |row: &mut Row| {
         if let Row::Registration(row) = row {
             row.owner = OPERATOR;
         }
     };
-    refused(head, &give_away, "another number of validators");
+    refused(head, &give_away, "a different validator count");
     let rename = |row: &mut Row| {
         if let Row::Registration(row) = row
             && row.nonce == 0
@@ -359,5 +359,5 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
             (row.key, row.standing) = (secret(2).public_key().to_bytes(), Standing::Ignored);
         }
     };
-    refused(head, &rename, "differ on whether validator");
+    refused(head, &rename, "the registration status of validator");
 }

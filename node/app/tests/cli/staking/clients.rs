@@ -129,7 +129,7 @@ fn a_reorganisation_between_batches_stops_the_run() {
             None
         });
         let told = chain.ends(1, REGISTER).to_string();
-        assert!(told.contains("reorganised"), "{told}");
+        assert!(told.contains("after a reorg"), "{told}");
         let is_added = |event: &RegistryEvent| matches!(event, RegistryEvent::ValidatorAdded { .. });
         assert_eq!(chain.events().into_iter().filter(is_added).count(), registered);
     }

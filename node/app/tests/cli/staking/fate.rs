@@ -51,7 +51,7 @@ impl Waiting {
         let mut child = chain.command(words).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let notes = BufReader::new(child.stderr.take().unwrap()).lines();
         let mut waiting = Self { child, notes };
-        waiting.until("is sent");
+        waiting.until("sent, waiting for");
         waiting
     }
 
@@ -73,7 +73,12 @@ fn a_replacement_is_named_with_what_it_did() {
     let chain = stalled();
     let cases: [(Change, i32, &str, u64); 4] = [
         (|_| {}, 3, "which made the same call", 3),
-        (|new| new["value"] = json!(U256::from(ETH)), 3, "another call, which may have done the same", 4),
+        (
+            |new| new["value"] = json!(U256::from(ETH)),
+            3,
+            "a different call that may have had the same effect",
+            4,
+        ),
         (|new| (new["to"], new["data"]) = (json!(OWNER), json!("0x")), 1, "which did not make the call", 4),
         (|new| new["data"] = json!("0x12345678"), 1, "which did not make the call", 4),
     ];
@@ -90,7 +95,7 @@ fn a_replacement_is_named_with_what_it_did() {
 #[test]
 fn a_transaction_that_has_left_the_pool_is_not_said_to_wait() {
     for (is_replaced, code, words) in
-        [(false, 3, "was dropped"), (true, 3, "was replaced by one that may do the same")]
+        [(false, 3, "was dropped"), (true, 3, "was replaced by a transaction that may have the same effect")]
     {
         let mut chain = stalled();
         let hook = drop_it_and(chain.rpc, move |rpc| {
@@ -125,7 +130,7 @@ fn a_cancellation_counts_only_with_its_confirmations() {
     chain.url = proxy::before(chain.rpc, hook).0;
     chain.place.write("network.toml", &network_file(31337, 3), 0o600);
     let told = chain.ends(3, &format!("{DEPOSIT} --wait-seconds 0 --confirmations 1")).to_string();
-    assert!(told.contains("look at the account's transaction with nonce 1"), "{told}");
+    assert!(told.contains("check the account's transaction with nonce 1"), "{told}");
 }
 
 #[test]
@@ -138,7 +143,7 @@ fn a_late_receipt_is_no_replacement() {
     };
     chain.url = proxy::before(chain.rpc, hook).0;
     let told = chain.ends(1, &format!("{DEPOSIT} --wait-seconds 0")).to_string();
-    assert!(told.contains("look for it before you run the command again"), "{told}");
+    assert!(told.contains("check before you run the command again"), "{told}");
 }
 
 #[test]
@@ -160,7 +165,7 @@ fn a_reorganisation_is_told_while_confirmations_are_awaited() {
     receipts.try_iter().for_each(drop);
     assert_eq!(receipts.iter().take(2).count(), 2);
     chain.rpc.call("evm_revert", &json!([snapshot]));
-    run.until("a reorganisation took transaction");
+    run.until("a reorg removed transaction");
     mine(&chain);
     chain.rpc.call("eth_sendRawTransaction", &json!([raw]));
     let block = chain.block() + 1;
@@ -181,7 +186,7 @@ fn a_stuck_payment_is_replaced_and_made_once() {
         let stuck = outbid(&chain, |_| {});
         chain.refused(&format!("{DEPOSIT} --wait-seconds 0"), "cancel it with --replace-pending");
         let replace = format!("{DEPOSIT} --replace-pending");
-        chain.refused(&format!("{replace} --max-gas-price 20gwei"), "cannot be outbid");
+        chain.refused(&format!("{replace} --max-gas-price 20gwei"), "cannot outbid");
 
         let run = Waiting::start(&chain, &replace);
         assert_ne!(pending(&chain)["hash"], stuck);
@@ -198,7 +203,7 @@ fn a_stuck_payment_is_replaced_and_made_once() {
 fn nothing_is_replaced_where_more_could_be_paid() {
     let mut chain = stalled();
     let (rpc, replace) = (chain.rpc, format!("{DEPOSIT} --replace-pending"));
-    chain.refused(&format!("{DEPOSIT} --wait-seconds 0"), "is not in a block");
+    chain.refused(&format!("{DEPOSIT} --wait-seconds 0"), "was not mined within");
     let hook = move |method: &str, _: &mut Value| {
         if method == "eth_sendRawTransaction" {
             rpc.call("evm_mine", &json!([]));
@@ -206,7 +211,7 @@ fn nothing_is_replaced_where_more_could_be_paid() {
         None
     };
     chain.url = proxy::before(chain.rpc, hook).0;
-    assert!(chain.ends(3, &replace).to_string().contains("has just been mined"));
+    assert!(chain.ends(3, &replace).to_string().contains("was just mined"));
     assert_eq!(chain.paid(), 3 * ETH);
 
     for nonce in ["0x2", "0x3"] {

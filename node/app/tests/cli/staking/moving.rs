@@ -94,7 +94,7 @@ fn a_live_validator_is_neither_registered_nor_removed_unless_told() {
         world.with(&REGISTER["validator ".len()..]),
         world.with("remove --keyshares keys --signer-key-file owner"),
     );
-    world.chain.refused(&register, "attested lately");
+    world.chain.refused(&register, "attested recently");
     world.chain.ok(&format!("{register} --allow-live"));
     world.chain.refused(&remove, "has not exited");
     world.beacon.change(key(0), |one| one.status = "exited_unslashed");
@@ -137,7 +137,7 @@ fn a_move_into_ssv_waits_for_two_silent_epochs() {
     world.waits(words, "stop that validator client");
     world.beacon.change(key(WITNESS), |one| one.live = 0..1);
     world.silence();
-    world.chain.refused(&world.with(words), "too few to tell silence");
+    world.chain.refused(&world.with(words), "liveness check inconclusive");
     assert_eq!(world.changes(), []);
 
     let last = world.beacon.config.epoch();
@@ -160,7 +160,7 @@ fn an_epoch_that_is_too_old_for_liveness_is_read_from_the_rewards() {
         world.beacon.node.on("/eth/v1/beacon/rewards/attestations/", Answer::ok(&answer.to_string()));
     };
     rewards("0");
-    world.waits(words, "1 of 2 whole epochs");
+    world.waits(words, "1 of 2 full epochs");
     rewards("-9");
     world.chain.ok(&format!("{} --max-epochs 0", world.with(words)));
 }
@@ -171,18 +171,18 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
     let words = |more: &str| world.with(&format!("move --keyshares new {more} --signer-key-file owner"));
     world.split("new", OWNER, 1, OTHER);
     world.chain.refused(&words(""), "InsufficientBalance");
-    world.chain.refused(&words("--amount 99999eth"), "fund it first");
+    world.chain.refused(&words("--amount 99999eth"), "insufficient funds");
     world.chain.ok("operator private --id 5 --signer-key-file operator");
-    world.chain.refused(&words("--days 30"), "does not admit");
+    world.chain.refused(&words("--days 30"), "has not whitelisted");
     world.split("late", OWNER, 2, FOUR);
     world.chain.refused(&words("--days 30").replace("new", "late"), "next nonce is 1");
     std::fs::remove_file(world.chain.place.path("new")).unwrap();
     world.split("new", OWNER, 1, FOUR);
     world.chain.rpc.call("anvil_setBalance", &json!([OWNER, "0x1"]));
-    world.chain.refused(&words(""), "fund it first");
+    world.chain.refused(&words(""), "insufficient funds");
     world.chain.rpc.call("anvil_setBalance", &json!([OWNER, U256::from(10u64.pow(19))]));
     world.beacon.change(key(WITNESS), |one| one.live = 0..1);
-    world.chain.refused(&words("--days 30"), "too few to tell silence");
+    world.chain.refused(&words("--days 30"), "liveness check inconclusive");
     world.beacon.node.on(PATH_LIVENESS, Answer::Json(400, "{}".to_owned()));
     world.chain.refused(&words("--days 30"), "liveness");
 }
@@ -191,9 +191,9 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
 fn a_move_to_other_operators_goes_on_where_it_stopped() {
     let (world, words) = (World::registered(), "move --keyshares new --days 30 --signer-key-file owner");
     world.split("new", OWNER, 1, OTHER);
-    world.waits(words, "attested lately");
+    world.waits(words, "attested recently");
     world.silence();
-    world.waits(words, "to read the removal");
+    world.waits(words, "to process the removal");
     assert_eq!(world.changes(), [Some(OWNER), None]);
     world.mine();
     world.chain.ok(&world.with(words));
@@ -208,7 +208,7 @@ fn a_move_to_another_owner_takes_both_signers() {
     world.split("new", HEIR, 0, FOUR);
     let by = |signer: &str| format!("move --keyshares new --days 30 {signer}");
     world.silence();
-    world.waits(&by("--signer-key-file heir"), "has not removed them yet");
+    world.waits(&by("--signer-key-file heir"), "has not removed the validators yet");
     world.chain.refused(&world.with(&by("--signer-key-file operator")), "the owner is 0x7099");
     world.waits(&by(&format!("--safe-batch remove.json --from {OWNER}")), "execute the calls");
     assert!(world.chain.execute("remove.json"));
@@ -223,13 +223,13 @@ fn a_move_out_ends_only_when_the_operators_have_stopped() {
     let (world, words) = (World::start(), "move --out --keyshares keys --signer-key-file owner");
     world.chain.refused(&world.with(words), "is not registered");
     world.chain.ok(REGISTER);
-    world.waits(words, "attested lately");
+    world.waits(words, "attested recently");
     assert_eq!(world.changes(), [Some(OWNER), None]);
     world.silence();
     world.mine();
     // The recorded finality is of an early epoch.
     let told = world.chain.ends(3, &format!("{} --max-epochs 2", world.with(words)));
-    assert!(told["next"].to_string().contains("not finalising"), "{told}");
+    assert!(told["next"].to_string().contains("not finalizing"), "{told}");
     assert_eq!(world.chain.ok(&format!("{} --allow-unfinalized", world.with(words)))["next"], Value::Null);
 }
 
@@ -242,7 +242,7 @@ fn a_validator_that_is_not_active_yet_cannot_be_seen_to_be_silent() {
         world
             .chain
             .notes(&world.with("register --keyshares keys --days 30 --calldata"))
-            .contains("they get slashed")
+            .contains("the validators will be slashed")
     );
     world.chain.ok(&format!("{} --allow-pending", world.with(words)));
 }
@@ -255,7 +255,7 @@ fn a_validator_of_a_liquidated_cluster_takes_two_silent_epochs() {
     world.split("new", OWNER, 1, OTHER);
     let world = world.with_long_slots();
     world.silence();
-    world.waits("move --keyshares new --days 30 --signer-key-file owner", "1 of 2 whole epochs");
+    world.waits("move --keyshares new --days 30 --signer-key-file owner", "1 of 2 full epochs");
 }
 
 #[test]
@@ -263,5 +263,5 @@ fn a_safe_moves_no_more_than_it_can_sign_in_one_round() {
     let world = World::start();
     world.chain.keyshares("many", &[FOUR; 81]);
     let told = world.chain.ends(2, &world.with("move --keyshares many --days 30 --safe-batch out.json"));
-    assert!(told.to_string().contains("one after the other"), "{told}");
+    assert!(told.to_string().contains("one at a time"), "{told}");
 }

@@ -40,7 +40,7 @@ fn faults_on_chain_are_named() {
     expect(&chain, 3, READY, "--operator-api 4=URL");
     expect(&chain, 1, &format!("{READY} --days 41"), "has a runway of 40 days");
     chain.keyshares("other", &[[1, 2, 3, 5]; 3]);
-    expect(&chain, 1, "validator ready --keyshares other", "other shares");
+    expect(&chain, 1, "validator ready --keyshares other", "shares or operators differ");
 
     // Another tool registers the shares for nonce 2 as the owner's second.
     let early = Keyshares::read(&chain.place.path("other")).unwrap().shares.remove(2).payload;
@@ -53,7 +53,7 @@ fn faults_on_chain_are_named() {
         &chain,
         1,
         &format!("validator ready --owner {OWNER} --public-key {}", early.public_key),
-        "not signed for the nonce",
+        "registered at the wrong nonce",
     );
 
     chain.ok("cluster liquidate --operators 1,2,3,4 --signer-key-file owner");
@@ -83,7 +83,7 @@ fn deposit_data_must_fit_the_validators_the_chain_and_the_withdrawal_address() {
         (json!([]), 1, "0 deposits"),
         (json!([good, good]), 1, "2 deposits"),
         (json!([good, deposit(1, 1, 1, OWNER)]), 1, "not among the validators"),
-        (json!([deposit(0, 1, 1, OWNER)]), 1, "the signature is not the validator's"),
+        (json!([deposit(0, 1, 1, OWNER)]), 1, "the deposit signature is invalid"),
         (json!([deposit(0, 0, 2, OWNER)]), 1, "another chain"),
         (json!([deposit(0, 0, 1, OPERATOR)]), 1, "withdraws to 0xf39F"),
     ] {
@@ -158,7 +158,7 @@ async fn a_deposit_is_the_first_only_if_the_listener_or_a_quorum_says_so() {
     let words = format!("{words} --deposit-data deposits --withdrawal {OWNER} --fork-version 0x00000001");
     // Nodes of a release that does not read the deposit queue.
     (0..=4).for_each(|id| answers.lock().unwrap()[id]["stakes"] = Value::Null);
-    expect(&chain, 3, &words, "may wait in the queue");
+    expect(&chain, 3, &words, "may be waiting in the queue");
     let words = format!("{words} --waive deposit_queue");
     let set = |id: usize, field: &str, value| {
         answers.lock().unwrap()[id]["validators"]["validators"][0][field] = value;
@@ -191,7 +191,7 @@ async fn without_a_source_of_ones_own_the_queue_takes_a_quorum_and_the_worst_ans
     set("/1/stakes", Value::Null);
     chain.ok(&words);
     set("/2/stakes/stakes", json!([]));
-    expect(&chain, 3, &words, "may wait in the queue");
+    expect(&chain, 3, &words, "may be waiting in the queue");
     let credentials = Terms::credentials(OPERATOR, false);
     set(
         "/3/stakes/stakes/0/pending_deposits",
@@ -247,14 +247,14 @@ async fn every_operator_must_be_heard_synced_and_able_to_sign() {
                 ..Default::default()
             }),
             3,
-            "missed no duty",
+            "no known missed duty",
         ),
         ("/0/operators/operators/1/last_heard_slot", Value::Null, 3, "since the node started"),
-        ("/0/status/peers/connected", json!(0), 3, "hears nobody"),
+        ("/0/status/peers/connected", json!(0), 3, "cannot see any operator"),
         ("/0/status/network", json!("hoodi"), 3, "hoodi"),
-        ("/3/status/registry/block", json!(1), 1, "operator 3: it has read the registry to block 1"),
+        ("/3/status/registry/block", json!(1), 1, "operator 3: its node has synced the registry to block 1"),
         ("/3/status/ready", json!(false), 1, "not ready"),
-        ("/3/status/operator/id", json!(4), 3, "not this operator's"),
+        ("/3/status/operator/id", json!(4), 3, "belongs to a different operator"),
         ("/3/validators/validators", json!([]), 1, "has no share"),
         ("/3/validators/validators/0/state", json!("share_unusable"), 1, "share_unusable"),
         ("/3/validators/validators/0/owner", json!(OPERATOR), 1, "registered it first"),

@@ -167,7 +167,7 @@ fn nothing_is_asked_unless_every_request_fits() {
     }
     let some = chain.ends(1, &line(&format!("exit {BY_KEY} --skip-unfit")));
     assert!(some["unfit"][key(1).to_string()].is_string() && layers.take(WITHDRAWALS).len() == 1, "{some}");
-    chain.refused(&line("exit --signer-key-file operator"), "only that account can ask");
+    chain.refused(&line("exit --signer-key-file operator"), "must come from that account");
     // The contract would take either for an exit.
     for amount in ["0eth", "5"] {
         chain.ends(2, &line(&format!("withdrawal --amount {amount} {BY_KEY}")));
@@ -195,7 +195,7 @@ fn the_fee_is_bounded_and_never_paid_to_an_empty_address() {
 
     layers.take(WITHDRAWALS);
     chain.rpc.call("anvil_setCode", &json!([WITHDRAWALS, "0x"]));
-    chain.refused(&exit(0, ""), "no system contract");
+    chain.refused(&exit(0, ""), "no request system contract");
 }
 
 #[test]
@@ -216,8 +216,8 @@ fn a_second_run_repeats_nothing_that_is_under_way() {
     layers.take(WITHDRAWALS);
     layers.beacon.queue_withdrawal(key(2), 20 * ETHER);
     assert_eq!(chain.ok(&withdraw)["already_requested"], json!([key(2)]));
-    chain.refused(&withdraw.replace("20eth", "1eth"), "a withdrawal of 20 ETH under way");
-    chain.refused(&format!("{withdraw} --allow-repeat"), "can spare 12 ETH");
+    chain.refused(&withdraw.replace("20eth", "1eth"), "a pending withdrawal of 20 ETH");
+    chain.refused(&format!("{withdraw} --allow-repeat"), "can withdraw at most 12 ETH");
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn an_exit_needs_a_beacon_node_at_the_head_but_none_of_its_queues() {
     layers.beacon.activate(key(0), credentials(1, OWNER), 32 * ETHER);
     layers.beacon.node.on(PATH_DEPOSITS, Answer::Json(404, "{}".to_owned()));
     let exit = layers.line(&format!("request exit {BY_KEY}"), &[0]);
-    assert!(layers.chain.notes(&exit).contains("queues is not checked"));
+    assert!(layers.chain.notes(&exit).contains("queues were not checked"));
     assert_eq!(layers.take(WITHDRAWALS).len(), 1);
 
     layers.beacon.node.on(PATH_SYNCING, report(config.slot() - 1, 0, &[]));
@@ -285,7 +285,7 @@ fn the_status_tells_why_an_exit_has_not_arrived() {
 
     let block = chain.ok("validator exit --keyshares keys --signer-key-file owner")["block"].take();
     let why = || layers.status(0)["exit_request"]["waits_because"].to_string();
-    assert!(why().contains("its operators have not handed it in"));
+    assert!(why().contains("the operators have not submitted the exit"));
     layers.beacon.change(key(0), |young| young.activation_epoch = 90);
     assert!(why().contains("wait for epoch 154"));
     layers.beacon.change(key(0), |exiting| exiting.exit_epoch = 160);

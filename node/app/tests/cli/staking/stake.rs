@@ -22,7 +22,7 @@ fn registered() -> (Chain, BeaconChain, String) {
     let (chain, beacon) = (Chain::start(&[]), background(BeaconChain::start(Config::new(31337, 12))));
     chain.keyshares("keys", &[FOUR]);
     let notes = chain.notes("validator register --keyshares keys --days 365 --signer-key-file owner");
-    assert!(notes.contains("assuming 32 ETH") && notes.contains("they get slashed"), "{notes}");
+    assert!(notes.contains("assuming 32 ETH") && notes.contains("the validators will be slashed"), "{notes}");
     let ready = format!("{READY} --beacon-url {}", beacon.url());
     (chain, beacon, ready)
 }
@@ -115,7 +115,7 @@ fn validators_that_wait_for_their_deposit_do_not_use_up_what_is_paid_for_others(
         ));
     }
     let ready = format!("{READY} --beacon-url {} {}", beacon.url(), deposit_data(&chain, 2, OWNER, 2048));
-    expect(&chain, 3, &ready, "without a deposit beside larger ones");
+    expect(&chain, 3, &ready, "without a deposit, and others above 32 ETH");
     report(&chain, 4096);
     assert!(chain.cluster()["runway_days"].as_u64() >= Some(364), "{}", chain.cluster());
 }
@@ -155,7 +155,7 @@ fn a_deposit_must_stake_all_of_its_ether_for_the_right_address() {
     chain.ok(&with(1, OWNER, 32));
     expect(&chain, 1, &format!("{} --credentials 0x02", with(1, OWNER, 32)), "has 0x01 credentials");
     expect(&chain, 1, &with(1, OWNER, 64), "stake at most 32 ETH");
-    expect(&chain, 1, &with(1, OWNER, 31), "it takes 32 ETH");
+    expect(&chain, 1, &with(1, OWNER, 31), "activation needs 32 ETH");
     expect(&chain, 1, &with(1, Address::ZERO, 32), "zero address");
     expect(&chain, 1, &format!("{ready} --fee-recipient {OPERATOR}"), "block rewards go to 0x7099");
     chain.ok(&format!("account fee-recipient --recipient {OPERATOR} --signer-key-file owner"));
@@ -169,11 +169,11 @@ fn an_earlier_deposit_in_the_queue_counts_if_it_is_signed() {
     beacon.queue_deposit(Deposit::unsigned(key(0), credentials(1, OPERATOR), ETHER));
     chain.ok(&ready);
     beacon.queue_deposit(Deposit::signed(&secret(0), credentials(1, OPERATOR), ETHER));
-    expect(&chain, 1, &ready, "in the deposit queue counts, and it withdraws to 0xf39F");
+    expect(&chain, 1, &ready, "in the deposit queue takes precedence, and it withdraws to 0xf39F");
     beacon.state().deposits = vec![Deposit::signed(&secret(0), credentials(1, OWNER), 32 * ETHER)];
     expect(&chain, 1, &ready, "already in the deposit queue with 32 ETH");
     beacon.node.on(PATH_DEPOSITS, Answer::Json(500, "{}".to_owned()));
-    expect(&chain, 3, &ready, "may wait in the queue");
+    expect(&chain, 3, &ready, "may be waiting in the queue");
 }
 
 #[test]
@@ -188,11 +188,11 @@ fn the_second_step_waits_for_the_first_on_the_beacon_chain() {
     beacon.process_queues();
     chain.ok(&address(OWNER));
     expect(&chain, 1, &address(OPERATOR), "withdraws to 0x7099");
-    expect(&chain, 1, &with(1), "it takes 32 ETH");
+    expect(&chain, 1, &with(1), "activation needs 32 ETH");
     chain.ok(&with(31));
     beacon.queue_deposit(Deposit::signed(&secret(0), credentials(2, OWNER), 31 * ETHER));
-    expect(&chain, 1, &with(31), "give --top-up");
+    expect(&chain, 1, &with(31), "pass --top-up");
     chain.ok(&format!("{} --top-up", with(31)));
     beacon.change(key(0), |one| one.credentials = credentials(2, OPERATOR));
-    expect(&chain, 1, &format!("{} --top-up", with(31)), "on the beacon chain counts");
+    expect(&chain, 1, &format!("{} --top-up", with(31)), "on the beacon chain takes precedence");
 }

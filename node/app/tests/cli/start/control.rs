@@ -23,7 +23,11 @@ fn a_running_node_is_backed_up_only_with_the_history_of_its_registry() {
     drop(store::HistoryDb::open(&place.path("other")).unwrap());
     std::fs::copy(place.path("other/history.redb"), place.path("data/history.redb")).unwrap();
     let refused = back_up("bad.tar");
-    assert!(refused.code == 3 && refused.stderr.contains("is another one"), "{}", refused.stderr);
+    assert!(
+        refused.code == 3 && refused.stderr.contains("is not the database in which"),
+        "{}",
+        refused.stderr
+    );
 }
 
 #[test]
@@ -114,7 +118,7 @@ fn the_doctor_takes_neither_idleness_for_closed_ports_nor_a_silent_api_for_a_sto
     place.write("capstan.toml", &config.replace("26000", "26001"), 0o600);
     let said = command(&place, &["doctor"]).stdout;
     assert!(
-        said.contains("runs, but its API")
+        said.contains("is running, but no API for this operator")
             && !said.contains("not running")
             && !said.contains("free the port"),
         "{said}"

@@ -49,7 +49,7 @@ fn with_stay_down_only_what_a_restart_may_mend_is_a_failure() {
     let place = place(nowhere());
     let end = |config| Node::with(&place, &["run", "--config", config, "--stay-down"]).end();
     let (code, said) = end("missing.toml");
-    assert!(code == 0 && said.contains("missing.toml") && said.contains("in place of 2"), "{said}");
+    assert!(code == 0 && said.contains("missing.toml") && said.contains("instead of 2"), "{said}");
 
     let taken = std::net::TcpListener::bind((place.address, 26000)).unwrap();
     assert_eq!(end("capstan.toml").0, 1);
@@ -58,7 +58,7 @@ fn with_stay_down_only_what_a_restart_may_mend_is_a_failure() {
     let mut first = Node::start(&place);
     first.until("beacon node is not ready");
     let (code, said) = end("capstan.toml");
-    assert!(code == 0 && said.contains("in place of 3"), "{said}");
+    assert!(code == 0 && said.contains("instead of 3"), "{said}");
     first.stop();
 }
 

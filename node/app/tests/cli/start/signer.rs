@@ -67,14 +67,18 @@ fn a_node_waits_for_its_signer_and_refuses_that_of_another_operator() {
     assert!(node.get("/metrics").contains("capstan_signer_up 0"));
 
     let (code, log) = signer(&place, "--key operator.json --data-dir data").end();
-    assert!(code == 2 && log.contains("data folder of a node"), "{log}");
+    assert!(code == 2 && log.contains("is a node's data directory"), "{log}");
     let own = signer(&place, "--key operator.json --data-dir own");
     node.until("the signer is up");
     assert!(!node.why_not_ready().contains("signer"));
     assert!(place.run(&["status", "--config", "capstan.toml"]).stdout.contains("signer.sock, up"));
     assert_eq!(finding(&check(&place, &[]).1, "signer")["ok"], true);
     let saved = place.run(&["backup", "--config", "capstan.toml", "--out", "backup.tar"]);
-    assert!(saved.code == 0 && saved.stderr.contains("operator key is at the signer"), "{}", saved.stderr);
+    assert!(
+        saved.code == 0 && saved.stderr.contains("operator key is on the remote signer"),
+        "{}",
+        saved.stderr
+    );
     own.stop();
     node.stop();
 
@@ -93,5 +97,5 @@ fn a_signer_does_not_begin_a_lost_history_anew() {
     first.stop();
     std::fs::remove_file(place.path("own/history.redb")).unwrap();
     let (code, log) = signer(&place, "--key operator.json --data-dir own").end();
-    assert!(code == 3 && log.contains("history is missing") && log.contains("empty data folder"), "{log}");
+    assert!(code == 3 && log.contains("history is missing") && log.contains("empty data directory"), "{log}");
 }
