@@ -19,14 +19,14 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies statuses ceremony empty-slots
                 bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards traces peers dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
-                --fault TEXT: of the scenario faults, those with TEXT in their name, may be repeated
-                --all-duties, in place of names: those of the first row; with --part NAME (may be repeated) or --slow: that one
-  status        one look at the table; --json for programs, --watch to stay
+                --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
+                --all-duties, instead of names: the scenarios in the first row; --part NAME (may be repeated) or --slow selects among them
+  status        print the status table; --json for programs, --watch to keep it updated
   kill N        SIGKILL operator N
-  restart N     start operator N again, with the folder it had
-  down          end every process; logs stay
+  restart N     start operator N again, with its existing data directory
+  down          stop every process; logs are kept
 
-Ctrl-C ends what the command itself started: all of it while up or check works, nothing of a network that check found running.
+Ctrl-C during up or check stops everything that the command started; a network that was already running is left alone.
 
 options: --dir DIR (default .devnet), --base-port N (default 19600), --seconds-per-slot N (default 3),
          --binary FILE (use this capstan instead of building), --until-finalized N (epoch at which up returns, default 2)

@@ -108,7 +108,7 @@ export async function layOut(dir, wanted, settings) {
   const names = wholeSets(dir, wanted);
   if (names) return { isNew: false, names };
   if (existsSync(dir) && readdirSync(dir).length > 0 && !manifestOf(dir)) {
-    throw new Error(`${dir} has no ${MANIFEST} of vectors, so this script did not make it and does not replace it. Remove it, or name another folder with --dir.`);
+    throw new Error(`${dir} has no ${MANIFEST} of vectors, so this script did not make it and does not replace it. Remove it, or use another directory with --dir.`);
   }
   for (const set of wanted) await set.needs?.(settings);
 

@@ -154,7 +154,7 @@ export function claimAnnounced(net, window, recipientOf) {
   const epochs = range({ first: epochOf(window.from), last: epochOf(window.to) }).map((epoch) => ({ epoch, members: evidence.dutiesOfEpoch(epoch).sync }));
   const judges = {
     "every proposer's node knew its owner's fee recipient before its slot": judgePrepared,
-    "the subnet of every vote was subscribed to before its slot": judgeSubscribed,
+    "the subnet of every attestation was subscribed to before its slot": judgeSubscribed,
     "the subnets of the sync committee's members were subscribed to before each epoch": judgeSyncSubscribed,
   };
   for (const [claim, judge] of Object.entries(judges)) {

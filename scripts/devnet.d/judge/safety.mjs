@@ -23,7 +23,7 @@ export async function claimHistories(net) {
   const votes = histories.map(({ shares }) => shares.reduce((sum, share) => sum + share.votes, 0));
   const pairs = histories.reduce((sum, { slashable_pairs: found }) => sum + found, 0);
   net.report.check(
-    "no operator's signing history holds two votes for one target, or one vote around another",
+    "no operator's slashing protection database holds a double vote or a surround vote",
     pairs === 0 && votes.every((count) => count > 0),
     `${pairs} pairs; ${operators.map((operator, at) => `operator ${operator}: ${histories[at].shares.length} shares, ${votes[at]} votes recorded`).join("; ")}`,
   );

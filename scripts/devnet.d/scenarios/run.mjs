@@ -21,7 +21,7 @@ export async function runScenarios({ names, ...options }) {
   const step = stepPrinter();
   const chosen = Object.entries(SCENARIOS).filter(([name, scenario]) => (names.length === 0 ? !scenario.isOnRequest : names.includes(name)));
   const running = new Processes(new Layout({ dir: options.dir })).running();
-  if (running.length > 0) throw new Error(`a network is running in this folder (${running.join(", ")}): scripts/devnet down ends it`);
+  if (running.length > 0) throw new Error(`a network is running in this directory (${running.join(", ")}): scripts/devnet down ends it`);
   for (const [, scenario] of chosen) scenario.needs?.();
   const program = await buildProgram("capstan", { given: options.binary, step });
   /** @type {Record<string, string>} */

@@ -33,7 +33,7 @@ function accountWindow(ctx, { from, to }) {
 
 /** @param {VoteAccount} account */
 function describeAccount({ due, included, missing, late, apart }) {
-  const text = `${included} of ${due} votes in blocks (${percent(ratio(included, due))}); ${apart.included} of ${apart.due} in committees without an aggregator${late > 0 ? `; ${late} more that the beacon node took too late` : ""}`;
+  const text = `${included} of ${due} attestations in blocks (${percent(ratio(included, due))}); ${apart.included} of ${apart.due} in committees without an aggregator${late > 0 ? `; ${late} more that the beacon node took too late` : ""}`;
   const shown = missing.slice(0, 6).map(({ slot, validator }) => `${slot}/${validator}`);
   return missing.length > 0 ? `${text}; missing slot/validator ${shown.join(" ")}${missing.length > shown.length ? " ..." : ""}` : text;
 }
@@ -52,7 +52,7 @@ export function describeSlot({ heard, traffic }, members, slot) {
     const voters = new Set(votes.filter((vote) => vote.identity === identity).map(({ validator }) => validator));
     const ofClusters = [...voters].filter((validator) => members.has(validator)).length;
     const statuses = aggregates.filter((vote) => vote.identity === identity).map(({ status }) => status ?? "no answer");
-    return `${ofClusters} votes of clusters and ${voters.size - ofClusters} others for head ${identity.split("/")[2].slice(0, 10)}, aggregates ${statuses.join(" ") || "none"}`;
+    return `${ofClusters} attestations of clusters and ${voters.size - ofClusters} others for head ${identity.split("/")[2].slice(0, 10)}, aggregates ${statuses.join(" ") || "none"}`;
   });
   return `slot ${slot}: ${described.join("; ")}`;
 }
@@ -135,7 +135,7 @@ function answers(ctx, window, role) {
  */
 function checkAnswers(ctx, window) {
   const votes = answers(ctx, window, "attester");
-  ctx.report.check("99 % of the published votes are answered 200", votes.all > 0 && ratio(votes.good, votes.all) >= 0.99, votes.text);
+  ctx.report.check("99 % of the published attestations are answered 200", votes.all > 0 && ratio(votes.good, votes.all) >= 0.99, votes.text);
   const sync = answers(ctx, window, "sync_committee");
   ctx.report.check("99 % of the published sync messages are answered 200", sync.all > 0 && ratio(sync.good, sync.all) >= 0.99, sync.text);
 }
@@ -147,7 +147,7 @@ function checkAnswers(ctx, window) {
 export function checkMainJob(ctx, window) {
   ctx.report.section("the main job");
   checkInclusion(ctx, window, {
-    claim: `of at least ${MIN_SETTLED_VOTES} settled cluster votes 99 % are in blocks`,
+    claim: `of at least ${MIN_SETTLED_VOTES} settled cluster attestations 99 % are in blocks`,
     share: 0.99,
     atLeast: MIN_SETTLED_VOTES,
   });
@@ -161,7 +161,7 @@ export function checkMainJob(ctx, window) {
  */
 export async function checkFinality(ctx, atLeast) {
   const { justified, finalized } = await ctx.beacon.finality();
-  ctx.report.check(`the chain finalizes on the clusters' votes`, finalized >= atLeast, `finalized epoch ${finalized} (at least ${atLeast}), justified ${justified}, head slot ${await ctx.beacon.headSlot()}`);
+  ctx.report.check(`the chain finalizes on the clusters' attestations`, finalized >= atLeast, `finalized epoch ${finalized} (at least ${atLeast}), justified ${justified}, head slot ${await ctx.beacon.headSlot()}`);
 }
 
 /**

@@ -57,11 +57,11 @@ export async function checkNegative(ctx) {
   const due = account(members);
   const helper = account(ctx.helpers);
   report.check(
-    "operators stopped: no vote of the clusters in two epochs",
+    "operators stopped: no attestation from the clusters in two epochs",
     inBlocks + announced + sent + live.length === 0 && due.due + due.apart.due > 0,
     `${due.due + due.apart.due} due, ${inBlocks} in blocks, ${announced} announced, ${sent} publishing requests at the proxies, ${live.length} validators live in epoch ${last}`,
   );
-  report.check("meanwhile the helper votes on", helper.included >= 0.9 * helper.due, `${helper.included} of its ${helper.due} votes are in blocks`);
+  report.check("meanwhile the helper keeps attesting", helper.included >= 0.9 * helper.due, `${helper.included} of its ${helper.due} attestations are in blocks`);
 
   const { justified, finalized } = await justifiedAfter(ctx, last);
   report.check("and nothing of these epochs is justified", justified < first, `justified epoch ${justified}, finalized ${finalized} after epoch ${last}`);

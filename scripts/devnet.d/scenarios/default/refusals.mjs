@@ -51,7 +51,7 @@ async function checkVote(report, beacon, { api, config, genesisMillis, slotMilli
   const epochs = [epochOf(slotNow), epochOf(slotNow) + 1];
   const duties = (await Promise.all(epochs.map((epoch) => beacon.attesterDuties(epoch, [VALIDATORS.probe])))).flat();
   const duty = duties.find(({ slot }) => slot > slotNow);
-  if (!duty) throw new Error(`validator ${VALIDATORS.probe} has no vote left in epochs ${epochs.join(" and ")}`);
+  if (!duty) throw new Error(`validator ${VALIDATORS.probe} has no attestation left in epochs ${epochs.join(" and ")}`);
   await sleep(genesisMillis + duty.slot * slotMillis + slotMillis / 2 - Date.now());
   const data = valueOf(await api.validator.produceAttestationData({ slot: duty.slot, committeeIndex: 0 }));
   const signer = new Signer(config, [VALIDATORS.probe]);
@@ -61,7 +61,7 @@ async function checkVote(report, beacon, { api, config, genesisMillis, slotMilli
     data: ssz.phase0.AttestationData.toJson(data),
     signature: prefixedHex(signer.sign(VALIDATORS.probe, signer.attestationRoot(data))),
   };
-  await spoiltAndGood(report, beacon, { what: "a vote", path: VOTES, spoilt: { ...good, signature: flipBit(good.signature) }, good });
+  await spoiltAndGood(report, beacon, { what: "an attestation", path: VOTES, spoilt: { ...good, signature: flipBit(good.signature) }, good });
 }
 
 /**

@@ -155,7 +155,7 @@ export function checkChange(ctx, to, lost) {
   if (change === null) return;
   const joined = evidence.duties.filter((duty) => duty.validator === change.joiner && duty.slot >= change.steadyFrom && duty.slot <= to && !(lost && inWindow(lost, duty.slot)));
   const votes = joined.filter((duty) => evidence.included.has(`${duty.slot}/${duty.validator}`)).length;
-  report.check("the validator that joined votes", joined.length > 0 && votes >= joined.length - 1 && votes > 0, `${votes} of ${joined.length} votes in blocks since slot ${change.steadyFrom}`);
+  report.check("the validator that joined attests", joined.length > 0 && votes >= joined.length - 1 && votes > 0, `${votes} of ${joined.length} attestations in blocks since slot ${change.steadyFrom}`);
   const left = [...evidence.allVotes()].filter((vote) => vote.validator === change.leaver && vote.slot > change.done + 1 && vote.slot < change.steadyFrom + 4 * SLOTS_PER_EPOCH);
-  report.check("the validator that left is silent", left.length === 0, `${left.length} votes after slot ${change.done + 1}`);
+  report.check("the validator that left is silent", left.length === 0, `${left.length} attestations after slot ${change.done + 1}`);
 }

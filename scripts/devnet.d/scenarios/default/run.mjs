@@ -86,7 +86,7 @@ async function fullCheck(ctx, plan) {
   await settle(ctx, plan, back?.to ?? ctx.slot);
   await keepLedgers(ctx, returned);
 
-  if (one) checkInclusion(ctx, one, { claim: "one operator killed: still 98 % of the votes in blocks", share: 0.98 });
+  if (one) checkInclusion(ctx, one, { claim: "one operator killed: still 98 % of the attestations in blocks", share: 0.98 });
   if (second) await ctx.report.attempt("the lost duties", () => checkLostDuties(ctx, second));
   if (back) checkInclusion(ctx, back, { claim: "both back: 98 % again within two epochs", share: 0.98 });
   checkMainJob(ctx, main);
@@ -97,7 +97,7 @@ async function fullCheck(ctx, plan) {
   const lost = second && back ? { from: second.killed, to: back.from - 1 } : null;
   checkChange(ctx, ctx.slot - SETTLING_SLOTS, lost);
   checkSlashable(ctx, main);
-  await ctx.report.attempt("the signing histories", () => claimHistories(ctx).then(() => ctx.restartAll()));
+  await ctx.report.attempt("the slashing protection databases", () => claimHistories(ctx).then(() => ctx.restartAll()));
   checkSpeed(ctx, { minSlots: plan.speed, judged: plan.judged });
   ctx.report.note(`checked slots ${start} to ${ctx.slot}, operators back since slot ${resumed}`);
 }

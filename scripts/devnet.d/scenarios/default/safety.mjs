@@ -16,9 +16,9 @@ export function checkSlashable(ctx, { from, to }) {
   const found = findSlashable(votes);
   const validators = new Set(votes.map((vote) => vote.validator));
   report.check(
-    "no slashable pair among all votes seen in events, blocks and proxy logs",
+    "no slashable pair among all attestations seen in events, blocks and proxy logs",
     found.pairs.length === 0 && found.distinct > 0,
-    `${found.votes} sightings of ${found.distinct} votes by ${validators.size} validators, ${found.pairs.length} pairs${
+    `${found.votes} sightings of ${found.distinct} attestations by ${validators.size} validators, ${found.pairs.length} pairs${
       found.pairs.length > 0 ? `, first ${JSON.stringify(found.pairs[0])}` : ""
     }`,
   );

@@ -123,7 +123,7 @@ async function startedBehind(net, [first, second]) {
 const SEQUENCES = [
   { claim: "the old operators start again without their execution client", run: startedWithoutClient, judge: judgeStartedWithoutClient },
   { claim: "the old operators lose their execution client while they run", run: lostClient, judge: judgeLostClient },
-  { claim: "a reorganisation of the execution chain takes the move back", run: tookBack, judge: judgeTookBack },
+  { claim: "a reorg of the execution chain reverts the move", run: tookBack, judge: judgeTookBack },
   { claim: "the new operators start with clocks that are an epoch behind, the old ones lose their execution client", run: startedBehind, judge: judgeStartedBehind },
 ];
 

@@ -40,5 +40,5 @@ export async function claimNoSecrets({ net, operator, dir, nodeDir }) {
   const files = [...names.filter((name) => statSync(name).isFile()), net.layout.log(`operator-${operator}`)].map((name) => readFileSync(name));
   const count = (/** @type {(string | Buffer)[]} */ needles) => needles.filter((needle) => files.some((content) => content.includes(needle))).length;
   const [found, encrypted] = [count(secrets), count(ciphertexts)];
-  net.report.check(`operator ${operator}: no key, password or share in the node's folder or log`, found === 0 && encrypted === net.plan.validators, `${found} in ${files.length} files, which hold ${encrypted} encrypted shares`);
+  net.report.check(`operator ${operator}: no key, password or share in the node's directory or log`, found === 0 && encrypted === net.plan.validators, `${found} in ${files.length} files, which hold ${encrypted} encrypted shares`);
 }

@@ -102,7 +102,7 @@ export async function strikeMachines(net, { groups, wire, rounds }) {
     const all = outcomes.filter((outcome) => outcome.name === name);
     const good = all.filter(({ isGood }) => isGood).length;
     const costs = [...countBy(all, ({ lost }) => lost)].sort(([one], [other]) => one - other).map(([slots, times]) => `${times} cost ${slots}`);
-    report.check(`${name}: a takeover, at most ${MOST_SLOTS_LOST} slots without duties, and none on both machines`, good === rounds, `${good} of ${rounds}; ${costs.join(", ")}`);
+    report.check(`${name}: a failover, at most ${MOST_SLOTS_LOST} slots without duties, and none on both machines`, good === rounds, `${good} of ${rounds}; ${costs.join(", ")}`);
   }
   const fenced = outcomes.reduce((sum, outcome) => sum + outcome.fenced, 0);
   const logs = groups.flatMap(({ machines }) => machines.map(({ name }) => readFileSync(net.layout.log(name), "utf8")));

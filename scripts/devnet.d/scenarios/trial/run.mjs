@@ -73,7 +73,7 @@ async function withPrunedClient(net) {
   const { server, url } = await startPruned(layout.executionUrl, Number(await rpc(layout.executionUrl, "eth_blockNumber")) - 2);
   try {
     const trial = new Trial(net, { name: "pruned", place: FAULTY, epochs: 1, flags: ["--execution-url", withPassword(url), "--beacon-url", layout.beaconUrl] });
-    claimNamed(net, await trial.result(PATIENCE_MILLIS), { fault: "a pruned client", what: "execution history", words: /has the logs from block \d+ on/ });
+    claimNamed(net, await trial.result(PATIENCE_MILLIS), { fault: "a pruned client", what: "execution history", words: /has logs only from block \d+ on/ });
   } finally {
     server.close();
     server.closeAllConnections();
