@@ -10,8 +10,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
-            The node or its machine is down, or /metrics is not reachable. Look at the service's last log lines. If it ended with code 3,
-            somebody must decide first: never start a second copy of the same operator.
+            The node or its machine is down, or /metrics is not reachable. Look at the service's last log lines. After exit code 3,
+            somebody must decide first: never start a duplicate instance of the operator.
 
       - alert: CapstanNotReady
         expr: capstan_ready == 0
@@ -40,30 +40,30 @@ groups:
         expr: capstan_recent_proposals_lost > 0 or increase(capstan_proposals_lost_at_finality_total[10m]) > 0
         labels: { severity: page }
         annotations:
-          summary: "A block of {{ $labels.instance }} was handed in and is not in the chain"
-          description: "Search the log for `a proposal was lost`; `capstan duty SLOT` shows when it was handed in. Look at the relay and the beacon node."
+          summary: "A block of {{ $labels.instance }} was submitted and is not in the chain"
+          description: "Search the log for `proposal lost`; `capstan duty SLOT` shows when it was submitted. Look at the relay and the beacon node."
 
       - alert: CapstanJournalFailed
         expr: capstan_journal_failed > 0
         labels: { severity: page }
         annotations:
-          summary: "The journal of {{ $labels.instance }} takes no writes: no event goes out"
-          description: "Duties go on, but the signing history is on the same disk. Free space or mend it; the journal resumes by itself."
+          summary: "The journal of {{ $labels.instance }} cannot be written: no event goes out"
+          description: "Duties continue, but slashing protection is on the same disk. Free space or fix the disk; the journal resumes by itself."
 
       - alert: CapstanHistoryFailed
         expr: capstan_history_failed > 0
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} signs no votes and blocks: its signing history takes no writes"
-          description: "Free space or mend the disk; `capstan status` has the error. The node tries again in each slot. Never delete the history."
+          summary: "{{ $labels.instance }} signs no attestations or blocks: its slashing protection database cannot be written"
+          description: "Free space or fix the disk; `capstan status` has the error. The node tries again in each slot. Never delete the database."
 
       - alert: CapstanStarved
         expr: avg_over_time(capstan_starved[30m]) > 0.1
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} keeps waiting for the processor"
+          summary: "{{ $labels.instance }} keeps waiting for the CPU"
           description: "Move other work off the machine, or raise the CPU limit of its container. `capstan doctor` shows which."
 
       - alert: CapstanBeaconNodeOptimistic
@@ -72,7 +72,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is optimistic, or its execution client is offline"
-          description: "Its execution client is offline or syncing: mend that."
+          description: "Its execution client is offline or syncing: fix that."
 
       - alert: CapstanBeaconNodeWrongDate
         expr: capstan_beacon_node_wrong_date > 0
@@ -80,7 +80,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The answers of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
-          description: "Set the clock of its machine, or of the proxy before it."
+          description: "Set the clock of its machine, or of the proxy in front of it."
 
       - alert: CapstanBeaconNodeLeftOut
         expr: capstan_beacon_node_left_out > 0
@@ -142,7 +142,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
-          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to give its queues."
+          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to serve its queues."
 
       - alert: CapstanCommitteeWithoutQuorum
         expr: capstan_committee_spare_operators < 0
@@ -189,8 +189,8 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} signs no votes and blocks: it cannot read the contract"
-          description: "`capstan status` tells whether the execution client or the chain lacks blocks. Mend the client, or add another one to execution.urls. Signing resumes by itself."
+          summary: "{{ $labels.instance }} signs no attestations or blocks: it cannot read the contract"
+          description: "`capstan status` tells whether the execution client or the chain lacks blocks. Fix the client, or add another one to execution.urls. Signing resumes by itself."
 
       - alert: CapstanForkAhead
         expr: capstan_fork_problem_begins_seconds - time() < 30 * 86400
@@ -204,15 +204,15 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "A block of {{ $labels.instance }} paid its fees to another address than the owner's"
-          description: "The beacon node ignores the fee recipients that it is told: look at its own settings."
+          description: "The beacon node ignores the fee recipients that it is told: check its fee recipient settings."
 
       - alert: CapstanRegistrationsDiffer
         expr: increase(capstan_registrations_differ[1d]) > 0
         for: 1h
         labels: { severity: ticket }
         annotations:
-          summary: "Operator {{ $labels.operator }} registers our validators with builders in another way: {{ $labels.differs }}"
-          description: "Registrations need a quorum over one and the same. Agree on proposals.gas_limit with that operator."
+          summary: "Operator {{ $labels.operator }} signs different builder registrations: {{ $labels.differs }}"
+          description: "Registrations need a quorum for the same values. Agree on proposals.gas_limit with that operator."
 
       - alert: CapstanLiquidationAhead
         expr: capstan_cluster_unreported_ether > 0 and capstan_cluster_runway_days < 7 and on (instance, job) capstan_observer == 1
@@ -264,7 +264,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The subscriber {{ $labels.subscriber }} refused {{ $value }} events of {{ $labels.instance }}"
-          description: "`capstan events dead-letters` shows its answers. Repair it, then run `capstan events resend`."
+          description: "`capstan events dead-letters` shows its answers. Fix it, then run `capstan events resend`."
 
       - alert: CapstanStandbyNobodyActive
         expr: capstan_standby_lease_held == 0
@@ -279,7 +279,7 @@ groups:
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: "No machine could take over from {{ $labels.instance }}"
+          summary: "No standby machine is eligible to replace {{ $labels.instance }}"
           description: "`capstan status` lists the machines and their obstacles."
 
       - alert: CapstanStandbyFlapping
