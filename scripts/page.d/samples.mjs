@@ -16,12 +16,12 @@ export const REASONS = {
   not_decided: {
     phase: "consensus",
     meaning: "There was a proposal, but too few operators agreed on it before the duty expired.",
-    advice: "Contact the operators that are named as missing or late. If this node's own messages were late, look at its clock and at its beacon node.",
+    advice: "Contact the operators listed as missing or late. If this node's messages were late, check its clock and its beacon node.",
   },
   submission_refused: {
     phase: "submission",
-    meaning: "The signature was whole, but every beacon node refused the signed object.",
-    advice: "Look at what the beacon node said. One that is behind, or on another fork, refuses what is right.",
+    meaning: "The signature was complete, but every beacon node rejected the signed object.",
+    advice: "Check the beacon node's response. A beacon node that is behind, or on a different fork, rejects valid objects.",
   },
 };
 
@@ -169,7 +169,7 @@ function trouble() {
       ready: false,
       not_ready_because: [`committee ${hex(1)} (50 validators) has no quorum since slot 9123401: operators 109, 110 are silent; contact them`],
       notes: [`share_unusable: ${hex(5, 48)}, ${hex(905, 48)} and 2 more (the first: ${unusable.because})`],
-      forks: [{ detail: "the fork heka begins on 2027-01-15 08:00 UTC (epoch 300000), and this version of Capstan does not know it: upgrade Capstan before, it signs nothing from then on", is_urgent: false }],
+      forks: [{ detail: "the fork heka starts at epoch 300000 (2027-01-15 08:00 UTC), and this version of Capstan does not support it: upgrade Capstan before then, or it stops signing at the fork", is_urgent: false }],
     }),
     slots: failed,
     rewards: {
@@ -195,7 +195,7 @@ function single() {
 function started() {
   const nothing = {
     ready: false,
-    not_ready_because: ["no beacon node can serve duties (http://127.0.0.1:5052: not asked yet): check that one of beacon.urls runs, is reachable and synced", "the node is starting: its chain is not known yet"],
+    not_ready_because: ["no beacon node can serve duties (http://127.0.0.1:5052: not asked yet): check that a node in beacon.urls is running, reachable and synced", "the node is starting: its beacon chain is not known yet"],
     operator: { id: null },
     registry: { block: null, head_block: null, digest: null, completeness: { is_proven: false, proven_block: null, holes: 0, repaired: 0, snapshot: null } },
     beacon: { head_slot: null, syncing: null, node: null },

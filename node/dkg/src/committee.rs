@@ -25,7 +25,7 @@ pub struct Committee(Vec<Member>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommitteeError {
     /// Another number of them.
-    #[error("{0} operators: a committee has 4, 7, 10 or 13")]
+    #[error("a committee must have 4, 7, 10 or 13 operators, not {0}")]
     Size(usize),
     /// Not ascending, or repeated.
     #[error("operator {0} is repeated or out of order: ids must ascend")]
@@ -34,10 +34,10 @@ pub enum CommitteeError {
     #[error("operator id {0} cannot take part in a ceremony")]
     Id(OperatorId),
     /// No RSA key, or not in its registered form.
-    #[error("the key of operator {0} is not the text of an RSA-2048 key as the registry has it")]
+    #[error("the key of operator {0} is not an RSA-2048 key in the registry's encoding")]
     Key(OperatorId),
     /// Two ids with one key.
-    #[error("operator {0} has the key of another operator")]
+    #[error("operator {0} has the same key as another operator")]
     SameKey(OperatorId),
 }
 

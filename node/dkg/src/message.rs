@@ -70,7 +70,7 @@ pub(crate) fn printable(text: &[u8]) -> String {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// No valid message is as long.
-    #[error("{len} bytes, where no valid message has more than {limit}")]
+    #[error("message too large: {len} bytes, at most {limit}")]
     TooLong {
         /// Bytes that came.
         len: usize,

@@ -13,10 +13,10 @@ pub const FAILED: &str = "CEREMONY_FAILED";
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// Not a message of the protocol.
-    #[error("the request is damaged, or of another version: {0}")]
+    #[error("malformed request or version mismatch: {0}")]
     Malformed(#[from] Malformed),
     /// A message of another kind than the path is for.
-    #[error("a message of kind {0} does not belong here")]
+    #[error("unexpected message of type {0}")]
     Kind(u64),
     /// The versions are not [compatible](crate::envelope::is_compatible).
     #[error(
@@ -29,7 +29,7 @@ pub enum Refusal {
         ours: String,
     },
     /// The initiator's key is none, or did not sign.
-    #[error("the initiator's signature is wrong")]
+    #[error("invalid initiator signature")]
     Signature,
     /// No possible committee.
     #[error(transparent)]
@@ -52,25 +52,25 @@ pub enum Refusal {
     #[error("operator {0} is not among the operators of the request, or has another key there")]
     NotAMember(OperatorId),
     /// The two committees are one.
-    #[error("the old and the new operators are the same: that is a request for new signatures")]
+    #[error("the old and new operators are the same: use resign instead of reshare")]
     SameCommittee,
     /// Nothing is asked.
-    #[error("the request is about no validator")]
+    #[error("the request contains no validators")]
     Empty,
     /// Not one proof for each operator.
     #[error("the request needs one proof for each of its operators")]
     ProofCount,
     /// A proof of another validator or owner.
-    #[error("a proof is not of this validator and owner")]
+    #[error("a proof is for a different validator or owner")]
     OtherProof,
     /// A proof that this operator did not make.
-    #[error("the proof of operator {0} is not signed by it")]
+    #[error("the proof of operator {0} has an invalid signature")]
     ForeignProof(OperatorId),
     /// Share keys that are not of this validator.
-    #[error("the proofs do not belong together: their shares are not those of the validator")]
+    #[error("inconsistent proofs: their shares do not combine to the validator key")]
     ProofsDisagree,
     /// Requests of several owners at once.
-    #[error("the request has validators of {0} and of somebody else: one owner signs for all")]
+    #[error("the request mixes validators of {0} and of another owner: send one request per owner")]
     Owners(Address),
     /// The owner did not sign.
     #[error("the owner {0} did not sign this request")]
@@ -79,7 +79,7 @@ pub enum Refusal {
     #[error("this operator cannot check the owner's signature: its execution client does not answer")]
     NoChain,
     /// The same request again.
-    #[error("this ceremony has begun already: ask again with another seed")]
+    #[error("duplicate ceremony: retry with another seed")]
     Known,
     /// Too many at once.
     #[error("too many ceremonies at once: try again in a minute")]
@@ -88,13 +88,13 @@ pub enum Refusal {
     #[error("no such ceremony, or it is over")]
     Unknown,
     /// A message that should have come earlier, or has come before.
-    #[error("the ceremony is not at this point: a message was repeated or left out")]
+    #[error("ceremony message out of order: a message was repeated or skipped")]
     Order,
     /// Not every operator's message is there.
     #[error("the message of operator {0} is missing")]
     Missing(OperatorId),
     /// Too few of the old operators.
-    #[error("{found} of the old operators take part, {needed} must")]
+    #[error("too few old operators: {found} take part, {needed} required")]
     TooFew {
         /// How many do.
         found: usize,
@@ -102,7 +102,7 @@ pub enum Refusal {
         needed: usize,
     },
     /// A message that its operator did not sign for this ceremony.
-    #[error("a message of the round is not of this ceremony, not signed by its operator, or there twice")]
+    #[error("round message rejected: wrong ceremony, bad signature or duplicate")]
     Round,
     /// Nothing to be told.
     #[error("{FAILED}")]

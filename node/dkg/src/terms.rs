@@ -52,7 +52,7 @@ pub struct Terms {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TermsError {
     /// Outside 1 to 2048 ether.
-    #[error("an amount of {0} gwei: it must be between 1 and 2048 ether")]
+    #[error("invalid amount of {0} gwei: it must be between 1 and 2048 ether")]
     Amount(u64),
     /// Not `01` or `02`, eleven zeros, address.
     #[error("withdrawal credentials must be 01 or 02, eleven zero bytes, and an address")]

@@ -31,7 +31,7 @@ const ADVICE: [(&str, &str); 6] = [
     ("ethrex", advice!("start ethrex with --history.chain postmerge, and let it fetch the old blocks")),
 ];
 const UNKNOWN: &str =
-    advice!("use a client that keeps all receipts: RUNNING.md lists the flags for each client");
+    advice!("use a client that keeps all receipts: CLIENTS.md lists the flags for each client");
 /// Nethermind fetches old receipts after it has reached the head.
 const SYNCING: &str =
     advice!("wait for the client: it is still syncing, and may be fetching the old receipts");

@@ -364,9 +364,9 @@ async fn a_spoilt_file_is_refused_with_its_cause() {
     let (operators, proofs) = (world.path("operators.json"), world.path("proofs.json"));
     let resign = format!("resign --operators 1,2,3,4 --first-nonce 0 --proofs {}", proofs.display());
     for (text, cause) in [
-        ("```json\n[]\n```", "code block"),
-        ("// ours\n[]", "does not begin with ["),
-        ("[{", "ends too early"),
+        ("```json\n[]\n```", "code fences"),
+        ("// ours\n[]", "does not start with ["),
+        ("[{", "is truncated"),
         ("[{}]", "missing field"),
     ] {
         for (file, words) in [(&operators, "init --operators 1,2,3,4 --first-nonce 0"), (&proofs, &resign)] {
@@ -412,7 +412,7 @@ async fn requests_have_limits() {
         assert_eq!(post(path, vec![0; limit]).await.0, 400, "{path}");
     }
     let (code, body) = post("/dkg", vec![0; 100]).await;
-    assert!(code == 400 && text(&Bytes::from(body)).contains("damaged"));
+    assert!(code == 400 && text(&Bytes::from(body)).contains("malformed request"));
     assert_eq!(post("/health_check", vec![]).await.0, 405);
     assert_eq!(post("/other", vec![]).await.0, 404);
     let mut codes = BTreeMap::new();

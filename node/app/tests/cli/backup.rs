@@ -80,8 +80,11 @@ fn a_history_that_is_not_the_registrys_is_neither_saved_nor_begun_anew() {
     }
     fs::remove_file(&history).unwrap();
     fs::remove_file(data.join("history.lock")).unwrap();
-    refuses(&["history", "import", "history.json", "--data-dir", "data"], "history is missing");
-    refuses(&["run", "--config", "capstan.toml"], "history is missing");
+    refuses(
+        &["history", "import", "history.json", "--data-dir", "data"],
+        "slashing protection database is missing",
+    );
+    refuses(&["run", "--config", "capstan.toml"], "slashing protection database is missing");
     refuses(&backup, "is missing");
     assert!(!history.exists() && !place.path("bad.tar").exists());
 

@@ -112,7 +112,7 @@ fn what_is_exported_raises_the_marks_of_another_history() {
     assert_eq!(read("out.json"), read("again.json"));
     let taken = place.run(&["history", "export", "--data-dir", "new", "--out", "out.json"]);
     assert_eq!(taken.code, 2);
-    assert!(taken.stderr.contains("not overwritten"), "{}", taken.stderr);
+    assert!(taken.stderr.contains("not be overwritten"), "{}", taken.stderr);
 }
 
 #[test]
@@ -160,7 +160,11 @@ fn a_document_that_does_not_fit_changes_nothing() {
     place.write("nonsense.json", "{}", 0o644);
     let nonsense = import("nonsense.json");
     assert_eq!(nonsense.code, 2);
-    assert!(nonsense.stderr.contains("nonsense.json is no interchange document"), "{}", nonsense.stderr);
+    assert!(
+        nonsense.stderr.contains("nonsense.json is not an EIP-3076 interchange file"),
+        "{}",
+        nonsense.stderr
+    );
     assert_eq!(import("absent.json").code, 2);
 
     place.json(&["history", "export", "--data-dir", "data", "--out", "own.json"]);

@@ -44,7 +44,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         ("FATAL", "info.", "log.level (config.yaml)"),
         ("Network: Hoodi", "CustomNetwork: {Name: x}", "--network"),
         ("./operator.pass", "lost", "--password-file"),
-        ("[a, b]", "[a", "not YAML"),
+        ("[a, b]", "[a", "invalid YAML"),
         ("/tcp/13001", "", "p2p.trusted_peers (config.yaml) [0]"),
     ] {
         place.write("config.yaml", &YAML.replace(right, wrong), 0o600);
@@ -76,7 +76,7 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
     let variables = "BEACON_NODE_ADDR=http://127.0.0.1:1 # own\nexport ETH_1_ADDR=ws://127.0.0.1:3\nGRAFFITI=\"a #1\"\n\
                      PRIVATE_KEY_FILE=operator.json\nPASSWORD_FILE=operator.pass\n";
     place.write("config.yaml", variables, 0o600);
-    assert!(place.run(&import).stderr.contains("not overwritten"));
+    assert!(place.run(&import).stderr.contains("not be overwritten"));
     place.json(&import[..3]);
     assert_eq!(written(&place, "capstan.toml").proposals.graffiti, "a #1");
 }

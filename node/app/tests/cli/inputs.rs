@@ -44,7 +44,7 @@ fn an_owner_with_a_typo_is_refused_before_anything_is_asked() {
 fn the_engine_port_and_each_others_ports_are_named_wherever_an_execution_client_is_wanted() {
     let locked = node::start_refusing(401);
     let beacon = node::start();
-    for (address, expected) in [(&locked, "engine port"), (&beacon, "beacon nodes answer like this")] {
+    for (address, expected) in [(&locked, "engine port"), (&beacon, "it may be a beacon node")] {
         let place = place_with(&beacon, address);
         let (code, report) = check(&place, &[]);
         let detail = finding(&report, "execution client")["detail"].as_str().unwrap();
@@ -57,7 +57,7 @@ fn the_engine_port_and_each_others_ports_are_named_wherever_an_execution_client_
     let execution = node::start_execution(5);
     let (_, report) = check(&place_with(&execution, &execution), &[]);
     let detail = finding(&report, "beacon node")["detail"].as_str().unwrap();
-    assert!(detail.contains("execution clients answer like this"), "{detail}");
+    assert!(detail.contains("it may be an execution client"), "{detail}");
 }
 
 /// Home networks and companies have authorities of their own, which the machine knows.

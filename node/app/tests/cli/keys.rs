@@ -27,7 +27,7 @@ fn an_operator_key_is_made_shown_and_never_overwritten() {
     let again =
         place.run(&["operator", "key", "new", "--out", "operator.json", "--password-file", "operator.pass"]);
     assert_eq!(again.code, 2);
-    assert!(again.stderr.contains("not overwritten"), "{}", again.stderr);
+    assert!(again.stderr.contains("not be overwritten"), "{}", again.stderr);
     assert_eq!(std::fs::read_to_string(place.path("operator.json")).unwrap(), file);
 }
 
@@ -74,7 +74,7 @@ fn a_password_file_that_others_can_read_is_remarked_on() {
         place.run(&["operator", "key", "new", "--out", "operator.json", "--password-file", "open.pass"]);
     assert_eq!(ended.code, 0);
     assert!(ended.stderr.contains("chmod 600"), "{}", ended.stderr);
-    assert!(ended.stderr.contains("white space"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("whitespace"), "{}", ended.stderr);
 }
 
 #[test]

@@ -57,8 +57,8 @@ fn what_cannot_be_done_says_why() {
     failing(&[&verify[..], &[&url, "--network", "mainnet"]].concat(), 2, "expected network mainnet");
     failing(&[&verify[..], &["nonsense", "--network", "network.toml"]].concat(), 2, "not a valid URL");
     let low = start_chain(1, 7);
-    failing(&[&verify[..], &[&low, "--network", "network.toml"]].concat(), 1, "newest block there is 7");
-    failing(&["verify", "--snapshot", "network.toml", "--execution-url", &url], 2, "no snapshot");
+    failing(&[&verify[..], &[&low, "--network", "network.toml"]].concat(), 1, "head is block 7");
+    failing(&["verify", "--snapshot", "network.toml", "--execution-url", &url], 2, "not a registry snapshot");
 }
 
 #[test]
@@ -96,5 +96,5 @@ fn a_new_node_begins_from_a_snapshot_of_its_own_network() {
     let digest = place.json(&["registry", "digest", "--data-dir", "data"]);
     assert_eq!((&restored["digest"], &restored["block"]), (&digest["digest"], &HEAD.into()));
     let again = place.run(&restore);
-    assert!(again.code == 3 && again.stderr.contains("there already"), "{}", again.stderr);
+    assert!(again.code == 3 && again.stderr.contains("already exists"), "{}", again.stderr);
 }

@@ -20,7 +20,7 @@ fn half_a_standby_section_is_refused_with_what_it_lacks() {
         (format!("{plain}ca_file = \"ca.pem\""), "needs https addresses"),
         (format!("{tls}cert_file = \"own.pem\""), "needs standby.key_file"),
         (format!("{tls}ca_file = \"network.toml\""), "holds no PEM certificate"),
-        (tls.replace("//", "//user:secret@"), "takes no user or password"),
+        (tls.replace("//", "//user:secret@"), "must not contain a user or password"),
         (tls, "has no slashing protection database"),
     ] {
         place.write("capstan.toml", &format!("{alone}[standby]\n{section}\n"), 0o644);

@@ -211,7 +211,7 @@ fn a_history_of_another_chain_is_for_an_operator_to_decide() {
     signed(&place.path("data"), 7, &[20]);
     let (code, said) = ended(&place);
     assert_eq!(code, 3, "{said}");
-    assert!(said.contains("another genesis") && said.contains("another data_dir"), "{said}");
+    assert!(said.contains("a different genesis") && said.contains("another data_dir"), "{said}");
 }
 
 #[test]
@@ -235,7 +235,12 @@ fn a_lost_history_is_begun_anew_only_when_the_registry_is_moved_away() {
     drop(store::RegistryDb::open(&place.path("data")).unwrap());
     std::fs::remove_file(&history).unwrap();
     let (code, said) = ended(&place);
-    assert!(code == 3 && said.contains("history is missing") && said.contains("capstan restore"), "{said}");
+    assert!(
+        code == 3
+            && said.contains("slashing protection database is missing")
+            && said.contains("capstan restore"),
+        "{said}"
+    );
     assert!(!history.exists(), "an empty one would be in the next backup");
 
     std::fs::rename(registry, place.path("away")).unwrap();

@@ -72,8 +72,8 @@ fn an_optimistic_beacon_node_and_a_client_that_is_down_are_named_and_a_sound_nod
 fn the_running_nodes_folder_and_ports_are_refused() {
     let place = go_node(nowhere(), nowhere());
     for (folder, more, words) in [
-        ("ssv/trial", &[][..], "a folder of the running node"),
-        ("trial", &["--p2p-tcp-port", "13001"], "is the running node's"),
+        ("ssv/trial", &[][..], "which the running node uses"),
+        ("trial", &["--p2p-tcp-port", "13001"], "is used by the running node"),
     ] {
         let ended = trial(&place, folder, more);
         assert!(ended.code == 2 && ended.stderr.contains(words), "{}", ended.stderr);

@@ -444,9 +444,9 @@ fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
     let with = |lines: &str| layers(folder.path(), &format!("{FILE}[checkpoint]\n{lines}"));
     let digest = format!("digest = \"0x{}\"", "07".repeat(32));
     for (lines, words) in [
-        ("sources = [\"https://a.example/secret\"]", "2 different sources must agree, and 1 can"),
-        ("sources = [\"https://a.example/secret\", \"http://A.example/\"]", "and 1 can"),
-        ("sources = [\"one\", \"two\"]\nagreement = 3", "3 different sources must agree"),
+        ("sources = [\"https://a.example/secret\"]", "2 distinct sources must agree, found 1"),
+        ("sources = [\"https://a.example/secret\", \"http://A.example/\"]", "must agree, found 1"),
+        ("sources = [\"one\", \"two\"]\nagreement = 3", "3 distinct sources must agree"),
         ("sources = [\"one\"]\nagreement = 1", "a number from 2"),
         ("sources = [\"me:secret@a.example\"]", "[0] cannot be used"),
         ("sources = [\"one\"]\ndigest = \"0x07\"", "is not a digest"),

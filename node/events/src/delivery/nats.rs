@@ -86,7 +86,10 @@ impl Denial {
     /// Puts it in place of the failure that it has caused.
     fn explain(&self, failure: Failure) -> Failure {
         self.0.get().map_or(failure, |text| {
-            Failure::Unavailable(format!("{}: give the user the permissions in EVENTS.md", unavailable(text)))
+            Failure::Unavailable(format!(
+                "{}: give the user the permissions in WEBHOOKS.md",
+                unavailable(text)
+            ))
         })
     }
 }

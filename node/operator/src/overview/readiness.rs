@@ -1,4 +1,4 @@
-//! Whether the conductor can do its duties, and if not, why: the nearest cause first. `deploy/GUARDS.md` has the same for operators.
+//! Whether the conductor can do its duties, and if not, why: the nearest cause first. `deploy/TROUBLESHOOTING.md` has the same for operators.
 
 use super::Status;
 use crate::safety::guards::LIVENESS_FLAGS;

@@ -92,8 +92,8 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
         rows.push(Row::Registration(row));
     };
     let lies: [(&str, Lie); 15] = [
-        ("of another network", |head, _| head.chain_id = 1),
-        ("of another network", |head, _| head.contract = Address::repeat_byte(1)),
+        ("belongs to another network", |head, _| head.chain_id = 1),
+        ("belongs to another network", |head, _| head.contract = Address::repeat_byte(1)),
         ("is not in the chain", |head, _| head.block_hash = Root::repeat_byte(1)),
         ("has 2 validators, not 3", added),
         ("differs from the contract", |_, rows| {
@@ -131,7 +131,7 @@ async fn what_the_chain_contradicts_is_refused_and_leaves_nothing() {
     ];
     let cut = File { bytes: file.bytes[..file.bytes.len() - 1].to_vec(), ..file.clone() };
     let unvouched = File { head: file.head, ..file.with(added) };
-    let others = [("too old", old), ("cut short", cut), ("its digest is", unvouched)];
+    let others = [("too old", old), ("truncated", cut), ("its digest is", unvouched)];
     for (words, false_one) in lies.map(|(words, lie)| (words, file.with(lie))).into_iter().chain(others) {
         println!("expected: {words}");
         let node = Node::start(&world, 1, Some((&false_one, Sign)));

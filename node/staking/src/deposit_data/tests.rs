@@ -142,17 +142,17 @@ fn a_file_that_is_none_is_refused_with_cause_and_remedy() {
     std::fs::write(&files[0], list(json!({}))).unwrap();
     assert!(matches!(read(&files), Err(Error::File(FileError::Io { .. }))));
     for (text, cause, remedy) in [
-        (format!("```json\n[{good}]\n```"), "code block", "remove the lines"),
-        (format!("// secret\n[{good}]"), "does not begin with [", "name another file"),
-        (format!("[{good}"), "ends too early", "copy the file again"),
+        (format!("```json\n[{good}]\n```"), "code fences", "remove the lines"),
+        (format!("// secret\n[{good}]"), "does not start with [", "give another file"),
+        (format!("[{good}"), "is truncated", "copy the file again"),
         (
             r#"[{"voting_keystore_password": "secret"}]"#.to_owned(),
             "missing field `pubkey`",
-            "name another file",
+            "give another file",
         ),
-        (r#"["secret"]"#.to_owned(), "expected a deposit", "name another file"),
+        (r#"["secret"]"#.to_owned(), "expected a deposit", "give another file"),
         (r#"["0x2289511800"]"#.to_owned(), "calldata", "without --raw"),
-        (list(json!({ "value": 1 })), "duplicate field `amount`", "name another file"),
+        (list(json!({ "value": 1 })), "duplicate field `amount`", "give another file"),
         (list(json!({ "pubkey": "secret" })), "deposit 2, the pubkey", "regenerate the file"),
         (list(json!({ "amount": "32 Ether" })), "deposit 2, the amount", "regenerate the file"),
         (list(json!({ "amount": -1 })), "deposit 2, the amount", "regenerate the file"),

@@ -31,7 +31,7 @@ export const EFFECTS = {
   thin: {},
   unjustified: {},
   // Shares that are armed anew vote from the next epoch on.
-  rebuilt: { stops: true, reason: /mark|floor|armed|next epoch/i },
+  rebuilt: { stops: true, reason: /mark|floor|activated|next epoch/i },
   "finality-refused": {},
   "spare-optimistic": { note: /optimistic/i },
   optimistic: { stops: true, reason: /optimistic/i },
@@ -39,12 +39,12 @@ export const EFFECTS = {
   "forgotten-fallback": { note: /fork/i },
   "wrong-date": { note: /\bdates?\b/i },
   registration: {},
-  "failed-writes": { stops: true, reason: /history/i },
+  "failed-writes": { stops: true, reason: /slashing protection database/i },
   "full-disk": { reason: /journal/i },
   "registry-unwritten": { stops: true, reason: /contract|registry/i },
   "post-refused": {},
   "validators-refused": { stops: true, reason: /beacon node.*validators|validators.*beacon node/i, isSilent: true, isSearched: true },
-  starved: { stops: true, reason: /starved|overloaded|processor/i },
+  starved: { stops: true, reason: /starved|overloaded|CPU/i },
 };
 
 const SPARE = faulty({ operators: COMMITTEE });

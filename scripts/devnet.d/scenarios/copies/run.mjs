@@ -26,7 +26,7 @@ const EXIT_DECIDE = 3;
 const DEADLINE_MILLIS = 60_000;
 const LOOK_MILLIS = 50;
 const REGISTERED = "this operator is registered";
-const SECOND_COPY = "another live copy of operator";
+const SECOND_COPY = "duplicate instance of operator";
 
 /**
  * How a node ended: by itself, with a code, or because it was told to. `began` is the slot in which it was registered, `slots` are those it lived after that.

@@ -18,7 +18,7 @@ const MOST_SLOTS_LOST = 2;
 const FAULT_SLOTS = 4;
 const FROZEN_MILLIS = 30_000;
 const CLOCK_STEPS = [3_600, -60, 10, -10];
-const REFUSAL = "etcd refused a write under its fencing number";
+const REFUSAL = "etcd rejected a write with this machine's fencing token";
 
 /**
  * Stops a process for a while. A line that stands still closes nothing, and delivers everything late.

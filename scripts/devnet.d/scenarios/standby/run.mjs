@@ -77,7 +77,7 @@ async function setUp(net, wire) {
   await Promise.all(upgrades);
   const to = net.slot;
   const stranger = await runStranger(net, net.program);
-  report.check("a copy outside the group is found and ends", stranger.code === 3 && stranger.stderr.includes("another live copy"), `code ${stranger.code}`);
+  report.check("a copy outside the group is found and ends", stranger.code === 3 && stranger.stderr.includes("duplicate instance of"), `code ${stranger.code}`);
   await net.reach(to + 2);
   claimVotes(net, { from, to }, { share: 1, claim: "every attestation since the first stop is in a block" });
   claimSync(net, { from, to }, { share: 1, claim: "every sync message since the first stop is in a block" });

@@ -36,7 +36,7 @@ const WARM_UP_EPOCHS = 2;
 const UNUSABLE = new RegExp(`^share_unusable: ${publicKeyHex(GARBLED_VALIDATOR)} .*does not decrypt.*the owner must remove the validator and register it again`);
 const RUN_DRY = /^liquidated: 0x.*the owner must reactivate it/;
 const NOTHING_TO_DO = /^no validator is assigned to this operator/;
-const NEW_KEY = /removed from the contract.*make a new key/;
+const NEW_KEY = /removed from the contract.*create a new key/;
 
 /**
  * What an operator says when nothing else is wrong than one garbled share and one liquidated cluster.
@@ -139,7 +139,7 @@ async function deadOperators(net) {
   const committee = await committeeOf(net, plan.clusters[0].first);
   const since = Date.now();
   await Promise.all(DEAD.map((operator) => net.stopOperator(operator, "SIGKILL")));
-  const because = [new RegExp(`^committee ${committee} .* has no quorum: nothing was heard of operators ${DEAD.join(", ")} since slot `)];
+  const because = [new RegExp(`^committee ${committee} .* has no quorum: no messages from operators ${DEAD.join(", ")} since slot `)];
   await claimStatus(net, { operator: ALONE, claim: "not ready, and names the committee and the silent operators", expected: { isReady: false, because }, slots: SILENCE, since });
   await claimStatus(net, { operator: LIQUIDATED, claim: "ready, as its committee with them has no duties", expected: well(LIQUIDATED), slots: SILENCE + SOON, since, isKnown: true });
   await comeBack(net, DEAD);

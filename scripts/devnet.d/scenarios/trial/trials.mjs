@@ -49,7 +49,7 @@ export class Trial {
 
   /** The first slot that it judges, once it has said so. */
   get firstSlot() {
-    const found = /judging the duties of \d+ slots, from slot (\d+) on/.exec(readFileSync(this.#log, "utf8"));
+    const found = /checking duties for \d+ slots, starting at slot (\d+)/.exec(readFileSync(this.#log, "utf8"));
     return found ? Number(found[1]) : undefined;
   }
 

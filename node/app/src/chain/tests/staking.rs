@@ -192,7 +192,7 @@ async fn a_registration_that_the_client_leaves_out_is_counted() {
     faults.pruned.store(true, Ordering::SeqCst);
     world.keystore("3.json", 3);
     let pruned = world.split(&["3.json"], &FOUR, "third.json").await.unwrap_err().to_string();
-    assert!(pruned.contains("does not give the logs of its newest block"), "{pruned}");
+    assert!(pruned.contains("does not return the logs of its newest block"), "{pruned}");
     assert!(!world.path("third.json").exists());
 }
 

@@ -117,7 +117,7 @@ fn what_the_chain_made_of_it_is_told() {
         "{text}"
     );
     assert!(
-        text.contains("included_late: The vote is in the chain, but") && text.contains("wrong_head: "),
+        text.contains("included_late: The attestation was included, but") && text.contains("wrong_head: "),
         "{text}"
     );
     assert!(text.contains("6.300 s  saw the duty included in a block"), "{text}");

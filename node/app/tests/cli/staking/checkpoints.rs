@@ -254,7 +254,7 @@ fn an_operator_whose_shares_all_wait_for_the_audit_is_not_ready() {
     node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
     node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\n"));
     node.until("/v1/status", |status| {
-        status["not_ready_because"].to_string().contains("all shares wait for the audit")
+        status["not_ready_because"].to_string().contains("all shares are waiting for the checkpoint audit")
     });
 }
 

@@ -18,7 +18,7 @@ fn a_damaged_journal_does_not_keep_a_node_from_starting() {
     drop(store::JournalDb::open(&place.path("data")).unwrap());
     std::fs::write(place.path("data/journal/conf"), "no settings of the engine").unwrap();
     let mut node = Node::start(&place);
-    node.until("the journal is damaged and was begun anew");
+    node.until("the journal is damaged and was recreated");
     node.until("answering");
     assert!(node.status()["journal_failure"].is_null() && place.path("data/journal.damaged").exists());
     node.stop();
@@ -39,16 +39,16 @@ fn status_metrics_and_doctor_tell_of_a_dead_journal_and_an_event_follows() {
 
     limit_files(&node, "0");
     assert_eq!(place.run(&["events", "test", "--config", "capstan.toml"]).code, 1);
-    node.until("takes no writes");
+    node.until("is not writable");
     let why = node.why_not_ready();
-    assert!(why.contains("the journal takes no writes") && why.contains("duties go on"), "{why}");
+    assert!(why.contains("journal writes are failing") && why.contains("duties continue"), "{why}");
     assert!(node.status()["journal_failure"].is_string());
     assert!(node.get("/metrics").contains("capstan_journal_failed 1\n"));
     let report =
         serde_json::from_str(&place.run(&["doctor", "--config", "capstan.toml", "--json"]).stdout).unwrap();
     let found = finding(&report, "node");
     assert!(
-        found["grade"] == "failed" && found["detail"].to_string().contains("the journal takes no writes"),
+        found["grade"] == "failed" && found["detail"].to_string().contains("journal writes are failing"),
         "{found}"
     );
 

@@ -44,7 +44,7 @@ fn what_cannot_work_with_a_signer_is_refused_with_its_remedy() {
         (format!("{address}socket = \"signer.sock\"\n"), "keep one"),
         (address, "needs signer.ca_file"),
         (tls.replace("ca.pem", "node.key"), "signer.ca_file"),
-        (tls.replace("node.key", "signer.key"), "certificate of the given key"),
+        (tls.replace("node.key", "signer.key"), "certificate for the given key"),
         (tls, "must be HOST:PORT"),
         (web3signer(nowhere().replace("//", "//user:secret@")), "without user"),
         (web3signer(nowhere().replace("http:", "https:")), "needs signer.cert_file"),
@@ -97,5 +97,10 @@ fn a_signer_does_not_begin_a_lost_history_anew() {
     first.stop();
     std::fs::remove_file(place.path("own/history.redb")).unwrap();
     let (code, log) = signer(&place, "--key operator.json --data-dir own").end();
-    assert!(code == 3 && log.contains("history is missing") && log.contains("empty data directory"), "{log}");
+    assert!(
+        code == 3
+            && log.contains("slashing protection database is missing")
+            && log.contains("empty data directory"),
+        "{log}"
+    );
 }
