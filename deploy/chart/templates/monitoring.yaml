@@ -52,7 +52,7 @@ spec:
 {{- if $monitoring.dashboards }}
 {{- $dashboards := .Files.Glob "files/grafana/*.json" }}
 {{- if not $dashboards }}
-{{- fail "files/grafana of the chart has no dashboards: it must be a link to the handbook's grafana folder, or a copy of it" }}
+{{- fail "files/grafana of the chart has no dashboards: it must be a link to the manual's grafana directory, or a copy of it" }}
 {{- end }}
 ---
 apiVersion: v1

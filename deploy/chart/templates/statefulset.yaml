@@ -31,7 +31,7 @@ spec:
   serviceName: {{ include "capstan.name" . }}-pods
   # In order, a pod that is not ready could not be given a corrected configuration. Upgrades still take one pod at a time.
   podManagementPolicy: Parallel
-  # The volume has the signing history.
+  # The volume has the slashing protection database.
   persistentVolumeClaimRetentionPolicy: { whenDeleted: Retain, whenScaled: Retain }
   selector:
     matchLabels:

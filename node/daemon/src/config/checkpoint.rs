@@ -11,17 +11,17 @@ use super::problem::Fault;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CheckpointSection {
-    /// Files, their addresses, or those of nodes' APIs. They are asked only while the registry needs a checkpoint.
+    /// Checkpoint files, their URLs, or APIs of nodes that serve them.
     pub sources: Vec<String>,
-    /// The digest of the checkpoint to take, 0x-hex.
+    /// Accept only the checkpoint with this digest.
     pub digest: Option<String>,
-    /// Without a digest, so many different sources must name the same.
+    /// Sources that must agree if no digest is set.
     pub agreement: u8,
-    /// Whether shares sign that only a checkpoint vouches for.
+    /// Sign with shares that only the checkpoint vouches for.
     pub trust_shares: bool,
-    /// Whether the API serves checkpoints.
+    /// Serve checkpoints on the API.
     pub serve: bool,
-    /// Of all downloads together.
+    /// Rate limit for all downloads together.
     pub serve_mb_per_s: u64,
 }
 

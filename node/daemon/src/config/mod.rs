@@ -39,7 +39,7 @@ pub use relations::MAX_GRAFFITI;
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeConfig {
-    /// Folder of the databases; created when absent. One node, one folder.
+    /// Data directory, one per node; created if missing.
     pub data_dir: PathBuf,
     /// Which network.
     #[serde(default)]
@@ -87,9 +87,9 @@ pub struct NodeConfig {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NetworkSection {
-    /// A built-in network.
+    /// `mainnet`, `hoodi` or `sepolia`.
     pub name: Option<String>,
-    /// A network file.
+    /// A file that describes another network.
     pub file: Option<PathBuf>,
 }
 
@@ -97,9 +97,9 @@ pub struct NetworkSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExecutionSection {
-    /// JSON-RPC addresses (http, https, ws, wss); the first that answers is used.
+    /// Execution clients (http, https, ws, wss), in order of preference.
     pub urls: Vec<String>,
-    /// Clients that are asked only for old blocks which those have dropped.
+    /// Execution clients for pruned history only.
     pub history_urls: Vec<String>,
 }
 
@@ -107,13 +107,13 @@ pub struct ExecutionSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BeaconSection {
-    /// Beacon API addresses (http, https). The best one is read from; among equals the order here holds.
+    /// Beacon nodes. The best is used; ties go by this order.
     pub urls: Vec<String>,
-    /// So many beacon nodes must have the same checkpoints before their attestation data are voted for.
+    /// Beacon nodes that must agree on source and target before the node attests.
     pub agreement: u8,
-    /// Whether the queues of deposits, consolidations and withdrawals are read for the runway.
+    /// Read the deposit, consolidation and withdrawal queues, for the runway.
     pub read_queues: bool,
-    /// Whether they are asked what the validators earned.
+    /// Read the validators' rewards.
     pub read_rewards: bool,
 }
 
@@ -121,11 +121,11 @@ pub struct BeaconSection {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OperatorSection {
-    /// The operator key file; an observer has none.
+    /// Operator key; an observer has none.
     pub key_file: Option<PathBuf>,
-    /// File with its password; asked for at the terminal when absent.
+    /// Its password; prompted for if unset.
     pub password_file: Option<PathBuf>,
-    /// Instead of both, where `capstan signer` has the key: its public half, as registered.
+    /// The operator's public key, if `capstan signer` holds the secret one.
     pub public_key: Option<String>,
 }
 
@@ -133,21 +133,21 @@ pub struct OperatorSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ProposalsSection {
-    /// Text that own blocks carry, up to 32 bytes.
+    /// Up to 32 bytes.
     pub graffiti: String,
-    /// Gas limit of builder registrations and proposer preferences; the committee's when absent.
+    /// For builder registrations and proposer preferences; follows the committee if unset.
     pub gas_limit: Option<u64>,
-    /// Whether builders are registered with and asked.
+    /// Use builders (MEV).
     pub builder: bool,
-    /// 0 local blocks, 100 whichever pays more, 2^64-1 builders' blocks.
+    /// 0 prefers local blocks, 100 the higher value, 2^64-1 builders.
     pub builder_boost_factor: u64,
-    /// How long after the start of a slot a block is asked for, in milliseconds.
+    /// Time into the slot at which the block is requested.
     pub delay_ms: u64,
-    /// The same from Gloas on; `delay_ms`, up to 1,000, when absent.
+    /// The same from Gloas on; if unset, `delay_ms` up to 1,000.
     pub gloas_delay_ms: Option<u64>,
-    /// The least that a bid must pay from Gloas on.
+    /// Minimum bid, from Gloas on.
     pub min_bid_gwei: u64,
-    /// The builders that the beacon nodes ask directly from Gloas on.
+    /// Builders to ask directly, from Gloas on.
     pub builders: Vec<BuilderSection>,
 }
 
@@ -155,7 +155,7 @@ pub struct ProposalsSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ConsensusSection {
-    /// Whether a round is left at once if its leader has long been silent.
+    /// Skip the round of a leader that has long been silent.
     pub skip_silent_leaders: bool,
 }
 
@@ -163,15 +163,13 @@ pub struct ConsensusSection {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SafetySection {
-    /// After each start a validator signs no vote, block or aggregate until it was silent for two epochs (the one before the
-    /// start counts), or a quorum of its own committee was seen at work.
+    /// After a start, sign nothing slashable until the validator was silent for two epochs or its committee is seen active.
     pub doppelganger: bool,
-    /// The node stops, with exit code 3, when it hears another live copy of this operator.
+    /// Exit with code 3 on detecting a duplicate instance of this operator.
     pub second_copy: bool,
-    /// No vote and no block is signed while the last block that was read of the contract's chain is older, in seconds. An epoch when
-    /// absent: the operators that a validator moves to wait for that long.
+    /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,
-    /// Signatures are made by `blst` alone, without our own faster arithmetic.
+    /// Sign with `blst` alone, without Capstan's faster arithmetic.
     pub plain_blst: bool,
 }
 
@@ -179,31 +177,31 @@ pub struct SafetySection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct P2pSection {
-    /// The network key file; created at the first start. An observer's is in its data folder by default.
+    /// Network key; created at the first start. An observer's is in its data directory by default.
     pub key_file: PathBuf,
-    /// Address to listen on.
+    /// Listen address.
     pub listen: IpAddr,
-    /// A second one with the same ports, beside an IPv4 address.
+    /// Additional IPv6 listen address, with the same ports.
     pub listen_ipv6: Option<Ipv6Addr>,
-    /// Port for connections among operators (TCP).
+    /// Gossip port.
     pub tcp_port: u16,
-    /// Port for discovery (UDP).
+    /// Discovery port.
     pub udp_port: u16,
-    /// Address or host name at which others reach `listen`; found out by discovery when this and the next are absent.
+    /// Advertised address or host name; discovered if this and the next are unset.
     pub external_address: Option<Host>,
     /// The same for `listen_ipv6`.
     pub external_address_ipv6: Option<Host>,
-    /// TCP port at which others reach `listen`, if it is another one.
+    /// Advertised TCP port, if it differs.
     pub external_tcp_port: Option<u16>,
-    /// The same for UDP.
+    /// Advertised UDP port, if it differs.
     pub external_udp_port: Option<u16>,
-    /// Whether the router is asked to forward the ports.
+    /// Ask the router to forward the ports.
     pub upnp: bool,
     /// Peers that are always dialled and never trimmed.
     pub trusted_peers: Vec<TrustedPeer>,
-    /// Node records to start from, besides those of the network.
+    /// ENRs to start from, besides the network's.
     pub bootnodes: Vec<String>,
-    /// Peers to aim for; three more for each subnet of this operator, up to 150 in all.
+    /// Target peer count; three more for each subnet, up to 150.
     pub max_peers: u32,
 }
 
@@ -211,13 +209,13 @@ pub struct P2pSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ApiSection {
-    /// Address to listen on.
+    /// Listen address.
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
-    /// Host names to answer under, besides `localhost` and addresses; any if there is none.
+    /// Accepted host names besides `localhost` and addresses; any if empty.
     pub allowed_hosts: Vec<String>,
-    /// File with the bearer token of the routes that change something; they are off without it.
+    /// Bearer token for routes that change something; they are off without it.
     pub token_file: Option<PathBuf>,
 }
 
@@ -225,9 +223,9 @@ pub struct ApiSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MetricsSection {
-    /// Address to listen on.
+    /// Listen address.
     pub listen: IpAddr,
-    /// Port; off when absent.
+    /// Separate port for metrics and probes; off if unset.
     pub port: Option<u16>,
 }
 
@@ -243,11 +241,11 @@ impl MetricsSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TracesSection {
-    /// Receivers of OTLP over HTTP; the first that answers is used. Traces are off without one.
+    /// OTLP/HTTP receivers, in order of preference; off if empty.
     pub urls: Vec<String>,
-    /// File with HTTP headers to send, one `Name: value` a line.
+    /// HTTP headers to send, one `Name: value` a line.
     pub headers_file: Option<PathBuf>,
-    /// The `service.name` of the traces.
+    /// The traces' `service.name`.
     pub service_name: String,
 }
 
@@ -255,11 +253,11 @@ pub struct TracesSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EventsSection {
-    /// File that lists webhooks and NATS streams.
+    /// Webhooks and NATS streams.
     pub subscribers_file: Option<PathBuf>,
-    /// Events older than this many days expire.
+    /// Older events expire.
     pub keep_days: u64,
-    /// The oldest events expire beyond this many MiB.
+    /// The oldest events expire beyond this size.
     pub keep_mb: u64,
 }
 
@@ -267,19 +265,19 @@ pub struct EventsSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DkgSection {
-    /// Whether this operator takes part in key ceremonies.
+    /// Take part in key ceremonies.
     pub enabled: bool,
-    /// Address to listen on.
+    /// Listen address.
     pub listen: IpAddr,
     /// Port.
     pub port: u16,
-    /// Certificate (chain) for HTTPS, PEM.
+    /// HTTPS certificate chain (PEM).
     pub tls_cert_file: Option<PathBuf>,
-    /// Its secret key, PEM.
+    /// Its key (PEM).
     pub tls_key_file: Option<PathBuf>,
-    /// Folder for the files of finished ceremonies.
+    /// Where finished ceremonies are stored.
     pub results_dir: PathBuf,
-    /// The version to announce; initiators with another are refused.
+    /// The version to announce.
     pub protocol_version: String,
 }
 
@@ -289,7 +287,7 @@ pub struct DkgSection {
 pub struct LogSection {
     /// A `tracing` filter: a level, or `crate=level` pairs.
     pub level: String,
-    /// How lines look.
+    /// Text, or one JSON object a line.
     pub format: LogFormat,
 }
 

@@ -12,11 +12,11 @@ use types::{Address, COMMITTEE_SIZES, OperatorId};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct ObserverSection {
-    /// Addresses.
+    /// Observe the validators of these owners.
     pub owners: Vec<String>,
-    /// Operator ids.
+    /// Observe the validators of these operators.
     pub operators: Vec<String>,
-    /// Each as `0xOWNER:1-2-3-4`.
+    /// Observe these clusters, each as `0xOWNER:1-2-3-4`.
     pub clusters: Vec<String>,
 }
 

@@ -14,17 +14,17 @@ use super::problem::Fault;
 pub struct SignerSection {
     /// `HOST:PORT` of a `capstan signer`.
     pub address: Option<String>,
-    /// The unix socket of a `capstan signer`.
+    /// Unix socket of a `capstan signer`.
     pub socket: Option<PathBuf>,
-    /// The address of a web3signer.
+    /// URL of a web3signer.
     pub web3signer_url: Option<String>,
-    /// The authority of the signer's certificate, PEM.
+    /// CA of the signer's certificate (PEM).
     pub ca_file: Option<PathBuf>,
-    /// This node's certificate, PEM.
+    /// Client certificate (PEM).
     pub cert_file: Option<PathBuf>,
-    /// Its secret key, PEM.
+    /// Its key (PEM).
     pub key_file: Option<PathBuf>,
-    /// After so many milliseconds without an answer the signer counts as down.
+    /// Time until the signer counts as down.
     pub timeout_ms: u64,
 }
 

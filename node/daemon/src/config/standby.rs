@@ -8,17 +8,17 @@ use serde::Deserialize;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StandbySection {
-    /// The members of one etcd. Without any the node runs alone.
+    /// Members of the standby group's etcd; without any, the node runs alone.
     pub etcd_urls: Vec<String>,
-    /// This machine's name in the status of the others.
+    /// This machine's name in the group.
     pub name: Option<String>,
-    /// Seconds after which a silent machine loses the lease; half a slot when absent.
+    /// Time until a silent machine loses the lease; half a slot if unset.
     pub lease_s: Option<u64>,
-    /// The authorities of etcd's certificates, PEM; the system's when absent.
+    /// CA of etcd's certificates (PEM); the system's if unset.
     pub ca_file: Option<PathBuf>,
-    /// This machine's certificate for etcd, PEM.
+    /// Client certificate (PEM).
     pub cert_file: Option<PathBuf>,
-    /// Its secret key, PEM.
+    /// Its key (PEM).
     pub key_file: Option<PathBuf>,
 }
 
