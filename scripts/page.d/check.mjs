@@ -1,6 +1,6 @@
 // Opens the page in headless Chromium and uses it as an operator does.
 import assert from "node:assert/strict";
-import { mkdirSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
@@ -36,6 +36,9 @@ export async function check(folder = FOLDER) {
     }
   };
   try {
+    await attempt("served as the node serves it", () => {
+      assert.deepEqual(readPageFile("test/source.txt"), readFileSync(new URL("../../node/api/page/test/served.txt", import.meta.url)));
+    });
     await attempt("small enough", () => {
       const bytes = pageFiles().reduce((sum, name) => sum + readPageFile(name).length, 0);
       assert.ok(bytes < MOST_BYTES, `${bytes} bytes`);

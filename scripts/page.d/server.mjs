@@ -18,8 +18,14 @@ const POLICY =
 /** What the node embeds. */
 export const pageFiles = () => readdirSync(FOLDER).filter((name) => path.extname(name) in TYPES);
 
-/** @param {string} name */
-export const readPageFile = (name) => readFileSync(new URL(name, FOLDER));
+/** @param {string} line */
+const isComment = (line) => line.startsWith("//") || (line.startsWith("/*") && line.indexOf("*/") === line.length - 2 && line.endsWith("*/"));
+
+/** The bytes that the node serves of a file: the rule is that of `compact` in node/api/src/page.rs. @param {string} name */
+export function readPageFile(name) {
+  const lines = readFileSync(new URL(name, FOLDER), "utf8").split(/\r?\n/).map((line) => line.replace(/^ +/, ""));
+  return Buffer.from(lines.filter((line) => line !== "" && !isComment(line)).map((line) => `${line}\n`).join(""));
+}
 
 /** @typedef {{ code: number, body: string }} Answer */
 /** Answers a path below /v1/ with its query; null lets the connection drop, as a node that is down does. @typedef {(asked: URL) => Answer | null | Promise<Answer>} Answering */

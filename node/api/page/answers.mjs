@@ -7,12 +7,8 @@ const PATIENCE_MS = 10_000;
 /** The node answered that it cannot or will not say. */
 export class Refusal extends Error {}
 
-/**
- * @template {keyof Answers} P
- * @param {P} path relative, so that the page also works behind a proxy that puts it into a folder
- * @param {Record<string, string | number | null>} [query] what is null or empty is left out
- * @returns {Promise<Answers[P]>}
- */
+// The path is relative, so that the page also works below a proxy's prefix. What is null or empty in the query is left out.
+/** @template {keyof Answers} P @param {P} path @param {Record<string, string | number | null>} [query] @returns {Promise<Answers[P]>} */
 async function ask(path, query = {}) {
   const given = Object.entries(query).flatMap(([name, value]) => (value === null || value === "" ? [] : [[name, String(value)]]));
   const response = await fetch(`v1/${path}?${new URLSearchParams(given)}`, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });

@@ -136,10 +136,8 @@ function tell(alike, reasons) {
   };
 }
 
-/**
- * The failed duties of a slot. Validators of one committee whose duties went the same way are told of together.
- * @param {Duty[]} duties @param {Record<string, Reason>} reasons
- */
+// Validators of one committee whose duties went the same way are told of together.
+/** The failed duties of a slot. @param {Duty[]} duties @param {Record<string, Reason>} reasons */
 export function stories(duties, reasons) {
   /** @type {Map<string, Duty[]>} */
   const groups = new Map();

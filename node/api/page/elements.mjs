@@ -13,10 +13,8 @@ export function byId(id) {
   return element;
 }
 
-/**
- * An element. Strings become text and never markup: much of what is shown was written by strangers.
- * @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children
- */
+// Strings become text and never markup: much of what is shown was written by strangers.
+/** @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children */
 export function make(tag, attributes, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));

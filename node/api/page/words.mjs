@@ -283,11 +283,7 @@ export function facts(status) {
 
 // --- The answer at a glance
 
-/**
- * What deserves a look although the node may be ready.
- * @param {{ status: Status, slots: Slot[], committees: Committee[] }} told
- * @returns {Finding[]}
- */
+/** What deserves a look although the node may be ready. @param {{ status: Status, slots: Slot[], committees: Committee[] }} told @returns {Finding[]} */
 export function findings({ status, slots, committees }) {
   /** @type {Finding[]} */
   const all = [];

@@ -1,6 +1,7 @@
 //! The operator's page: files that are part of the program, which ask the other routes.
 
 use axum::Router;
+use axum::body::Bytes;
 use axum::http::header;
 use axum::routing::get;
 
@@ -23,6 +24,17 @@ const FILES: [(&str, &str, &str); 8] = [
     ("/words.mjs", SCRIPT, include_str!("../page/words.mjs")),
 ];
 
+/// A file without indentation, empty lines and lines that are one comment. `scripts/page.d/server.mjs` has the same rule, so that the
+/// page is checked as it is served.
+fn compact(text: &str) -> String {
+    let is_comment = |line: &str| {
+        line.starts_with("//")
+            || (line.starts_with("/*") && line.split_once("*/").is_some_and(|(_, rest)| rest.is_empty()))
+    };
+    let lines = text.lines().map(|line| line.trim_start_matches(' '));
+    lines.filter(|line| !line.is_empty() && !is_comment(line)).flat_map(|line| [line, "\n"]).collect()
+}
+
 /// Adds the routes of the page.
 pub(crate) fn serve<S: Clone + Send + Sync + 'static>(mut router: Router<S>) -> Router<S> {
     for (path, kind, text) in FILES {
@@ -33,7 +45,19 @@ pub(crate) fn serve<S: Clone + Send + Sync + 'static>(mut router: Router<S>) -> 
             (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
             (header::CACHE_CONTROL, "no-cache"),
         ];
-        router = router.route(path, get(move || async move { (headers, text) }));
+        let body = Bytes::from(compact(text));
+        router = router.route(path, get(move || async move { (headers, body) }));
     }
     router
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `scripts/page check` holds its copy of the rule to the same two files.
+    #[test]
+    fn only_comment_lines_and_indentation_are_left_out() {
+        assert_eq!(compact(include_str!("../page/test/source.txt")), include_str!("../page/test/served.txt"));
+    }
 }
