@@ -6,6 +6,7 @@ import { fileURLToPath } from "node:url";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
 import { demandAccessible, demandText, launch } from "./browser.mjs";
 import { HOSTILE, SAMPLES } from "./samples.mjs";
+import { demandShape } from "./shape.mjs";
 import { answerFrom, pageFiles, readPageFile, serve } from "./server.mjs";
 /** @import { Browser, Page } from "playwright-core" */
 /** @import { Sample } from "./samples.mjs" */
@@ -18,6 +19,9 @@ const FOLDER = fileURLToPath(new URL("../../target/page", import.meta.url));
 
 /** Looks again at once instead of after a slot. @param {Page} page */
 const lookAgain = (page) => page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
+
+/** The section that is filled last. */
+export const LAST = "#latency:not([hidden])";
 
 /** @param {string} folder where the screenshots go */
 export async function check(folder = FOLDER) {
@@ -59,7 +63,12 @@ export async function check(folder = FOLDER) {
 async function checkSample(browser, { name, sample, folder, attempt }) {
   /** Paths without an answer. */
   let dead = /^$/;
-  const server = await serve((asked) => (dead.test(asked.pathname) ? null : answerFrom(sample, asked)), 0);
+  /** @type {URL[]} */
+  const requests = [];
+  const server = await serve((asked) => {
+    requests.push(asked);
+    return dead.test(asked.pathname) ? null : answerFrom(sample, asked);
+  }, 0);
   const page = await browser.newPage();
   /** @type {string[]} */
   const complaints = [];
@@ -67,23 +76,34 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
   try {
     await page.goto(server.url);
-    await page.locator("#chain:not([hidden])").waitFor();
-    await attempt(`${name}: what is to be seen`, () => EXPECTED[name](page));
+    await page.locator(LAST).waitFor();
+    if (name === "large") await attempt("large: history costs little, and is asked for once", () => demandCheap(page, sample, requests));
     for (const width of WIDTHS) {
       for (const colorScheme of COLOURS) {
         await page.setViewportSize({ width, height: width > 600 ? 900 : 844 });
         await page.emulateMedia({ colorScheme });
+        if (name in ANSWERS && colorScheme === "light") await attempt(`${name}: three answers on the first screen, ${width} pixels`, () => demandAnswers(page, ANSWERS[name]));
         // one state is enough for every combination; the others show other sections
         if (name === "trouble" || colorScheme === "light") await attempt(`${name}: accessible, ${width} pixels, ${colorScheme}`, () => demandAccessible(page));
         await page.screenshot({ path: path.join(folder, `${name}-${width}-${colorScheme}.png`), fullPage: true });
       }
     }
+    await attempt(`${name}: what is to be seen`, async () => {
+      await EXPECTED[name](page);
+      // with the lists that it opened
+      await demandAccessible(page);
+      await page.setViewportSize({ width: WIDTHS[0], height: 900 });
+      await page.emulateMedia({ colorScheme: "light" });
+      await demandAccessible(page);
+      await page.screenshot({ path: path.join(folder, `${name}-used.png`), fullPage: true });
+    });
+    await attempt(`${name}: the answers have the API's shape`, () => requests.forEach((asked) => demandShape(asked, JSON.parse(answerFrom(sample, asked).body))));
     await attempt(`${name}: no errors, nothing that the policy forbids`, () => assert.deepEqual(complaints, []));
     if (name !== "good") return;
     dead = /slots/;
     await lookAgain(page);
     await attempt("what is not known is not called good", async () => {
-      await demandText(page, "#duties .trouble", /Not up to date/);
+      for (const id of ["working", "history", "latency", "duties"]) await demandText(page, `#${id} .trouble`, /Not up to date/);
       await page.locator("#reasons li").waitFor({ state: "detached" });
     });
     dead = /./;
@@ -92,7 +112,7 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
       await demandText(page, "h1", /does not answer/);
       await demandAccessible(page);
     });
-    await page.screenshot({ path: path.join(folder, "down-390-dark.png"), fullPage: true });
+    await page.screenshot({ path: path.join(folder, "down.png"), fullPage: true });
     dead = /^$/;
     await lookAgain(page);
     await attempt("and back when it is back", () => demandText(page, "h1", /Ready/));
@@ -110,11 +130,72 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
   }
 }
 
+/** Is it working, what did it earn and lose, who is the problem. @type {Record<string, Record<string, RegExp>>} */
+const ANSWERS = {
+  good: { state: /Ready.*Nothing to do/s, working: /100 % submitted/, rewards: /0\.1061 ETH earned.*Lost0\.000058 ETH/s, operators: /All 13 take part/ },
+  trouble: {
+    state: /Not ready.*no quorum/s,
+    working: /91\.9 % submitted.*not decided118/s,
+    rewards: /0\.1718 ETH earned.*1 not fully known.*Lost0\.003000 ETH.*not decided0\.002500 ETH.*wrong head.*missed0\.040000 ETH/s,
+    operators: /3 of 34 have problems.*110 missing.*0\.001250.*109 missing.*117 late.*640 ms/s,
+  },
+  large: { state: /Ready/, working: /100 % submitted/, rewards: /ETH earned.*Lost/s, operators: /All 41 take part/ },
+  started: { state: /Not ready/, working: /Not known/, rewards: /Not known/, operators: /Not known/ },
+};
+
+/** @param {Page} page @param {Record<string, RegExp>} answers by section */
+async function demandAnswers(page, answers) {
+  for (const [id, wanted] of Object.entries(answers)) {
+    assert.match((await page.locator(`#${id}`).textContent()) ?? "", wanted);
+    const below = await page.locator(`#${id}`).evaluate((section) => section.getBoundingClientRect().bottom + scrollY - innerHeight);
+    assert.ok(below <= 0, `#${id} ends ${below} pixels below the first screen`);
+  }
+}
+
+/** @param {Page} page @param {string} id @param {{ unit: RegExp, epochs: number, unknown: number, marked: number }} wanted */
+async function demandChart(page, id, { unit, epochs, unknown, marked }) {
+  const labels = await page.locator(`#${id} svg text`).allTextContents();
+  assert.match(labels[0], unit);
+  assert.ok(labels.includes("epoch") && labels.includes("0") && labels.filter((label) => /^285\d{3}$/.test(label)).length >= 3, `the axes of #${id}: ${labels}`);
+  assert.deepEqual(["?", "×"].map((sign) => labels.filter((label) => label === sign).length), [unknown, marked], `the signs of #${id}`);
+  const values = await page.locator(`#${id} li`).allTextContents();
+  assert.deepEqual([values.length, values.filter((text) => text.endsWith("not known")).length], [epochs, unknown], `the values of #${id}`);
+  assert.doesNotMatch(await page.locator(`#${id}`).innerHTML(), /NaN|Infinity|undefined/);
+}
+
+/** @param {Page} page @param {Sample} sample @param {URL[]} requests since the page was opened */
+async function demandCheap(page, { status }, requests) {
+  const to = (/** @type {string} */ route) => requests.filter(({ pathname }) => pathname === `/v1/${route}`).map(({ searchParams }) => searchParams);
+  assert.ok([...to("slots"), ...to("duties")].every((asked) => status.slot - Number(asked.get("from_slot")) < 256), "slots that the node reads from its disk");
+  assert.ok(to("duties").length <= 32 && to("duties").every((asked) => asked.get("limit") === "1"), "more than a sample of the records");
+  assert.ok(new Set(to("duties").map((asked) => asked.get("committee"))).size > 16, "the sample is of few committees");
+  const before = ["slots", "duties", "rewards"].map((route) => to(route).length);
+  const answered = page.waitForResponse(/v1\/committees/);
+  await lookAgain(page);
+  await answered;
+  await page.waitForTimeout(500);
+  assert.deepEqual(["slots", "duties", "rewards"].map((route, at) => to(route).length - before[at]), [1, 0, 0], "requests of a further look");
+}
+
 /** @type {Record<string, (page: Page) => Promise<void>>} */
 const EXPECTED = {
   good: async (page) => {
     await demandText(page, "h1", /^Ready$/);
     assert.equal(await page.locator("#findings li").count(), 0);
+    assert.ok(await page.locator("#committees-worst .members").first().isVisible(), "the committees are folded away");
+    await demandChart(page, "duties-chart", { unit: /duties/, epochs: 16, unknown: 0, marked: 0 });
+    await demandChart(page, "rewards-chart", { unit: /%/, epochs: 32, unknown: 0, marked: 0 });
+    // the newest epoch has had no sample yet
+    await demandChart(page, "latency-chart", { unit: /ms/, epochs: 16, unknown: 1, marked: 0 });
+    await page.locator("#duties-chart summary").click();
+    const answered = page.waitForResponse(/v1\/slots/);
+    await lookAgain(page);
+    await answered;
+    await page.waitForTimeout(500);
+    assert.ok(await page.locator("#duties-chart li").first().isVisible(), "the values were closed by the next look");
+  },
+  large: async (page) => {
+    await demandChart(page, "duties-chart", { unit: /duties/, epochs: 8, unknown: 0, marked: 0 });
     await page.locator("#validators-more summary").click();
     await demandText(page, "#found", /100 of 3,000/);
     const first = await page.locator("#validators-list code").first().textContent();
@@ -129,7 +210,11 @@ const EXPECTED = {
   trouble: async (page) => {
     await demandText(page, "h1", /^Not ready$/);
     await demandText(page, "#committees-worst", /no quorum/i);
-    await demandText(page, "#rewards", /2 epochs, 1 unknown: 0\.009000 ETH of 0\.012000 ETH earned\. 0\.002500 ETH lost: not decided.*wrong head\. Missed payloads: 0\.040000 ETH/s);
+    // the monitoring scenario of the local network looks for this
+    await demandText(page, "#committees-summary", /Missing:.*operator 109/);
+    await demandChart(page, "duties-chart", { unit: /duties/, epochs: 16, unknown: 1, marked: 7 });
+    await demandChart(page, "rewards-chart", { unit: /%/, epochs: 32, unknown: 1, marked: 5 });
+    await demandChart(page, "latency-chart", { unit: /ms/, epochs: 16, unknown: 2, marked: 0 });
     await demandText(page, "#clusters-worst", /Liquidated.*12 days of runway.*1\.5 ETH/s);
     await page.locator("#validators-more summary").click();
     await demandText(page, "#validators-list", /encrypted for another key/);
@@ -137,22 +222,26 @@ const EXPECTED = {
     await page.locator('#grid [tabindex="0"]').focus();
     for (let steps = 0; steps < 64 && (await page.locator('#grid [data-state="failed"]:focus').count()) === 0; steps += 1) await page.keyboard.press("ArrowLeft");
     await page.keyboard.press("Enter");
-    await demandText(page, "#stories", /What to do.*Missing.*were not heard at all.*Led by/s);
+    await demandText(page, "#stories", /What to do.*Missing.*were not heard at all.*Leader/s);
     await demandText(page, "#stories", /unknown head block/);
   },
   single: async (page) => {
     await demandText(page, "h1", /^Ready$/);
     await demandText(page, "#validators-summary", /1 ready/);
+    await demandText(page, "#rewards", /Not known.*no account/s);
+    assert.doesNotMatch(await page.locator("#rewards").innerText(), /ETH/);
+    await demandText(page, "#operators tr:last-child td:last-child", /^\?$/);
   },
   started: async (page) => {
     await demandText(page, "h1", /^Not ready$/);
     await demandText(page, "#who", /not\sknown\syet/);
+    for (const id of ["duties", "rewards", "latency"]) await demandText(page, `#${id}-chart`, /^Not known yet/);
   },
   strange: async (page) => {
     await page.locator("#failures button[data-slot]").click();
     await page.locator("#peers-more summary").click();
     await page.locator("#validators-more summary").click();
-    for (const place of ["#findings", "#stories", "#peers-bad", "#clusters-worst", "#validators-list", "#facts"]) {
+    for (const place of ["#findings", "#rewards", "#stories", "#peers-bad", "#clusters-worst", "#validators-list", "#facts"]) {
       await page.locator(place).filter({ hasText: HOSTILE }).waitFor({ timeout: 30_000 });
     }
     assert.equal(await page.locator("main img, main script").count(), 0, "a stranger's markup became an element");

@@ -1,12 +1,13 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
-/** @import { Cluster, Committee, Duty, Peer, Reason, Rewards, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+import { createHash } from "node:crypto";
+/** @import { Amounts, Cluster, Committee, Duty, Peer, Reason, Rewards, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
 
-/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Rewards, peers: Peer[], validators: Validator[], duties: Duty[] }} Sample */
+/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Rewards, peers: Peer[], validators: Validator[], duties: Duty[], latency?: (slot: number) => number }} Sample */
 
 const SLOT = 9_123_463;
 const EPOCH = 32;
 /** Slots with a record. */
-const RECORDED = 160;
+const RECORDED = 640;
 
 /** Text that must stay text. */
 export const HOSTILE = `<img src=x onerror="document.title='harmed'"><script>document.title='harmed'</script>`;
@@ -26,7 +27,10 @@ export const REASONS = {
 };
 
 /** @param {number} seed @param {number} [bytes] */
-const hex = (seed, bytes = 32) => `0x${(0x9e3779b9 * (seed + 1)).toString(16).padStart(16, "7").repeat(8).slice(0, 2 * bytes)}`;
+const hex = (seed, bytes = 32) => `0x${createHash("sha512").update(String(seed)).digest("hex").slice(0, 2 * bytes)}`;
+
+/** From 0 to 1, the same at every run. @param {number} seed */
+const noise = (seed) => Number(hex(seed, 2)) / 0xffff;
 
 /** @param {number} length @param {(index: number) => T} make @template T */
 const times = (length, make) => Array.from({ length }, (_, index) => make(index));
@@ -44,14 +48,14 @@ function slots(validators, failed = () => 0) {
   });
 }
 
-/** @param {number} id @param {{ size?: number, down?: number[], validators?: number }} [how] @returns {Committee} */
-function committee(id, { size = 4, down = [], validators = 1 } = {}) {
+/** @param {number} id @param {{ size?: number, down?: number[], slow?: number, validators?: number }} [how] @returns {Committee} */
+function committee(id, { size = 4, down = [], slow, validators = 1 } = {}) {
   const operators = times(size, (index) => {
     const operator = index === 0 ? 42 : 100 + ((id * 7 + index) % 40);
-    const isDown = down.includes(index);
-    return { operator, own: index === 0, duties: 64, took_part: isDown ? 0 : 64, bad_signatures: 0, last_slot: isDown ? null : SLOT, lateness_ms: isDown ? null : index * 12 };
+    const isDown = down.includes(operator);
+    return { operator, own: index === 0, duties: 64, took_part: isDown ? 0 : 64, bad_signatures: 0, last_slot: isDown ? null : SLOT, lateness_ms: isDown ? null : operator === slow ? 640 : index && Math.round(8 + 50 * noise(operator)) };
   });
-  return { committee_id: hex(id), validators, quorum: 2 * Math.floor((size - 1) / 3) + 1, taking_part: size - down.length, operators };
+  return { committee_id: hex(id), validators, quorum: 2 * Math.floor((size - 1) / 3) + 1, taking_part: operators.filter((one) => one.took_part).length, operators };
 }
 
 /** @param {number} id @param {Partial<Peer>} [changes] @returns {Peer} */
@@ -103,6 +107,7 @@ const status = (validators, changes = {}) => ({
   safety: { clock: { ahead_millis: 4, error_millis: 12, is_off: false }, registry: { seconds: 96, limit_seconds: 384, is_too_old: false }, doppelganger: null, registrations_differ: [], blocks_with_other_fee_recipient: 0 },
   forks: [],
   slot: SLOT,
+  slots_per_epoch: EPOCH,
   ...changes,
 });
 
@@ -127,6 +132,59 @@ const failedDuty = (slot, index, changes = {}) => ({
   ...changes,
 });
 
+/** An attestation that was submitted so many milliseconds after its start. @param {number} slot @param {number} millis @returns {Duty} */
+export function submittedDuty(slot, millis) {
+  const at = (/** @type {number} */ share) => Math.round(2_000_000 + share * millis * 1000);
+  const all = (/** @type {number} */ share) => ({ 42: at(share), 108: at(share), 109: at(share), 110: at(share) });
+  return failedDuty(slot, 0, {
+    outcome: "submitted",
+    reason: null,
+    round: 1,
+    micros: { scheduled: 0, start: at(0), pre_quorum: null, data: at(0.2), proposal: at(0.3), decided: at(0.7), post_quorum: at(0.9), submit_start: at(0.9), submitted: at(1), included: null },
+    heard: { round: 1, proposals: { 108: at(0.3) }, prepares: all(0.5), commits: all(0.7), round_changes: {}, pre_signatures: {}, post_signatures: all(0.9) },
+    rounds: { 1: { start: at(0), end: at(0) + 2_000_000, leader: 108 } },
+  });
+}
+
+/** @param {number} slot */
+const usualLatency = (slot) => 150 + 130 * noise(slot) ** 2;
+
+/** @param {Record<string, number>[]} all */
+function added(all) {
+  /** @type {Record<string, number>} */
+  const sums = {};
+  for (const [key, value] of all.flatMap((one) => Object.entries(one))) sums[key] = (sums[key] ?? 0) + value;
+  return sums;
+}
+
+/**
+ * The 32 epochs that are answered without a range.
+ * @param {number} validators
+ * @param {(age: number) => Partial<Amounts> | null} losses of the epoch so many before the newest; null if it is not known
+ * @param {Rewards["blocks"]} [blocks]
+ * @returns {Rewards}
+ */
+function rewards(validators, losses, blocks = []) {
+  const epochs = times(32, (index) => {
+    const epoch = Math.floor(SLOT / EPOCH) - 33 + index;
+    const lost = losses(31 - index);
+    const proposed = blocks.filter((one) => Math.floor(one.slot / EPOCH) === epoch).length;
+    const ideal = validators * 9_400 + proposed * 46_000_000;
+    const earned = ideal - Object.values(lost?.lost_by_cause ?? {}).reduce((a, b) => a + b, 0);
+    const gwei = { earned, ideal, lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...lost };
+    return { epoch, time: 1_606_824_023 + epoch * 384, sums: lost && { known: validators, unknown: 0, gwei }, unknown_because: lost ? null : "this node has no account of it" };
+  });
+  const known = epochs.flatMap(({ sums }) => (sums ? [sums.gwei] : []));
+  const gwei = {
+    earned: known.reduce((sum, one) => sum + one.earned, 0),
+    ideal: known.reduce((sum, one) => sum + one.ideal, 0),
+    lost_by_cause: added(known.map((one) => one.lost_by_cause)),
+    lost_by_operator: added(known.map((one) => one.lost_by_operator)),
+    missed_payloads_by_cause: Object.fromEntries(known.flatMap((one) => Object.entries(one.missed_payloads_by_cause))),
+  };
+  return { total: { known: known.length * validators, unknown: 0, gwei: known.length ? gwei : null }, epochs, blocks };
+}
+
 /** @param {number} id @param {Partial<Cluster>} [changes] @returns {Cluster} */
 const cluster = (id, changes = {}) => ({
   owner: hex(id, 20),
@@ -144,25 +202,33 @@ const cluster = (id, changes = {}) => ({
   ...changes,
 });
 
-/** @returns {Sample} */
-function good() {
-  const validators = times(3000, (id) => validator(id));
-  const committees = times(60, (id) => committee(id, { size: id % 9 ? 4 : 7, validators: 50 }));
-  return { status: status(validators), slots: slots(3000), committees, clusters: times(60, (id) => cluster(id)), peers: times(48, (id) => peer(id)), validators, duties: [] };
+/** A node in good health, with 50 validators in each committee. @param {number} size @returns {Sample} */
+function healthy(size) {
+  const validators = times(size, (id) => validator(id));
+  const committees = times(size / 50, (id) => committee(id, { size: id % 9 === 8 ? 7 : 4, validators: 50 }));
+  const blocks = times(Math.ceil(size / 1000), (index) => ({ slot: SLOT - 300 - 200 * index, missed_because: null, value_wei: "31400000000000000" }));
+  const earned = rewards(size, (age) => (age % 5 === 2 ? { lost_by_cause: { wrong_head: 2_400 * Math.ceil(size / 50) } } : {}), blocks);
+  const clusters = times(size / 50, (id) => cluster(id));
+  return { status: status(validators), slots: slots(size), committees, clusters, rewards: earned, peers: times(48, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
+
+const good = () => healthy(200);
+const large = () => healthy(3000);
 
 /** @returns {Sample} */
 function trouble() {
   const unusable = { state: "share_unusable", because: "the share in the registration is encrypted for another key" };
   const liquidated = { state: "liquidated", because: "its cluster is liquidated; the owner must reactivate it with a deposit" };
-  const validators = times(3000, (id) => validator(id, id % 900 === 5 ? unusable : id % 500 === 7 ? liquidated : {}));
-  const committees = times(60, (id) => committee(id, { size: id % 9 ? 4 : 7, validators: 50, down: id === 1 ? [2, 3] : id % 11 === 2 ? [3] : [] }));
+  const validators = times(600, (id) => validator(id, id % 150 === 5 ? unusable : id % 100 === 7 ? liquidated : {}));
+  const committees = times(12, (id) => committee(id, { size: id % 9 ? 4 : 7, validators: 50, down: [109, 110], slow: 117 }));
   const bad = [
     peer(90, { score: -420.5, rejected: 31, last_rejection: "wrong_signature" }),
     peer(91, { state: "disconnected: flooding", score: -3 }),
     peer(92, { state: "disconnected: other_network", agent: null, score: 0 }),
   ];
-  const failed = slots(3000, (slot) => (slot % 29 === 3 ? 7 : slot % 37 === 0 ? 120 : 0));
+  const failed = slots(600, (slot) => (slot % 37 === 0 && slot > SLOT - 200 ? 120 : slot > SLOT - 62 && slot % 3 === 0 ? 5 : 0))
+    // the node was off for an epoch
+    .map((one) => (one.epoch === Math.floor(SLOT / EPOCH) - 11 ? { ...one, epoch: null, submitted: 0, not_selected: 0 } : one));
   const refused = { reason: "submission_refused", beacon_answer: "400: attestation is not valid: unknown head block", committee_id: hex(2), validator_index: 1_200_400 };
   return {
     status: status(validators, {
@@ -172,10 +238,16 @@ function trouble() {
       forks: [{ detail: "the fork heka starts at epoch 300000 (2027-01-15 08:00 UTC), and this version of Capstan does not support it: upgrade Capstan before then, or it stops signing at the fork", is_urgent: false }],
     }),
     slots: failed,
-    rewards: {
-      total: { unknown: 0, gwei: { earned: 9_000_000, ideal: 12_000_000, lost_by_cause: { wrong_head: 500_000, not_decided: 2_500_000 }, missed_payloads_by_cause: { not_decided: { gwei: 40_000_000, unknown: 0 } } } },
-      epochs: [{ sums: null }, { sums: { unknown: 0, gwei: null } }],
-    },
+    rewards: rewards(
+      600,
+      (age) => {
+        if (age === 9) return null;
+        /** @type {Partial<Amounts>} */
+        const block = age === 2 ? { missed_payloads_by_cause: { not_decided: { gwei: 40_000_000, unknown: 0 } } } : {};
+        return age < 5 ? { lost_by_cause: { not_decided: 500_000, wrong_head: 100_000 }, lost_by_operator: { 109: 250_000, 110: 250_000, 117: 60_000 }, ...block } : {};
+      },
+    ),
+    latency: (slot) => usualLatency(slot) + (slot > SLOT - 200 ? 500 + 1900 * noise(slot + 1) ** 3 : 0),
     clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],
     committees,
     peers: [...times(45, (id) => peer(id)), ...bad],
@@ -188,7 +260,7 @@ function trouble() {
 function single() {
   const validators = [validator(1)];
   const all = slots(0).map((slot) => (slot.slot % EPOCH === 6 ? { ...slot, submitted: 1 } : slot));
-  return { status: status(validators), slots: all, committees: [committee(1)], peers: times(3, (id) => peer(id)), validators, duties: [] };
+  return { status: status(validators), slots: all, committees: [committee(1)], rewards: rewards(1, () => null), peers: times(3, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
 
 /** A node in its first seconds, which knows nothing yet. @returns {Sample} */
@@ -216,6 +288,7 @@ function strange() {
     status: status(validators, { notes: [HOSTILE], beacon: { head_slot: SLOT, syncing: false, node: HOSTILE } }),
     slots: all,
     clusters: [cluster(1, { problem: HOSTILE })],
+    rewards: { total: { known: 0, unknown: 0, gwei: null }, epochs: [{ epoch: 1, time: 0, sums: null, unknown_because: HOSTILE }], blocks: [] },
     committees: [committee(1)],
     peers: [peer(1, { agent: HOSTILE, node_version: HOSTILE, rejected: 1, last_rejection: "made_of_cheese" }), peer(2, { state: "pondering", direction: null, score: null })],
     validators,
@@ -223,4 +296,4 @@ function strange() {
   };
 }
 
-export const SAMPLES = { good, trouble, single, started, strange };
+export const SAMPLES = { good, trouble, large, single, started, strange };

@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { createServer } from "node:http";
 import path from "node:path";
 import { listen } from "../devnet.d/lib/http.mjs";
-import { REASONS } from "./samples.mjs";
+import { REASONS, submittedDuty } from "./samples.mjs";
 /** @import { Sample } from "./samples.mjs" */
 
 const FOLDER = new URL("../../node/api/page/", import.meta.url);
@@ -42,15 +42,15 @@ export function answerFrom(sample, { pathname, searchParams }) {
     case "/v1/status":
       return json(sample.status);
     case "/v1/slots":
-      return json({ slots: sample.slots.filter(isAsked).toReversed() });
+      return json({ slots: Array.from({ length: to - from + 1 }, (_, index) => slotFrom(sample, from + index)) });
     case "/v1/duties":
-      return json({ duties: sample.duties.filter(isAsked), balance: sample.status.duties });
+      return json({ duties: dutiesFrom(sample, isAsked, searchParams), balance: sample.status.duties });
     case "/v1/committees":
       return json({ from_slot: sample.status.slot - 63, to_slot: sample.status.slot, committees: sample.committees });
     case "/v1/clusters":
       return json({ clusters: sample.clusters ?? [] });
     case "/v1/rewards":
-      return json(sample.rewards ?? { total: { unknown: 0, gwei: null }, epochs: [] });
+      return json(sample.rewards ?? { total: { known: 0, unknown: 0, gwei: null }, epochs: [], blocks: [] });
     case "/v1/peers":
       return json({ peers: sample.peers });
     case "/v1/reasons":
@@ -60,6 +60,17 @@ export function answerFrom(sample, { pathname, searchParams }) {
     default:
       return json({ error: "there is no such thing" }, 404);
   }
+}
+
+/** A slot without records is answered too. @param {Sample} sample @param {number} slot */
+const slotFrom = ({ slots }, slot) => slots.find((one) => one.slot === slot) ?? { slot, epoch: null, submitted: 0, failed: 0, running: 0, not_selected: 0, reasons: {} };
+
+/** Submitted duties are made when they are asked for, one a slot. @param {Sample} sample @param {(one: { slot: number }) => boolean} isAsked @param {URLSearchParams} asked */
+function dutiesFrom({ slots, duties, latency }, isAsked, asked) {
+  const submitted = latency ? slots.filter((one) => isAsked(one) && one.submitted > 0).map(({ slot }) => submittedDuty(slot, latency(slot))) : [];
+  const all = [...duties.filter(isAsked), ...submitted].filter((one) => one.outcome === (asked.get("outcome") ?? one.outcome));
+  const committee = asked.get("committee");
+  return all.sort((a, b) => a.slot - b.slot).slice(0, Number(asked.get("limit") ?? Infinity)).map((one) => ({ ...one, committee_id: committee ?? one.committee_id }));
 }
 
 /** @param {Sample} sample @param {URLSearchParams} asked */

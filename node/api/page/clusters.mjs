@@ -1,7 +1,7 @@
 // The clusters and their money.
-import { askClusters, askRewards } from "./answers.mjs";
+import { ask } from "./answers.mjs";
 import { WORST, advice, aside, byId, fill, heading, item, para, say, showMore } from "./elements.mjs";
-import { operators, plain, plural, short } from "./words.mjs";
+import { operators, plural, short } from "./words.mjs";
 /** @import { Cluster } from "./types.d.ts" */
 
 const LOW_DAYS = 30;
@@ -12,14 +12,14 @@ let clusters = [];
 /** @param {Cluster} one */
 const days = (one) => (one.liquidated ? -1 : (one.runway_days ?? 1e9));
 /** @param {Cluster} one */
-const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem || one.stake_problem ? "watch" : "good");
+const levelOf = (one) => (one.liquidated ? "bad" : days(one) < LOW_DAYS || one.problem || one.stake_problem ? "watch" : one.balance ? "good" : "none");
 
 /** @param {Cluster} one */
 function remarks({ effective_balance: charged, expected_effective_balance: expected, runway_days_at_declared_fees: raised, problem, stake_problem: unasked }) {
   return [
-    charged !== null && expected !== null && expected > charged && `Counted for ${expected} ETH; the contract charges for ${charged} until the oracles report.`,
-    raised !== null && `${plural(raised, "day")} at the fees that its operators have declared.`,
-    unasked && `The runway may be shorter: the beacon chain cannot be asked (${unasked}).`,
+    charged !== null && expected !== null && expected > charged && `Assumes ${expected} ETH effective balance; the contract charges for ${charged} until the oracles report.`,
+    raised !== null && `${plural(raised, "day")} at the declared operator fees.`,
+    unasked && `Runway may be shorter: beacon node query failed (${unasked}).`,
     problem,
   ].filter(Boolean).join(" ");
 }
@@ -27,7 +27,7 @@ function remarks({ effective_balance: charged, expected_effective_balance: expec
 /** @param {Cluster} one */
 function block(one) {
   const { liquidated, runway_days: runway, balance, asset } = one;
-  const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Funds not read yet";
+  const title = liquidated ? "Liquidated" : runway !== null ? `${plural(runway, "day")} of runway` : balance ? "Pays no fees" : "Balance not known";
   const funds = balance ? `, ${Number((Number(balance) / 1e18).toPrecision(4))} ${asset}` : "";
   const remedy = days(one) < LOW_DAYS ? `Its owner must ${liquidated ? "reactivate it" : "deposit"}.` : "";
   const about = `${short(one.owner)} with ${operators(one.operators)}: ${plural(one.validators, "validator")}${funds}`;
@@ -35,28 +35,16 @@ function block(one) {
 }
 
 function show() {
-  const worst = clusters.filter((one) => levelOf(one) !== "good");
-  say("clusters-summary", `${plural(clusters.length, "cluster")}, ${worst.length || "none"} in need of attention.`);
+  const worst = clusters.filter((one) => ["bad", "watch"].includes(levelOf(one)));
+  const unread = clusters.filter((one) => levelOf(one) === "none").length;
+  say("clusters-summary", clusters.length === 0 ? "None yet." : `${plural(clusters.length, "cluster")}, ${worst.length || "none"} in need of attention${unread ? `, ${unread} not known` : ""}.`);
   fill(byId("clusters-worst"), ...worst.slice(0, WORST).map(block));
   showMore("clusters", clusters.length, () => clusters.map(block));
 }
 
 export async function lookAtClusters() {
-  clusters = (await askClusters()).clusters.sort((a, b) => days(a) - days(b));
+  clusters = (await ask("clusters")).clusters.sort((a, b) => days(a) - days(b));
   show();
-}
-
-/** @param {number} gwei */
-const eth = (gwei) => `${(gwei / 1e9).toFixed(6)} ETH`;
-
-export async function lookAtRewards() {
-  const { total: { gwei }, epochs } = await askRewards();
-  const unknown = epochs.filter(({ sums }) => sums?.unknown !== 0).length;
-  const losses = Object.entries(gwei?.lost_by_cause ?? {}).sort((a, b) => b[1] - a[1]).slice(0, WORST);
-  const lost = losses.map(([cause, sum]) => ` ${eth(sum)} lost: ${plain(cause)}.`).join("");
-  const missed = Object.values(gwei?.missed_payloads_by_cause ?? {});
-  const fees = missed.length ? ` Missed payloads: ${missed.some((one) => one.unknown) ? "unknown" : eth(missed.reduce((sum, one) => sum + Number(one.gwei), 0))}.` : "";
-  say("rewards-summary", `Last ${plural(epochs.length, "epoch")}, ${unknown} unknown${gwei ? `: ${eth(gwei.earned)} of ${eth(gwei.ideal)} earned` : ""}.${lost}${fees}`);
 }
 
 export function clusterFindings() {

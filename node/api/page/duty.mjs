@@ -7,7 +7,7 @@ const LATE = 150_000;
 
 /** What every operator does for a duty, in order. @type {[Part, string][]} */
 const STEPS = [
-  ["pre_signatures", "partial signature before consensus"],
+  ["pre_signatures", "pre-consensus signature"],
   ["proposals", "proposal"],
   ["prepares", "prepare"],
   ["commits", "commit"],
@@ -107,8 +107,8 @@ export function led(duty) {
 /** @param {Duty} duty */
 function wrong(duty) {
   const lines = [];
-  if (duty.bad_partial_signatures?.length) lines.push(`${operators(duty.bad_partial_signatures)}: signatures that do not verify`);
-  if (duty.disagreeing?.length) lines.push(`${operators(duty.disagreeing)}: signed something else than this node`);
+  if (duty.bad_partial_signatures?.length) lines.push(`${operators(duty.bad_partial_signatures)}: invalid partial signatures`);
+  if (duty.disagreeing?.length) lines.push(`${operators(duty.disagreeing)}: signed different data than this node`);
   return lines;
 }
 
@@ -123,8 +123,8 @@ function tell(alike, reasons) {
     ["What to do", reason ? [reason.advice] : []],
     ["Missing", missing(duty)],
     ["Late", late(duty)],
-    ["Wrong", wrong(duty)],
-    ["Led by", [led(duty)]],
+    ["Invalid", wrong(duty)],
+    ["Leader", [led(duty)]],
     ["Beacon node said", [duty.beacon_answer ?? ""]],
     ["Committee", duty.operators?.length ? [`${operators(duty.operators)}${own}`] : []],
     ["Validators", alike.length === 1 ? [] : [alike.map((one) => one.validator_index).join(", ")]],

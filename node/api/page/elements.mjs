@@ -16,7 +16,7 @@ export function byId(id) {
 // Strings become text and never markup: much of what is shown was written by strangers.
 /** @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children */
 export function make(tag, attributes, ...children) {
-  const element = document.createElement(tag);
+  const element = tag.startsWith("svg:") ? document.createElementNS("http://www.w3.org/2000/svg", tag.slice(4)) : document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
   element.append(...children);
   return element;
@@ -38,7 +38,8 @@ function settle(old, fresh) {
     old.replaceWith(fresh);
     return;
   }
-  for (const name of old.getAttributeNames()) if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+  // whether a list is open is the reader's choice
+  for (const name of old.getAttributeNames()) if (name !== "open" && !fresh.hasAttribute(name)) old.removeAttribute(name);
   for (const name of fresh.getAttributeNames()) old.setAttribute(name, fresh.getAttribute(name) ?? "");
   fill(old, ...fresh.childNodes);
 }
@@ -60,11 +61,23 @@ export const say = (id, text) => fill(byId(id), ...(text ? [text] : []));
 /** A line of a definition list. @param {string} name @param {string[]} lines */
 export const row = (name, lines) => make("div", {}, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
 
+/** A row of a table. @param {string[]} cells @param {string} [level] @param {string} [tag] */
+export const tableRow = (cells, level = "none", tag = "td") => make("tr", { "data-level": level }, ...cells.map((cell) => make(tag, {}, cell)));
+
+/** One of the three answers at the top. @param {string} id @param {string} level @param {string} headline @param {Node[]} rows */
+export function answer(id, level, headline, rows) {
+  byId(id).dataset.level = level;
+  say(`${id}-big`, headline);
+  fill(byId(`${id}-table`), ...rows);
+}
+
+/** Whether the list of a section is open. @param {string} section */
+export const isOpen = (section) => byId(`${section}-more`).hasAttribute("open");
+
 /** Fills the list behind a summary if it is open. @param {string} section @param {number} length @param {() => Node[]} blocks */
 export function showMore(section, length, blocks) {
-  const more = /** @type {HTMLDetailsElement} */ (byId(`${section}-more`));
-  more.hidden = length === 0;
-  if (!more.open) return;
-  const rest = length > SHOWN ? [make("li", {}, `and ${count(length - SHOWN)} more, all of them in /v1/${section}`)] : [];
+  byId(`${section}-more`).hidden = length === 0;
+  if (!isOpen(section)) return;
+  const rest = length > SHOWN ? [make("li", {}, `and ${count(length - SHOWN)} more: see /v1/${section}`)] : [];
   fill(byId(`${section}-all`), ...blocks().slice(0, SHOWN), ...rest);
 }

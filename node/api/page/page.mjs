@@ -1,20 +1,29 @@
 // The operator's page: asks the node every slot and shows what it says. What texts mean is in words.mjs and duty.mjs.
-import { Refusal, askCommittees, askDuties, askPeers, askReasons, askSlots, askStatus, askValidators } from "./answers.mjs";
-import { clusterFindings, lookAtClusters, lookAtRewards } from "./clusters.mjs";
+import { Refusal, ask } from "./answers.mjs";
+import { chart } from "./chart.mjs";
+import { clusterFindings, lookAtClusters } from "./clusters.mjs";
 import { stories } from "./duty.mjs";
-import { SHOWN, WORST, advice, aside, byId, fill, heading, item, make, para, row, say, showMore } from "./elements.mjs";
+import { SHOWN, WORST, advice, answer, aside, byId, fill, heading, isOpen, item, make, para, row, say, showMore, tableRow } from "./elements.mjs";
+import * as trends from "./trends.mjs";
 import * as words from "./words.mjs";
-/** @import { Duty, Fact, Judged, Peer, Reason, Slot, Status, Validator } from "./types.d.ts" */
+/** @import { Column, Duty, Fact, Judged, Peer, Reason, Rewards, Slot, Status, Validator } from "./types.d.ts" */
 
-/** Epochs of the grid; with the longest epochs they take two questions. */
+const { count, plain, plural, sentence } = words;
+
+/** Epochs of the grid. */
 const EPOCHS = 4;
-const SLOTS_OF_A_QUESTION = 64;
+/** Slots that one request may span. */
+const SPAN = 64;
 /** Duties may end until an epoch after their slot: older ones are asked for once. */
 const LONGEST_EPOCH = 32;
 /** Between two looks while nobody sees the page; its title still tells. */
 const HIDDEN_MS = 60_000;
 /** Of the slots with a failure, those that have a button. */
 const BUTTONS = 8;
+/** Slots for which one attestation is the sample of latency: a record has over a kilobyte, and an epoch may have thousands. */
+const SAMPLED = 8;
+/** Slots between two requests for rewards, which change once an epoch. */
+const REWARDS_EVERY = 16;
 
 const seen = {
   /** @type {Status | null} */
@@ -33,29 +42,35 @@ const seen = {
   reasons: {},
   /** @type {Judged[]} */
   committees: [],
+  /** Milliseconds from start to submission by first slot of the sample; null where there is none. @type {Map<number, number | null>} */
+  latency: new Map(),
+  /** @type {Rewards | null} */
+  rewards: null,
+  rewardsSlot: -Infinity,
 };
 
 /** The slot whose duties are shown, and the one that the keyboard reaches. */
 const chosen = { slot: -1, focus: -1 };
 
-/** Which validators are shown. */
-const question = { state: "", validator: "", after: /** @type {string | null} */ (null), next: /** @type {string | null} */ (null), isFirstAnswer: true };
+/** Which validators are shown. @type {{ state: string, validator: string, after: string | null, next: string | null, isFirstAnswer: boolean }} */
+const question = { state: "", validator: "", after: null, next: null, isFirstAnswer: true };
 
 /** @param {number} slot */
-const slotButton = (slot) => make("button", { type: "button", "data-slot": slot }, String(slot));
+const slotButton = (slot) => make("button", { "data-slot": slot }, String(slot));
 
 // --- The answer at a glance
 
-const HELP = "Is it running? On its machine: systemctl status capstan, then journalctl -u capstan. If it runs, look at the line or tunnel between here and there.";
+const HELP = "Check systemctl status capstan and journalctl -u capstan, then your connection or tunnel.";
 
 function showState() {
   const { status, silence, isWhole } = seen;
-  const found = status && silence === null ? words.findings({ status, slots: [...seen.slots.values()], committees: seen.committees.map((one) => one.committee) }).concat(clusterFindings()) : [];
+  const found = status && silence === null ? words.findings({ status, slots: gridSlots(), committees: seen.committees.map((one) => one.committee) }).concat(clusterFindings()) : [];
   const { level, headline, reasons } = judgeState(status, silence, isWhole && found.length === 0);
   byId("state").dataset.level = level;
   document.body.classList.toggle("old", silence !== null);
   say("headline", headline);
   fill(byId("reasons"), ...reasons.map((reason) => make("li", {}, reason)));
+  byId("attention").hidden = found.length === 0;
   fill(byId("findings"), ...found.map(({ text, place }) => make("li", {}, place ? make("a", { href: `#${place}` }, text) : text)));
   const operator = status?.operator.id == null ? "" : ` – operator ${status.operator.id}`;
   document.title = `${headline}${operator} – Capstan`;
@@ -64,18 +79,18 @@ function showState() {
 /** @param {Status | null} status @param {string | null} silence @param {boolean} isWell */
 function judgeState(status, silence, isWell) {
   if (silence !== null) {
-    const old = status ? [`What stands below is what it said at ${timeOf(seen.answeredAt)}.`] : [];
+    const old = status ? [`The data below is from ${timeOf(seen.answeredAt)}.`] : [];
     return { level: "bad", headline: "The node does not answer", reasons: [silence || HELP, ...old] };
   }
   if (!status) return { level: "none", headline: "Asking the node", reasons: [] };
   if (status.ready) return { level: "good", headline: "Ready", reasons: isWell ? ["Nothing to do."] : [] };
-  return { level: "bad", headline: "Not ready", reasons: status.not_ready_because.map((reason) => words.sentence(words.short(reason))) };
+  return { level: "bad", headline: "Not ready", reasons: status.not_ready_because.map((reason) => sentence(words.short(reason))) };
 }
 
 function showWho() {
   const { status } = seen;
   if (!status) return;
-  const operator = status.is_observer ? "observer" : status.operator.id == null ? "operator number not known yet" : `operator ${status.operator.id}`;
+  const operator = status.is_observer ? "observer" : status.operator.id == null ? "operator ID not known yet" : `operator ${status.operator.id}`;
   const slot = status.slot > 0 ? [`slot ${status.slot}`] : [];
   const parts = [`Capstan ${status.version}`, status.network, operator, ...slot];
   say("who", parts.map((one) => one.replaceAll(" ", "\u00a0")).join(" · "));
@@ -90,38 +105,80 @@ function showAge() {
 
 // --- Duties
 
-/** @param {number} slot the newest */
-async function lookAtSlots(slot) {
-  /** @param {number} to */
-  const ask = async (to) => {
-    if (to < 0) return;
-    const { slots } = await askSlots(Math.max(0, to - SLOTS_OF_A_QUESTION + 1), to);
+const epochLength = () => seen.status?.slots_per_epoch || LONGEST_EPOCH;
+
+/** The first slot of so many epochs up to now. @param {number} epochs @param {number} [slot] */
+const startOf = (epochs, slot = seen.lastAsked) => Math.max(0, (Math.floor(slot / epochLength()) - epochs + 1) * epochLength());
+
+/** @param {number} from @param {number} length */
+const slotsIn = (from, length) => [...seen.slots.values()].filter(({ slot }) => slot >= from && slot < from + length);
+
+const gridSlots = () => slotsIn(startOf(EPOCHS), Infinity);
+
+/** The columns of a chart, from the oldest epoch that was asked for. @param {(epoch: number, from: number, length: number) => Column} column */
+function columns(column) {
+  const length = epochLength();
+  const all = [];
+  for (let from = Math.min(...seen.slots.keys()); from <= seen.lastAsked; from += length) all.push(column(from / length, from, length));
+  return all;
+}
+
+/** @param {Status} status */
+async function lookAtSlots({ slot, validators }) {
+  if (slot === 0) {
+    answer("working", "none", "Not known", []);
+    return chart("duties-chart", "", []);
+  }
+  const loaded = trends.epochsToLoad(Object.values(validators?.by_state ?? {}).reduce((a, b) => a + b, 0));
+  // what may still change, and what went by since the last look
+  const first = Math.max(startOf(loaded, slot), Math.min(slot - SPAN + 1, seen.lastAsked - LONGEST_EPOCH));
+  // after a long pause the epoch in which it began is known only in part
+  if (first > seen.lastAsked - LONGEST_EPOCH) seen.slots.clear();
+  for (let from = first; from <= slot; from += SPAN) {
+    const { slots } = await ask("slots", { from_slot: from, to_slot: Math.min(slot, from + SPAN - 1) });
     for (const one of slots) seen.slots.set(one.slot, one);
-  };
-  await ask(slot);
-  if (slot - seen.lastAsked > LONGEST_EPOCH) await ask(slot - SLOTS_OF_A_QUESTION);
+  }
   seen.lastAsked = slot;
-  const length = seen.status?.slots_per_epoch || LONGEST_EPOCH;
-  const from = (Math.floor(slot / length) - EPOCHS + 1) * length;
-  for (const old of seen.slots.keys()) if (old < from) seen.slots.delete(old);
-  const all = [...seen.slots.values()];
+  for (const kept of [seen.slots, seen.latency]) for (const old of kept.keys()) if (old < startOf(trends.EPOCHS)) kept.delete(old);
+  const all = gridSlots();
   const failures = words.failures(all);
-  if (failures.some(({ reason }) => !(reason in seen.reasons))) seen.reasons = (await askReasons()).reasons;
+  if (failures.some(({ reason }) => !(reason in seen.reasons))) seen.reasons = (await ask("reasons")).reasons;
   showFailures(all, failures);
-  showGrid(Math.max(0, from), slot, length);
+  showGrid(startOf(EPOCHS), slot, epochLength());
+  chart("duties-chart", "duties", columns((epoch, from, length) => trends.dutyColumn(epoch, slotsIn(from, length))));
   if (words.slotState(seen.slots.get(chosen.slot)) === "running") await showSlot();
+}
+
+/** Asks for one attestation of every few slots, once, and from each committee in turn. */
+async function lookAtLatency() {
+  for (let from = startOf(trends.EPOCHS); from + SAMPLED <= seen.lastAsked; from += SAMPLED) {
+    const { submitted, running } = words.sum(slotsIn(from, SAMPLED));
+    // a slow attestation is waited for, but not for ever
+    if (seen.latency.has(from) || !submitted || (running && from + 2 * SAMPLED > seen.lastAsked)) continue;
+    // the answer is the earliest attestation, and an epoch's first slot is not typical: it would be a quarter of the samples
+    const first = from % epochLength() ? from : from + 1;
+    /** @param {string | null} committee */
+    const sample = async (committee) => (await ask("duties", { from_slot: first, to_slot: from + SAMPLED - 1, role: "attester", outcome: "submitted", limit: 1, committee })).duties[0];
+    const turn = seen.committees[Math.floor(from / SAMPLED) % seen.committees.length];
+    const { start, submitted: end } = ((turn && (await sample(turn.committee.committee_id))) ?? (await sample(null)))?.micros ?? {};
+    seen.latency.set(from, start == null || end == null ? null : Math.round((end - start) / 1000));
+  }
+  /** @param {number} epoch */
+  const times = (epoch) => [...seen.latency].flatMap(([from, time]) => (time !== null && Math.floor(from / epochLength()) === epoch ? [time] : []));
+  chart("latency-chart", "ms from start to submission", columns((epoch) => trends.latencyColumn(epoch, times(epoch))), true);
 }
 
 /** @param {Slot[]} all @param {ReturnType<typeof words.failures>} failures */
 function showFailures(all, failures) {
   const { submitted, failed, running } = words.sum(all);
-  const parts = [`${words.count(submitted)} submitted`, ...(failed ? [`${words.count(failed)} failed`] : []), ...(running ? [`${words.count(running)} running`] : [])];
-  say("duties-summary", submitted + failed + running === 0 ? "None in the last epochs." : `Last ${EPOCHS} epochs: ${parts.join(", ")}.`);
-  const blocks = failures.map(({ reason, count, slots }) => {
+  const ended = submitted + failed;
+  const rows = [["Submitted", count(submitted)], ["Failed", count(failed)], ...failures.slice(0, 2).map((one) => [`– ${plain(one.reason)}`, count(one.count)]), ["Running", count(running)]];
+  answer("working", failed > ended / 2 ? "bad" : failed ? "watch" : ended ? "good" : "none", ended ? `${trends.percent(submitted, ended)} submitted` : "None recorded", ended ? rows.map((cells) => tableRow(cells)) : []);
+  const blocks = failures.map(({ reason, count: times, slots }) => {
     const { meaning = "", advice: remedy = "" } = seen.reasons[reason] ?? {};
     const more = slots.length > BUTTONS ? [`and ${slots.length - BUTTONS} more`] : [];
     const buttons = slots.slice(0, BUTTONS).flatMap((slot) => [slotButton(slot), " "]);
-    const title = heading(`${words.count(count)} × ${words.plain(reason)}`);
+    const title = heading(`${count(times)} × ${plain(reason)}`);
     return item("watch", title, para(meaning), advice(remedy), make("p", { class: "slots" }, slots.length === 1 ? "Slot " : "Slots ", ...buttons, ...more));
   });
   fill(byId("failures"), ...blocks);
@@ -140,8 +197,8 @@ function showGrid(from, to, length) {
     rows.push(make("div", { role: "row" }, make("span", { role: "rowheader" }, `Epoch ${epoch}`), ...cells));
   }
   fill(grid, ...rows);
-  grid.dataset.length = String(length);
   byId("legend").hidden = false;
+  say("no-slots", "");
   if (hadFocus) focusCell(chosen.focus);
 }
 
@@ -151,7 +208,6 @@ function cell(number) {
   const state = words.slotState(slot);
   const sign = state === "failed" ? (Number(slot?.failed) > 99 ? "99+" : String(slot?.failed)) : SIGNS[state];
   const attributes = {
-    type: "button",
     role: "gridcell",
     "data-slot": number,
     "data-state": state,
@@ -164,7 +220,8 @@ function cell(number) {
 
 /** @param {number} slot */
 function focusCell(slot) {
-  const next = /** @type {HTMLElement | null} */ (byId("grid").querySelector(`[data-slot="${slot}"]`));
+  /** @type {HTMLElement | null} */
+  const next = byId("grid").querySelector(`[data-slot="${slot}"]`);
   if (!next) return;
   for (const old of byId("grid").querySelectorAll('[tabindex="0"]')) old.setAttribute("tabindex", "-1");
   next.setAttribute("tabindex", "0");
@@ -174,7 +231,7 @@ function focusCell(slot) {
 
 /** @param {KeyboardEvent} event */
 function moveInGrid(event) {
-  const length = Number(byId("grid").dataset.length);
+  const length = epochLength();
   const { focus } = chosen;
   const start = focus - (focus % length);
   /** @type {Record<string, number>} */
@@ -191,7 +248,7 @@ async function showSlot() {
   let duties = [];
   let problem = "";
   try {
-    duties = (await askDuties(slot)).duties;
+    duties = (await ask("duties", { from_slot: slot, to_slot: slot })).duties;
   } catch (error) {
     problem = messageOf(error);
   }
@@ -202,7 +259,7 @@ async function showSlot() {
   say("slot-title", `Slot ${slot}, about ${time}: ${problem || words.slotWords(seen.slots.get(slot))}`);
   const told = stories(duties, seen.reasons);
   const blocks = told.slice(0, SHOWN).map(({ title, meaning, rows }) =>
-    item("watch", make("h4", {}, words.sentence(title)), para(meaning), make("dl", {}, ...rows.map(([name, lines]) => row(name, lines)))),
+    item("watch", make("h4", {}, sentence(title)), para(meaning), make("dl", {}, ...rows.map(([name, lines]) => row(name, lines)))),
   );
   fill(byId("stories"), ...blocks);
 }
@@ -215,34 +272,57 @@ async function choose(slot) {
   byId("slot").scrollIntoView({ block: "nearest" });
 }
 
+// --- Rewards
+
+/** @param {Status} status */
+async function lookAtRewards({ slot }) {
+  if (slot - seen.rewardsSlot < REWARDS_EVERY) return;
+  const rewards = await ask("rewards");
+  Object.assign(seen, { rewards, rewardsSlot: slot });
+  const { headline, summary, rows } = trends.rewardWords(rewards);
+  answer("rewards", "none", headline, rows.map((cells) => tableRow(cells)));
+  say("rewards-summary", summary);
+  chart("rewards-chart", "% of the ideal", rewards.epochs.map(trends.rewardColumn));
+}
+
 // --- Committees
+
+/** @param {{ operator: number, own: boolean }} one */
+const nameOf = ({ operator, own }) => `${operator}${own ? " (you)" : ""}`;
 
 /** @param {Judged} judged */
 function committeeBlock({ committee, level, words: said, absent }) {
   const members = committee.operators.map((one) => {
     const { level: of, words: how } = words.memberWords(one);
-    return item(of, make("b", {}, `Operator ${one.operator}${one.own ? " (this node)" : ""}:`), ` ${how}`, make("meter", { value: one.took_part, max: one.duties || 1, "aria-hidden": "true" }));
+    return item(of, make("span", {}, `Operator ${nameOf(one)}`), make("span", {}, how));
   });
   const who = absent.length > 0 && level !== "good" ? [advice(`Contact ${words.operators(absent)}.`)] : [];
-  const title = heading(words.sentence(said));
-  const of = aside(`${words.plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
+  const title = heading(sentence(said));
+  const of = aside(`${plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
   return item(level, title, ...who, of, make("ul", { class: "members" }, ...members));
 }
 
 async function lookAtCommittees() {
-  seen.committees = words.judgeAll((await askCommittees()).committees);
+  seen.committees = words.judgeAll((await ask("committees")).committees);
   showCommittees();
 }
 
 function showCommittees() {
   const all = seen.committees;
-  const worst = all.filter((one) => one.level === "bad" || one.level === "watch");
-  const missing = words.missingOperators(all).slice(0, 5);
-  const gone = missing.map(([operator, times]) => `operator ${operator}${times > 1 ? ` (in ${words.count(times)})` : ""}`);
-  const state = worst.length === 0 ? "none close to losing its quorum" : `${words.count(worst.length)} of them cannot spare another operator`;
+  const worst = all.filter(words.isWeak);
+  const lost = seen.rewards?.total.gwei?.lost_by_operator;
+  const ranked = words.rankOperators(all, lost);
+  const { level, text } = words.operatorWords(ranked);
+  const rows = ranked.slice(0, 4).map((one) => {
+    const cells = [`${nameOf(one)} ${words.operatorFault(one)}`, one.duties ? trends.percent(one.took_part, one.duties) : "?", one.late < 0 ? "?" : `${count(one.late)} ms`];
+    return tableRow([...cells, lost ? trends.eth(one.lost).slice(0, -4) : "?"], one.level);
+  });
+  answer("operators", level, text, rows.length ? [tableRow(["Operator", "Heard", "Delay", "ETH lost"], "none", "th"), ...rows] : []);
+  const gone = ranked.filter((one) => one.missing).slice(0, 5).map(({ operator, missing }) => `operator ${operator}${missing > 1 ? ` (in ${count(missing)})` : ""}`);
+  const idle = all.filter((one) => one.level === "none").length;
   const call = gone.length > 0 ? ` Missing: ${words.list(gone)}.` : "";
-  say("committees-summary", all.length === 0 ? "None yet." : `${words.plural(all.length, "committee")}, ${state}.${call}`);
-  fill(byId("committees-worst"), ...worst.slice(0, WORST).map(committeeBlock));
+  say("committees-summary", all.length === 0 ? "None yet." : `${plural(all.length, "committee")}, ${worst.length || "none"} at risk${idle ? `, ${idle} not known` : ""}.${call}`);
+  fill(byId("committees-worst"), ...all.slice(0, WORST).map(committeeBlock));
   showMore("committees", all.length, () => all.map(committeeBlock));
 }
 
@@ -255,19 +335,19 @@ let peers = [];
 function peerBlock(peer) {
   const fault = words.peerFault(peer);
   const name = [peer.agent, peer.node_version].filter(Boolean).join(", ") || "unnamed";
-  const title = heading(fault ? words.sentence(fault) : words.plain(peer.state));
+  const title = heading(fault ? sentence(fault) : plain(peer.state));
   const where = [peer.direction, peer.address, peer.id].filter(Boolean).join(" · ");
   return item(fault ? "watch" : "none", title, para(name), aside(where));
 }
 
 async function lookAtPeers() {
-  peers = (await askPeers()).peers;
+  peers = (await ask("peers")).peers;
   showPeers();
 }
 
 function showPeers() {
   const bad = peers.filter((peer) => words.peerFault(peer));
-  say("peers-summary", `${words.peerSummary(peers)}${bad.length > 0 ? ` ${words.plural(bad.length, "bad one")}.` : ""}`);
+  say("peers-summary", `${words.peerSummary(peers)}${bad.length > 0 ? ` ${plural(bad.length, "bad one")}.` : ""}`);
   fill(byId("peers-bad"), ...bad.slice(0, WORST).map(peerBlock));
   showMore("peers", peers.length, () => [...bad, ...peers.filter((peer) => !bad.includes(peer))].map(peerBlock));
 }
@@ -276,7 +356,7 @@ function showPeers() {
 
 /** @param {Validator} validator */
 function validatorBlock({ public_key, index, state, because }) {
-  const line = make("p", { class: "validator" }, make("b", {}, index === null ? "no number yet" : String(index)), " ", make("code", {}, public_key), " ", make("span", {}, words.plain(state)));
+  const line = make("p", { class: "validator" }, make("b", {}, index === null ? "no index yet" : String(index)), " ", make("code", {}, public_key), " ", make("span", {}, plain(state)));
   // that a validator is well needs no cause
   return item(words.BAD_STATES.includes(state) ? "watch" : "none", line, ...(state === "ready" ? [] : [aside(because)]));
 }
@@ -285,36 +365,35 @@ function validatorBlock({ public_key, index, state, because }) {
 async function lookAtValidators({ validators }) {
   const states = words.statesInUse(validators?.by_state ?? {});
   const all = states.reduce((total, [, number]) => total + number, 0);
-  const more = /** @type {HTMLDetailsElement} */ (byId("validators-more"));
-  more.hidden = all === 0;
-  say("validators-summary", all === 0 ? "None yet." : `${states.map(([state, number]) => `${words.count(number)} ${words.plain(state)}`).join(", ")}.`);
-  fill(byId("by-state"), make("option", { value: "" }, "all"), ...states.map(([state, number]) => make("option", { value: state }, `${words.plain(state)} (${words.count(number)})`)));
+  byId("validators-more").hidden = all === 0;
+  say("validators-summary", all === 0 ? "None yet." : `${states.map(([state, number]) => `${count(number)} ${plain(state)}`).join(", ")}.`);
+  fill(byState, make("option", { value: "" }, "all"), ...states.map(([state, number]) => make("option", { value: state }, `${plain(state)} (${count(number)})`)));
   if (question.isFirstAnswer && all > 0) {
     question.isFirstAnswer = false;
     const worst = states.find(([state]) => words.BAD_STATES.includes(state));
     if (worst) question.state = worst[0];
   }
-  /** @type {HTMLSelectElement} */ (byId("by-state")).value = question.state;
+  byState.value = question.state;
   await showValidators();
 }
 
 async function showValidators() {
-  if (!(/** @type {HTMLDetailsElement} */ (byId("validators-more")).open)) return;
+  if (!isOpen("validators")) return;
   const { state, validator, after } = question;
-  const answer = await askValidators({ state, validator, after });
+  const { validators, total, next } = await ask("validators", { state, validator, after, limit: SHOWN });
   // something else was asked meanwhile
   if (state !== question.state || validator !== question.validator || after !== question.after) return;
-  question.next = answer.next;
-  say("found", answer.total === 0 ? "There is none." : answer.total > answer.validators.length ? `${words.count(answer.validators.length)} of ${words.count(answer.total)}` : "");
-  fill(byId("validators-list"), ...answer.validators.map(validatorBlock));
+  question.next = next;
+  say("found", total === 0 ? "None found." : total > validators.length ? `${count(validators.length)} of ${count(total)}` : "");
+  fill(byId("validators-list"), ...validators.map(validatorBlock));
   byId("first").hidden = after === null;
-  byId("next").hidden = answer.next === null;
+  byId("next").hidden = next === null;
 }
 
 /** @param {Partial<typeof question>} change */
 function askOtherwise(change) {
   Object.assign(question, { after: null }, change);
-  void part("validators", showValidators);
+  void part(showValidators, "validators");
 }
 
 // --- The chain and the clock
@@ -339,9 +418,8 @@ function showFacts(status) {
 /** @param {unknown} error */
 const messageOf = (error) => (error instanceof Refusal ? error.message : "the node did not answer");
 
-/** One section. What it cannot get it says, and leaves what it showed. @param {string} id @param {() => Promise<void> | void} show @returns whether it is up to date */
-async function part(id, show) {
-  const trouble = byId(id).querySelector(".trouble");
+/** What one answer fills. What it cannot get it says, and leaves what it showed. @param {() => Promise<void> | void} show @param {string[]} ids of its sections @returns whether it is up to date */
+async function part(show, ...ids) {
   let problem = "";
   try {
     await show();
@@ -349,14 +427,16 @@ async function part(id, show) {
     problem = `Not up to date: ${messageOf(error)}.`;
     if (!(error instanceof Refusal)) console.warn(error);
   }
-  if (trouble) fill(trouble, ...(problem ? [problem] : []));
-  byId(id).hidden = false;
+  for (const id of ids) {
+    say(`${id}-trouble`, problem);
+    byId(id).hidden = false;
+  }
   return problem === "";
 }
 
 async function look() {
   try {
-    seen.status = await askStatus();
+    seen.status = await ask("status");
     seen.silence = null;
     seen.answeredAt = Date.now();
   } catch (error) {
@@ -369,16 +449,18 @@ async function look() {
   if (!status || seen.silence !== null || document.hidden) return;
   if (status.slot > 0) seen.first ??= { slot: status.slot, at: seen.answeredAt };
   const parts = await Promise.all([
-    part("chain", () => showFacts(status)),
-    part("duties", () => (status.slot > 0 ? lookAtSlots(status.slot) : say("duties-summary", "None yet."))),
-    part("committees", lookAtCommittees),
-    part("clusters", lookAtClusters),
-    part("rewards", lookAtRewards),
-    part("peers", lookAtPeers),
-    part("validators", () => lookAtValidators(status)),
+    part(() => showFacts(status), "chain"),
+    part(() => lookAtSlots(status), "working", "history", "duties"),
+    // rewards first: the operators' table has what each of them cost
+    part(() => lookAtRewards(status), "rewards", "income").then(async (isNew) => (await part(lookAtCommittees, "operators", "committees")) && isNew),
+    part(lookAtClusters, "clusters"),
+    part(lookAtPeers, "peers"),
+    part(() => lookAtValidators(status), "validators"),
   ]);
   seen.isWhole = parts.every(Boolean);
   showState();
+  // without new slots there is nothing to sample, which must not look like an up-to-date chart
+  await part(() => (parts[1] ? lookAtLatency() : Promise.reject(new Refusal("no duties to sample"))), "latency");
 }
 
 /** How long a slot takes, as far as that is seen. */
@@ -408,6 +490,7 @@ async function follow() {
   }
 }
 
+for (const title of document.querySelectorAll("h2")) title.after(make("p", { class: "trouble", id: `${title.parentElement?.id}-trouble` }));
 document.addEventListener("visibilitychange", () => wake());
 document.addEventListener("click", ({ target }) => {
   const slot = target instanceof Element && target.closest("[data-slot]")?.getAttribute("data-slot");

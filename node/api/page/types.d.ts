@@ -48,13 +48,14 @@ export interface Status {
   dropped?: Record<string, number>;
   safety?: Safety;
   forks?: Fork[];
+  standby?: { name: string; is_active: boolean } | null;
   /** 0 until the node knows its chain. */
   slot: number;
 }
 
 export interface Slot {
   slot: number;
-  epoch: number;
+  epoch: number | null;
   submitted: number;
   failed: number;
   running: number;
@@ -80,14 +81,24 @@ export interface Committee {
   operators: Member[];
 }
 
+export interface Amounts {
+  earned: number;
+  ideal: number;
+  lost_by_cause: Record<string, number>;
+  lost_by_operator: Record<string, number>;
+  missed_payloads_by_cause: Record<string, { gwei: number | null; unknown: number }>;
+}
+
 export interface Sums {
+  known: number;
   unknown: number;
-  gwei: { earned: number; ideal: number; lost_by_cause: Record<string, number>; missed_payloads_by_cause: Record<string, { gwei: number | null; unknown: number }> } | null;
+  gwei: Amounts | null;
 }
 
 export interface Rewards {
   total: Sums;
-  epochs: { sums: Sums | null }[];
+  epochs: { epoch: number; time: number; sums: Sums | null; unknown_because: string | null }[];
+  blocks: { slot: number; missed_because: string | null; value_wei: string | null }[];
 }
 
 export interface Cluster {
@@ -179,6 +190,10 @@ export interface Answers {
 /** `bad` costs duties now, `watch` may soon, `none` says neither good nor bad. */
 export type Level = "bad" | "watch" | "good" | "none";
 export type Judged = { committee: Committee, level: Level, words: string, absent: number[] };
+/** One operator over all committees. It is `missing` in so many, of which `blocking` have no quorum; `late` is its worst median in milliseconds, or -1; `lost` is in gwei. */
+export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, late: number, lost: number };
+/** An epoch of a chart; without `values` it is not known. */
+export type Column = { epoch: number, values?: [number, number], text?: string };
 /** `isDetail`: only for who looks closer. */
 export type Fact = { name: string, text: string, level: Level, isDetail?: boolean };
 /** `place` is the section that has more. */

@@ -1,5 +1,5 @@
 // What the answers mean, in words: numbers as people read them, and the judgement of what needs a look. Everything here is pure.
-/** @import { Committee, Fact, Finding, Judged, Level, Member, Peer, Slot, Status } from "./types.d.ts" */
+/** @import { Committee, Fact, Finding, Judged, Level, Member, Operator, Peer, Slot, Status } from "./types.d.ts" */
 
 const format = new Intl.NumberFormat("en");
 
@@ -55,7 +55,7 @@ export function slotWords(slot) {
   if (slot?.failed) parts.push(`${count(slot.failed)} failed`);
   if (slot?.running) parts.push(`${count(slot.running)} running`);
   if (slot?.submitted) parts.push(`${count(slot.submitted)} submitted`);
-  return parts.join(", ") || "nothing to do";
+  return parts.join(", ") || "no duty recorded";
 }
 
 /** Why duties failed, the most frequent reason first, each with its slots, the newest first. @param {Slot[]} slots */
@@ -86,7 +86,8 @@ export function sum(slots) {
 
 /** Who does not take part: those that were heard least lately. @param {Committee} committee */
 function absent({ operators: all, taking_part }) {
-  const share = (/** @type {Member} */ one) => (one.duties === 0 ? 1 : one.took_part / one.duties);
+  /** @param {Member} one */
+  const share = (one) => (one.duties === 0 ? 1 : one.took_part / one.duties);
   const byPresence = all.toSorted((a, b) => (a.last_slot ?? -1) - (b.last_slot ?? -1) || share(a) - share(b));
   return byPresence.slice(0, Math.max(0, all.length - taking_part)).map((one) => one.operator);
 }
@@ -96,28 +97,29 @@ export function judge(committee) {
   const { operators: all, quorum, taking_part: present } = committee;
   if (all.every((one) => one.duties === 0)) return { committee, level: "none", words: "no duties yet", absent: [] };
   const gone = absent(committee);
-  const many = `${present} of ${all.length} take part, ${quorum} are needed`;
+  const many = `${present} of ${all.length} take part, ${quorum} needed`;
   if (present < quorum) return { committee, level: "bad", words: `no quorum: ${many}`, absent: gone };
-  if (present === quorum && gone.length > 0) return { committee, level: "watch", words: `one operator away from losing its quorum: ${many}`, absent: gone };
+  if (present === quorum && gone.length > 0) return { committee, level: "watch", words: `quorum at risk: ${many}`, absent: gone };
   return { committee, level: "good", words: gone.length > 0 ? many : `all ${all.length} take part`, absent: gone };
 }
 
 /** @type {Level[]} */
 const WORST_FIRST = ["bad", "watch", "good", "none"];
 
+/** @param {{ level: Level }} a @param {{ level: Level }} b */
+const worstFirst = (a, b) => WORST_FIRST.indexOf(a.level) - WORST_FIRST.indexOf(b.level);
+
+/** @param {{ level: Level }} one */
+export const isWeak = ({ level }) => level === "bad" || level === "watch";
+
+/** @param {Judged} one */
+const weakMembers = (one) => one.committee.operators.map(memberWords).filter(isWeak).length;
+
 /** All committees, the worst first. @param {Committee[]} committees */
 export const judgeAll = (committees) =>
   committees
     .map(judge)
-    .sort((a, b) => WORST_FIRST.indexOf(a.level) - WORST_FIRST.indexOf(b.level) || b.absent.length - a.absent.length || b.committee.validators - a.committee.validators);
-
-/** In how many committees each operator is missing, the most first: one that is down is one call, however many committees it is in. @param {Judged[]} judged */
-export function missingOperators(judged) {
-  /** @type {Map<number, number>} */
-  const all = new Map();
-  for (const operator of judged.flatMap((one) => one.absent)) all.set(operator, (all.get(operator) ?? 0) + 1);
-  return [...all].sort((a, b) => b[1] - a[1]);
-}
+    .sort((a, b) => worstFirst(a, b) || b.absent.length - a.absent.length || weakMembers(b) - weakMembers(a) || b.committee.validators - a.committee.validators);
 
 /** Twice what a message needs around the world: whoever is that late as a rule has a slow line or beacon node. */
 const LATE_MS = 300;
@@ -128,8 +130,44 @@ export function memberWords({ duties, took_part, bad_signatures, lateness_ms }) 
   const parts = [took_part === 0 ? "not heard" : `${Math.floor((100 * took_part) / duties)} %`];
   if (lateness_ms != null) parts.push(lateness_ms > LATE_MS ? `late: +${count(lateness_ms)} ms` : lateness_ms > 0 ? `+${count(lateness_ms)} ms` : "first");
   if (bad_signatures > 0) parts.push(plural(bad_signatures, "bad signature"));
-  const isWeak = bad_signatures > 0 || (lateness_ms ?? 0) > LATE_MS || took_part < 0.9 * duties;
-  return { level: took_part < 0.5 * duties ? "bad" : isWeak ? "watch" : "good", words: parts.join(", ") };
+  const isPoor = bad_signatures > 0 || (lateness_ms ?? 0) > LATE_MS || took_part < 0.9 * duties;
+  return { level: took_part < 0.5 * duties ? "bad" : isPoor ? "watch" : "good", words: parts.join(", ") };
+}
+
+/** Every operator over all its committees, the worst first: one that is down is one call, however many committees it is in. @param {Judged[]} judged @param {Record<string, number>} lost gwei by operator */
+export function rankOperators(judged, lost = {}) {
+  /** @type {Map<number, Operator>} */
+  const all = new Map();
+  for (const { committee, absent: gone, level: ofCommittee } of judged) {
+    for (const member of committee.operators) {
+      const { operator, own, lateness_ms: late } = member;
+      const one = all.get(operator) ?? { operator, own, level: "none", missing: 0, blocking: 0, duties: 0, took_part: 0, bad_signatures: 0, late: -1, lost: lost[operator] ?? 0 };
+      const isGone = gone.includes(operator);
+      const level = isGone ? "bad" : memberWords(member).level;
+      if (worstFirst({ level }, one) < 0) one.level = level;
+      if (isGone) one.missing += 1;
+      if (isGone && ofCommittee === "bad") one.blocking += 1;
+      one.duties += member.duties;
+      one.took_part += member.took_part;
+      one.bad_signatures += member.bad_signatures;
+      one.late = Math.max(one.late, late ?? -1);
+      all.set(operator, one);
+    }
+  }
+  return [...all.values()].sort((a, b) => worstFirst(a, b) || b.blocking - a.blocking || b.missing - a.missing || b.lost - a.lost || b.late - a.late);
+}
+
+/** What is wrong with an operator, in a word. @param {Operator} one */
+export const operatorFault = ({ level, missing, bad_signatures, late }) =>
+  level === "none" ? "not known" : level === "good" ? "ok" : missing ? "missing" : bad_signatures ? "bad signatures" : late > LATE_MS ? "late" : "unreliable";
+
+/** Who is the problem. @param {Operator[]} ranked @returns {{ level: Level, text: string }} */
+export function operatorWords(ranked) {
+  const weak = ranked.filter(isWeak);
+  const known = ranked.filter(({ level }) => level !== "none").length;
+  if (weak.length) return { level: weak[0].level, text: weak.length > 2 ? `${weak.length} of ${ranked.length} have problems` : `Check ${operators(weak.map((one) => one.operator))}` };
+  if (known === 0) return { level: "none", text: "Not known" };
+  return known < ranked.length ? { level: "none", text: `${known} ok, ${ranked.length - known} not known` } : { level: "good", text: `All ${known} take part` };
 }
 
 // --- Peers
@@ -142,7 +180,7 @@ export function peerFault({ state, score, rejected, last_rejection }) {
   const parts = [];
   const [, reason] = state.split("disconnected: ");
   if (FAULTS.includes(reason)) parts.push(`disconnected for ${plain(reason)}`);
-  if (rejected) parts.push(`${plural(rejected, "message")} refused${last_rejection ? `, the last for ${plain(last_rejection)}` : ""}`);
+  if (rejected) parts.push(`${plural(rejected, "message")} rejected${last_rejection ? `, the last for ${plain(last_rejection)}` : ""}`);
   if ((score ?? 0) < 0 && reason === undefined) parts.push(`score ${count(Math.round(score ?? 0))}`);
   return parts.join("; ");
 }
@@ -161,7 +199,8 @@ export const BAD_STATES = ["share_unusable", "liquidated"];
 
 /** @param {Record<string, number>} byState @returns {[string, number][]} */
 export function statesInUse(byState) {
-  const rank = (/** @type {string} */ state) => (BAD_STATES.includes(state) ? 0 : state === "ready" ? 1 : 2);
+  /** @param {string} state */
+  const rank = (state) => (BAD_STATES.includes(state) ? 0 : state === "ready" ? 1 : 2);
   return Object.entries(byState)
     .filter(([, number]) => number > 0)
     .sort(([a], [b]) => rank(a) - rank(b));
@@ -173,9 +212,9 @@ export function statesInUse(byState) {
 function registryFact({ registry = {}, safety }) {
   const age = safety?.registry?.seconds;
   const { block, blocks_behind: behind = 0 } = registry;
-  if (block == null) return { name: "Contract", text: "not read yet", level: "none" };
+  if (block == null) return { name: "Registry", text: "not read yet", level: "none" };
   const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
-  return safety?.registry?.is_too_old ? { name: "Contract", text: `${text}: too old, nothing is signed`, level: "bad" } : { name: "Contract", text, level: "good" };
+  return safety?.registry?.is_too_old ? { name: "Registry", text: `${text}: too old, nothing is signed`, level: "bad" } : { name: "Registry", text, level: "good" };
 }
 
 /** @param {NonNullable<Status["registry"]>} registry @returns {Fact[]} */
@@ -184,25 +223,25 @@ function completenessFacts({ completeness, digest, block }) {
   const all = [];
   if (completeness && block != null) {
     const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot, checkpoint } = completeness;
-    const soFar = proven == null ? "not proven yet" : `proven up to block ${count(proven)}`;
+    const soFar = proven == null ? "not verified yet" : `verified up to block ${count(proven)}`;
     if (checkpoint?.finding === "unread") {
-      all.push({ name: "History", text: `rests on the checkpoint of block ${count(checkpoint.block)}; the audit has read ${checkpoint.audited_percent} % of the history before it`, level: "none" });
+      all.push({ name: "Event history", text: `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`, level: "none" });
     } else {
-      all.push({ name: "History", text: isProven ? "proven: nothing is missing" : `${soFar}; the rest follows within hours`, level: isProven ? "good" : "none" });
+      all.push({ name: "Event history", text: isProven ? "verified complete" : `${soFar}; the rest follows within hours`, level: isProven ? "good" : "none" });
     }
     if (checkpoint) {
       const isWrong = checkpoint.finding.startsWith("other");
-      const verdict = isWrong ? ": it was wrong and is not used" : checkpoint.finding === "same" ? ": the history confirms it" : "";
+      const verdict = isWrong ? ": wrong, not used" : checkpoint.finding === "same" ? ": confirmed" : "";
       all.push({ name: "Checkpoint", text: `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, level: isWrong ? "watch" : "none", isDetail: !isWrong });
     }
     if (holes > 0) {
-      const text = `the execution client left out the events of ${plural(holes, "block")}. They were read from the blocks; its index of logs is broken or not built yet`;
+      const text = `omitted the logs of ${plural(holes, "block")} (recovered): check its log index`;
       all.push({ name: "Execution client", text, level: "watch" });
     }
-    if (repaired > 0) all.push({ name: "Repaired", text: `${plural(repaired, "time")} something was missing and was put right`, level: "none", isDetail: true });
+    if (repaired > 0) all.push({ name: "Repaired", text: `${plural(repaired, "gap")} in the registry`, level: "none", isDetail: true });
     if (snapshot) {
       const isWrong = snapshot.finding.startsWith("other");
-      const text = `of block ${count(snapshot.block)}: ${isWrong ? "it was wrong" : plain(snapshot.finding)}`;
+      const text = `of block ${count(snapshot.block)}: ${isWrong ? "wrong" : plain(snapshot.finding)}`;
       all.push({ name: "Snapshot", text, level: isWrong ? "watch" : "none", isDetail: !isWrong });
     }
   }
@@ -217,7 +256,7 @@ function beaconFact({ beacon = {}, slot, ready }) {
   const of = node ? ` (${node})` : "";
   // another one may serve
   if (syncing) return { name, text: `syncing${head == null ? "" : `, head at slot ${head}`}${of}`, level: ready ? "watch" : "bad" };
-  if (optimistic) return { name, text: `optimistic: its execution client has not verified its head${of}`, level: ready ? "watch" : "bad" };
+  if (optimistic) return { name, text: `optimistic: head not verified by the execution client${of}`, level: ready ? "watch" : "bad" };
   if (head == null) return { name, text: `no head seen yet${of}`, level: "none" };
   const behind = slot - head;
   // the block of the slot that has just begun is not there yet, and now and then one is missed
@@ -232,25 +271,25 @@ function clockFact({ safety }) {
   const ahead = safety?.clock?.ahead_millis;
   const name = "Clock";
   if (ahead == null) return { name, text: "not compared yet", level: "none" };
-  const text = ahead === 0 ? "right" : `${count(Math.abs(ahead))} ms ${ahead > 0 ? "ahead of" : "behind"} the beacon nodes`;
+  const text = ahead === 0 ? "in sync" : `${count(Math.abs(ahead))} ms ${ahead > 0 ? "ahead of" : "behind"} the beacon nodes`;
   const isOff = safety?.clock?.is_off;
   const level = isOff ? "bad" : Math.abs(ahead) > CLOCK_MS ? "watch" : "good";
-  return { name, text: level === "good" ? text : `${text}: check that chrony or systemd-timesyncd runs, here and there`, level };
+  return { name, text: level === "good" ? text : `${text}: check that chrony or systemd-timesyncd runs on both`, level };
 }
 
 /** @param {NonNullable<Status["safety"]>} safety @returns {Fact[]} */
 function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0 }) {
   /** @type {Fact[]} */
   const all = differences.map(({ operator, theirs, slot, count: times }) => ({
-    name: "Builder registrations",
+    name: "MEV registrations",
     text: `operator ${operator} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`,
     level: "watch",
   }));
   if (doppelganger?.under_observation) {
-    const text = `${plural(doppelganger.under_observation, "validator")} under observation, ${count(doppelganger.alive)} of them alive elsewhere or through their committee`;
-    all.push({ name: "Doppelganger", text, level: "watch" });
+    const text = `${plural(doppelganger.under_observation, "validator")} waiting, ${count(doppelganger.alive)} seen live`;
+    all.push({ name: "Doppelganger check", text, level: "watch" });
   }
-  if (blocks > 0) all.push({ name: "Fee recipient", text: `${plural(blocks, "block")} of the beacon node paid another address than the owner's`, level: "watch" });
+  if (blocks > 0) all.push({ name: "Fee recipient", text: `${plural(blocks, "block")} did not pay the owner's address`, level: "watch" });
   return all;
 }
 
@@ -262,7 +301,7 @@ function countFacts(name, counts = {}) {
 
 /** @param {Status} status @returns {Fact[]} the worst first */
 export function facts(status) {
-  const { forks = [], safety = {}, registry = {}, duties } = status;
+  const { forks = [], safety = {}, registry = {}, duties, standby } = status;
   /** @type {Fact[]} */
   const all = [
     ...forks.map((fork) => /** @type {Fact} */ ({ name: "Fork", text: fork.detail, level: fork.is_urgent ? "bad" : "watch" })),
@@ -272,12 +311,14 @@ export function facts(status) {
     clockFact(status),
     ...guardFacts(safety),
   ];
+  if (standby) all.push({ name: "Failover", text: `${standby.name} is ${standby.is_active ? "active" : "on standby"}`, level: "none" });
   if (duties) {
     const text = `${plural(duties.scheduled, "duty", "duties")}, ${count(duties.submitted)} submitted, ${count(duties.failed)} failed`;
-    all.push({ name: "Since the start", text, level: "none", isDetail: true });
+    all.push({ name: "Since start", text, level: "none", isDetail: true });
   }
-  all.push(...countFacts("Messages refused", status.refused), ...countFacts("Dropped at a bound", status.dropped));
-  const rank = (/** @type {Fact} */ fact) => (fact.level === "bad" ? 0 : fact.level === "watch" ? 1 : 2);
+  all.push(...countFacts("Messages rejected", status.refused), ...countFacts("Dropped at limits", status.dropped));
+  /** @param {Fact} fact */
+  const rank = (fact) => (fact.level === "bad" ? 0 : fact.level === "watch" ? 1 : 2);
   return all.sort((a, b) => rank(a) - rank(b));
 }
 
@@ -288,13 +329,14 @@ export function findings({ status, slots, committees }) {
   /** @type {Finding[]} */
   const all = [];
   const { failed, submitted } = sum(slots);
-  if (failed > 0) all.push({ text: `${count(failed)} of ${count(failed + submitted)} duties failed in the last epochs`, place: "duties" });
+  if (failed > 0) all.push({ text: `${count(failed)} of ${count(failed + submitted)} duties failed in the last 4 epochs`, place: "duties" });
   const judged = judgeAll(committees);
   const lost = judged.filter((one) => one.level === "bad").length;
   const near = judged.filter((one) => one.level === "watch").length;
   // that is a reason of readiness already, as is whatever is bad below
   if (lost > 0 && status.ready) all.push({ text: `${plural(lost, "committee has", "committees have")} no quorum`, place: "committees" });
-  if (near > 0) all.push({ text: `${plural(near, "committee is", "committees are")} one operator away from losing the quorum`, place: "committees" });
+  if (near > 0) all.push({ text: `${plural(near, "committee is", "committees are")} one operator away from losing quorum`, place: "committees" });
+  if (!lost && !near && rankOperators(judged).some(isWeak)) all.push({ text: "An operator is missing, late or faulty", place: "operators" });
   for (const fact of facts(status)) if (fact.level === "watch") all.push({ text: `${fact.name}: ${fact.text}`, place: "chain" });
   // a note may begin with the name of a state
   const notes = (status.notes ?? []).map((note) => sentence(short(note.replace(/^[a-z_]+(?=:)/, plain))));

@@ -13,14 +13,16 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
 
-const FILES: [(&str, &str, &str); 8] = [
+const FILES: [(&str, &str, &str); 10] = [
     ("/", HTML, include_str!("../page/index.html")),
     ("/page.css", STYLE, include_str!("../page/page.css")),
     ("/page.mjs", SCRIPT, include_str!("../page/page.mjs")),
     ("/answers.mjs", SCRIPT, include_str!("../page/answers.mjs")),
+    ("/chart.mjs", SCRIPT, include_str!("../page/chart.mjs")),
     ("/clusters.mjs", SCRIPT, include_str!("../page/clusters.mjs")),
     ("/elements.mjs", SCRIPT, include_str!("../page/elements.mjs")),
     ("/duty.mjs", SCRIPT, include_str!("../page/duty.mjs")),
+    ("/trends.mjs", SCRIPT, include_str!("../page/trends.mjs")),
     ("/words.mjs", SCRIPT, include_str!("../page/words.mjs")),
 ];
 

@@ -38,7 +38,7 @@ test("who is silent and who lacks the step that was needed is missing", () => {
   assert.deepEqual(missing(undecided({ proposals, prepares: all(5), commits: { 2: 9, 4: 9 } })), ["operators 1 and 3 sent no commit"]);
   assert.deepEqual(missing(undecided({ round_changes: all(5) })), ["operator 1 sent no proposal"], "only the leader proposes");
   const block = undecided({ pre_signatures: { 1: 1, 2: 2 }, round_changes: all(5) }, { role: "proposer" });
-  assert.deepEqual(missing(block), ["operators 3 and 4 sent no partial signature before consensus"]);
+  assert.deepEqual(missing(block), ["operators 3 and 4 sent no pre-consensus signature"]);
   const unsigned = submitted({ outcome: "failed", micros: { start: 1, decided: 2 }, heard: { commits: all(5), post_signatures: { 1: 9 } } });
   assert.deepEqual(missing(unsigned), ["operators 2, 3 and 4 sent no partial signature"]);
 });

@@ -38,7 +38,7 @@ test("a slot is as good as its worst duty", () => {
   assert.equal(state({ not_selected: 5 }), "idle");
   assert.equal(words.slotState(undefined), "idle");
   assert.equal(words.slotWords({ ...SLOT, slot: 1, submitted: 5, failed: 1 }), "1 failed, 5 submitted");
-  assert.equal(words.slotWords(undefined), "nothing to do");
+  assert.equal(words.slotWords(undefined), "no duty recorded");
 });
 
 test("failures are summed by reason, the most frequent first, each with its newest slots first", () => {
@@ -62,7 +62,39 @@ test("a committee stands out before its quorum is lost", () => {
 test("the worst committee comes first, and who is missing in many is named first", () => {
   const judged = words.judgeAll([committee(4, 0), committee(4, 1), committee(4, 2)]);
   assert.deepEqual(judged.map((one) => one.level), ["bad", "watch", "good"]);
-  assert.deepEqual(words.missingOperators(judged), [[1, 2], [2, 1]]);
+  assert.deepEqual(words.rankOperators(judged).map((one) => [one.operator, one.missing]), [[1, 2], [2, 1], [3, 0], [4, 0]]);
+});
+
+/** A committee of four whose last operator is changed. */
+const withLast = (changes) => {
+  const one = committee(4, 0);
+  Object.assign(one.operators[3], changes);
+  return one;
+};
+const ranked = (committees, lost) => words.rankOperators(words.judgeAll(committees), lost);
+
+test("an operator is as bad as in its worst committee, and the fault has a name", () => {
+  const worst = (changes) => ranked([committee(4, 0), withLast(changes)])[0];
+  const faults = [{ lateness_ms: 900 }, { bad_signatures: 1 }, { took_part: 7 }].map(worst);
+  assert.deepEqual(faults.map((one) => [one.operator, words.operatorFault(one)]), [[4, "late"], [4, "bad signatures"], [4, "unreliable"]]);
+  assert.deepEqual([faults[0].late, faults[2].took_part, faults[2].duties], [900, 17, 20]);
+  assert.equal(words.operatorFault(ranked([committee(7, 1)])[0]), "missing");
+  assert.equal(ranked([committee(4, 0)], { 3: 500 })[0].operator, 3, "among equals, who cost most");
+  assert.equal(words.judgeAll([committee(4, 0), withLast({ lateness_ms: 900 })])[0].committee.operators[3].lateness_ms, 900);
+});
+
+test("who is the problem is named, and operators without duties are not called fine", () => {
+  const said = (...committees) => Object.values(words.operatorWords(ranked(committees)));
+  assert.deepEqual(said(committee(4, 0)), ["good", "All 4 take part"]);
+  assert.deepEqual(said(withLast({ lateness_ms: 900 })), ["watch", "Check operator 4"]);
+  assert.deepEqual(said(committee(4, 2)), ["bad", "Check operators 1 and 2"]);
+  assert.deepEqual(said(committee(7, 3)), ["bad", "3 of 7 have problems"]);
+  assert.deepEqual(said(), ["none", "Not known"]);
+  assert.deepEqual(said(withLast({ duties: 0, took_part: 0 })), ["none", "3 ok, 1 not known"]);
+});
+
+test("there is something to do about a weak operator even where the quorum is safe", () => {
+  assert.deepEqual(words.findings({ status: STATUS, slots: [], committees: [committee(7, 1)] }).map((one) => one.place), ["operators"]);
 });
 
 test("an operator is judged by what was heard of it", () => {
@@ -80,7 +112,7 @@ test("a peer is bad for what it did, not for having left", () => {
   assert.equal(fault({ score: null }), "");
   assert.equal(fault({ state: "disconnected: remote", score: -5 }), "");
   assert.equal(fault({ state: "disconnected: bad_score", score: -5 }), "disconnected for bad score");
-  assert.equal(fault({ rejected: 2, last_rejection: "too_new", score: -3.2 }), "2 messages refused, the last for too new; score -3");
+  assert.equal(fault({ rejected: 2, last_rejection: "too_new", score: -3.2 }), "2 messages rejected, the last for too new; score -3");
   assert.equal(words.peerSummary([{ state: "connected", direction: "inbound" }, { state: "connecting" }]), "1 connected: 1 in, 0 out.");
 });
 
@@ -102,7 +134,7 @@ test("what is wrong with the chain, the clock or the contract comes first", () =
   const optimistic = first({ ready: false, beacon: { head_slot: 100, syncing: false, optimistic: true } });
   assert.deepEqual([optimistic.level, optimistic.text.split(":")[0]], ["bad", "optimistic"]);
   const old = { registry: { block: 5, head_block: 17, blocks_behind: 4 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
-  assert.deepEqual(first(old), { name: "Contract", text: "block 5, 7 min old, 4 blocks to go: too old, nothing is signed", level: "bad" });
+  assert.deepEqual(first(old), { name: "Registry", text: "block 5, 7 min old, 4 blocks to go: too old, nothing is signed", level: "bad" });
   assert.equal(first({ forks: [{ detail: "upgrade", is_urgent: false }] }).text, "upgrade");
 });
 
@@ -111,9 +143,9 @@ test("what deserves a look is found in every section", () => {
   const status = { ...STATUS, notes: ["share_unusable: 0x01 (the first: why)"] };
   const found = words.findings({ status, slots, committees: [committee(4, 1), committee(4, 2)] });
   assert.deepEqual(found.map((one) => one.text), [
-    "1 of 4 duties failed in the last epochs",
+    "1 of 4 duties failed in the last 4 epochs",
     "1 committee has no quorum",
-    "1 committee is one operator away from losing the quorum",
+    "1 committee is one operator away from losing quorum",
     "Share unusable: 0x01 (the first: why)",
   ]);
 });
@@ -121,8 +153,8 @@ test("what deserves a look is found in every section", () => {
 test("the page says what the registry rests on", () => {
   const told = (finding) => {
     const completeness = { is_proven: finding !== "unread", holes: 0, repaired: 0, checkpoint: { block: 1024, digest: "0x07", finding, audited_percent: 40 } };
-    return words.facts({ ...STATUS, registry: { block: 2000, completeness } }).filter(({ name }) => ["History", "Checkpoint"].includes(name));
+    return words.facts({ ...STATUS, registry: { block: 2000, completeness } }).filter(({ name }) => ["Event history", "Checkpoint"].includes(name));
   };
-  assert.equal(told("unread")[0].text, "rests on the checkpoint of block 1,024; the audit has read 40 % of the history before it");
+  assert.equal(told("unread")[0].text, "from the checkpoint at block 1,024; 40 % audited");
   assert.deepEqual(["same", "other_state"].map((finding) => told(finding).map(({ level }) => level)), [["good", "none"], ["watch", "good"]]);
 });

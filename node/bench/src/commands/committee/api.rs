@@ -42,14 +42,16 @@ const ROUTES: [&str; 20] = [
     "/v1/node/health",
 ];
 /// What the operator's page loads beside two spans of `/v1/slots`.
-const PAGE: [&str; 12] = [
+const PAGE: [&str; 14] = [
     "/",
     "/page.css",
     "/page.mjs",
     "/answers.mjs",
+    "/chart.mjs",
     "/clusters.mjs",
     "/duty.mjs",
     "/elements.mjs",
+    "/trends.mjs",
     "/words.mjs",
     "/v1/status",
     "/v1/committees",

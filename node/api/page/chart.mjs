@@ -1,0 +1,50 @@
+// Two values an epoch as inline SVG: stacked bars, or lines. A sign or a dash tells them apart, not the colour alone.
+import { byId, fill, make } from "./elements.mjs";
+import { axisEnd } from "./trends.mjs";
+import { count } from "./words.mjs";
+/** @import { Column } from "./types.d.ts" */
+
+const [LEFT, TOP, WIDTH, HEIGHT] = [42, 28, 316, 84];
+
+/** @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children */
+const svg = (tag, attributes, ...children) => make(`svg:${tag}`, attributes, ...children);
+/** @param {number} x @param {number} y @param {string} text @param {string} [kind] */
+const label = (x, y, text, kind = "") => svg("text", { x, y, class: kind }, text);
+
+/** @param {string} id of the figure @param {string} unit @param {Column[]} columns oldest first @param {boolean} [isLine] */
+export function chart(id, unit, columns, isLine) {
+  const known = columns.flatMap(({ values }) => (values ? [isLine ? values[1] : values[0] + values[1]] : []));
+  const end = axisEnd(Math.round(Math.max(0, ...known)));
+  const step = WIDTH / columns.length;
+  const every = Math.ceil(columns.length / 4);
+  /** @param {number} value */
+  const y = (value) => TOP + HEIGHT * (1 - value / end);
+  const lines = ["", ""];
+  const texts = columns.map(({ epoch, text }) => `Epoch ${epoch}: ${text ?? "not known"}`);
+  const marks = columns.map(({ epoch, values }, at) => {
+    const x = LEFT + step * (at + 0.5);
+    /** @param {number} top @param {number} height @param {string} kind */
+    const bar = (top, height, kind) => svg("rect", { x: x - step * 0.4, y: top, width: step * 0.8, height, class: kind });
+    const parts = [svg("title", {}, texts[at]), bar(TOP, HEIGHT, "hover")];
+    if (!values) parts.push(label(x, y(0) - 4, "?"));
+    else if (isLine) {
+      values.forEach((value, line) => {
+        lines[line] += `${columns[at - 1]?.values ? "L" : "M"}${x} ${y(value)}`;
+        parts.push(svg("circle", { cx: x, cy: y(value), r: 2.5, class: `line${line}` }));
+      });
+    } else {
+      const [good, bad] = values;
+      parts.push(bar(y(good), y(0) - y(good), "good"));
+      // one failed duty among thousands must be seen, whereas rewards always lose a fraction of a percent
+      const height = Math.max(1.5, y(0) - y(bad));
+      if (bad >= 1) parts.push(bar(y(good) - height, height, "bad"), label(x, y(good) - height - 2, "×", "bad"));
+    }
+    if (at % every === every >> 1) parts.push(label(x, y(0) + 15, String(epoch)));
+    return svg("g", {}, ...parts);
+  });
+  const axis = [0, end / 2, end].flatMap((value) => [svg("path", { d: `M${LEFT} ${y(value)}h${WIDTH}`, class: "rule" }), label(LEFT - 5, y(value) + 4, count(value), "end")]);
+  const paths = lines.map((d, line) => svg("path", { d, class: `line${line}` }));
+  const picture = svg("svg", { viewBox: "0 0 360 146", role: "img", "aria-label": `${unit}, by epoch; values follow` }, label(0, 11, unit, "start"), label(LEFT + WIDTH / 2, 142, "epoch"), ...axis, ...paths, ...marks);
+  const values = make("details", {}, make("summary", {}, "Values"), make("ul", {}, ...texts.map((text) => make("li", {}, text))));
+  fill(byId(id), ...(known.length ? [picture, values] : ["Not known yet."]));
+}

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardWords } from "../trends.mjs";
+
+const sums = (gwei, unknown = 0) => ({ known: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
+const epoch = (number, of, why = null) => ({ epoch: number, time: 384 * number, sums: of, unknown_because: why });
+
+test("an axis ends at a round number that holds every value", () => {
+  assert.deepEqual([0, 1, 10, 11, 100, 101, 600, 601, 3000, 8001].map(axisEnd), [2, 2, 10, 20, 100, 200, 600, 800, 4000, 10_000]);
+});
+
+test("a loss is never rounded away", () => {
+  assert.deepEqual([percent(99_999, 100_000), percent(7, 7), percent(0, 7)], ["99.9 %", "100 %", "0 %"]);
+  assert.deepEqual([0, 12, 9_400, -9_400, 1_234_567_890].map(eth), ["0 ETH", "<0.000001 ETH", "0.000009 ETH", "-0.000009 ETH", "1.2346 ETH"]);
+});
+
+test("a large node is asked only for the epochs that it has in memory", () => {
+  assert.deepEqual([1, 1000, 3000].map(epochsToLoad), [16, 16, 8]);
+});
+
+test("an epoch without an ended duty is not known, and is not zero", () => {
+  const slot = (submitted, failed, running = 0) => ({ submitted, failed, running });
+  assert.deepEqual(dutyColumn(7, [slot(1500, 1), slot(2, 0, 9)]), { epoch: 7, values: [1502, 1], text: "1,502 submitted, 1 failed" });
+  assert.deepEqual([dutyColumn(7, []), dutyColumn(7, [slot(0, 0, 3)])], [{ epoch: 7 }, { epoch: 7 }]);
+});
+
+test("latency is the median and the slowest of the samples", () => {
+  assert.deepEqual([[5], [1000, 90, 200], [400, 100, 200, 300]].map((times) => latencyColumn(1, times).values), [[5, 5], [200, 1000], [250, 400]]);
+  assert.equal(latencyColumn(1, [5]).text, "median 5 ms, slowest 5 ms, 1 sample");
+  assert.deepEqual(latencyColumn(1, []), { epoch: 1 });
+});
+
+test("rewards are drawn as shares of the ideal, where all of an epoch is known", () => {
+  const values = (earned, ideal, unknown) => rewardColumn(epoch(1, sums({ earned, ideal }, unknown))).values;
+  assert.deepEqual([values(75, 100), values(100, 100), values(-50, 100), values(-50, 0)], [[75, 25], [100, 0], [0, 100], [0, 100]]);
+  assert.deepEqual([values(75, 100, 1), rewardColumn(epoch(1, null)).values], [undefined, undefined]);
+});
+
+test("rewards that are not known have a reason and no amount", () => {
+  const told = rewardWords({ total: { gwei: null }, epochs: [epoch(1, null, "it is off")], blocks: [] });
+  assert.deepEqual(told, { headline: "Not known", summary: "it is off", rows: [] });
+});
+
+test("what was earned and lost is told with its causes, and with what is not known", () => {
+  const missed_payloads_by_cause = { not_decided: { gwei: null, unknown: 1 } };
+  const total = sums({ earned: 9e6, ideal: 12e6, lost_by_cause: { wrong_head: 5e5, not_decided: 25e5 }, missed_payloads_by_cause });
+  const blocks = [[null, "20000000000000000"], [null, null], ["not_decided", "70000000000000000"]].map(([missed_because, value_wei]) => ({ missed_because, value_wei }));
+  assert.deepEqual(rewardWords({ total, epochs: [epoch(1, null), epoch(2, total)], blocks }), {
+    headline: "0.009000 ETH earned",
+    summary: "75 % of the ideal in 2 epochs (13 min); 1 not fully known",
+    rows: [
+      ["Lost", "0.003000 ETH"],
+      ["– not decided", "0.002500 ETH"],
+      ["– wrong head", "0.000500 ETH"],
+      ["MEV and fees, on top", "0.020000 ETH + 1 not known"],
+      ["MEV and fees missed", "not known"],
+    ],
+  });
+});
