@@ -13,6 +13,7 @@ const USAGE = `usage: scripts/page COMMAND [options]
   check   open it in headless Chromium, wide and narrow, light and dark, and use it. Needs Chromium on the
           PATH, and the packages of scripts/page.d (npm ci)
             --dir DIR       where the screenshots go (default target/page)
+  picture make deploy/page.png again: the first screen of the sample "good". Needs the same
 `;
 
 const read = () =>
@@ -39,13 +40,16 @@ async function show({ sample, node, port }) {
 try {
   const { values, positionals } = read();
   const [command, ...rest] = positionals;
-  if (values.help || rest.length > 0 || !["serve", "check"].includes(command)) {
+  if (values.help || rest.length > 0 || !["serve", "check", "picture"].includes(command)) {
     console.log(USAGE);
     process.exitCode = values.help ? 0 : 2;
   } else if (command === "serve") {
     await show(values);
+  } else if (command === "picture") {
+    const { picture } = await import("./picture.mjs");
+    await picture();
   } else {
-    // only the checks need the packages
+    // only the browser's commands need the packages
     const { check } = await import("./check.mjs");
     process.exitCode = (await check(values.dir)) ? 0 : 1;
   }
