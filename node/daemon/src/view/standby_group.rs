@@ -19,9 +19,14 @@ pub(crate) struct Candidate {
 impl Machine for Candidate {
     fn health(&self) -> Option<Health> {
         let known = self.view.known.load_full()?;
-        // Only the active machine can see that a committee has no quorum, and another one would not bring it back. Nor may another one vote in an
-        // epoch that this one sits out for safety.
-        let status = operator::Status { shortages: Vec::new(), sits_out: false, ..self.view.conductor()? };
+        // Only the active machine can see that a committee has no quorum or is ahead of it, and another one may not change that. Nor may another
+        // one vote in an epoch that this one sits out for safety.
+        let status = operator::Status {
+            shortages: Vec::new(),
+            committee_ahead: None,
+            sits_out: false,
+            ..self.view.conductor()?
+        };
         let obstacles = self.view.own_obstacles(Some(&known), Some(&status));
         let fitness = if obstacles.is_empty() {
             Fitness::Eligible

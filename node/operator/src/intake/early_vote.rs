@@ -10,7 +10,7 @@ use crate::committee::context::Context;
 /// More than any message of a vote's first round has. Later rounds are refused by another rule.
 const MOST_BYTES: usize = 2_048;
 
-/// Notes who signed a message that was refused as too early. That costs one RSA signature, as every message that is in time does.
+/// Notes who signed a message that was refused as too early. Its signature is verified only while its signer is not heard in time.
 pub(super) fn note(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified(context, data) {
         context.guards.quorums.hear_early(committee, operator, slot);
@@ -30,9 +30,7 @@ fn verified(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, 
         return None;
     }
     let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
-    committee.keys.verify(*signer, &signed.signed_digest(), signature).then_some((
-        committee.id,
-        *signer,
-        slot,
-    ))
+    let is_evidence = context.guards.quorums.wants_early(committee.id, *signer, slot, context.clock.slot())
+        && committee.keys.verify(*signer, &signed.signed_digest(), signature);
+    is_evidence.then_some((committee.id, *signer, slot))
 }

@@ -181,7 +181,21 @@ impl QuorumWatch {
         }
     }
 
-    /// An operator of a committee of ours has signed a message about a slot that has not begun here.
+    /// Whether a message about a slot that has not begun here would tell something. While an operator is heard in time, its early ones do not.
+    pub(crate) fn wants_early(
+        &self,
+        committee: CommitteeId,
+        operator: OperatorId,
+        slot: Slot,
+        now: Slot,
+    ) -> bool {
+        let is_unheard = |heard: &Heard| heard.operators.get(&operator) < heard.duties.0.back();
+        let is_new = |heard: &Heard| heard.early.get(&operator) != Some(&slot);
+        slot > now.next()
+            && self.lock().get(&committee).is_some_and(|heard| is_unheard(heard) && is_new(heard))
+    }
+
+    /// An operator of a committee of ours has signed such a message.
     pub(crate) fn hear_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.early.insert(operator, slot);
@@ -200,7 +214,11 @@ impl QuorumWatch {
             slots.sort_unstable();
             slots.into_iter().nth_back(size.saturating_sub(Thresholds::of_size(size).quorum_len()))
         };
-        self.lock().iter().filter_map(reached).max()
+        let all = self.lock();
+        // A committee that has just decided with this node vouches for its clock.
+        let has_decided =
+            |heard: &Heard| heard.decisions.0.back().is_some_and(|slot| slot.saturating_add(OVER) >= now);
+        all.iter().filter_map(reached).max().filter(|_| !all.values().any(has_decided))
     }
 
     /// Our committees in which fewer operators than a quorum were heard lately, in the order of their names.
@@ -293,8 +311,14 @@ mod tests {
         assert_eq!(ahead(12), None, "one may lie");
         watch.hear_early(id, OperatorId(3), Slot(17));
         assert_eq!((ahead(12), ahead(15), ahead(16)), (Some(Slot(17)), Some(Slot(17)), None));
+        let other = CommitteeId([9; 32]);
+        watch.has_duty(other, Slot(11));
+        watch.has_decided(other, Slot(11));
+        assert_eq!((ahead(13), ahead(14)), (None, Some(Slot(17))), "another committee has this node's time");
+        assert!(watch.wants_early(id, OperatorId(3), Slot(18), Slot(14)));
         watch.hear(id, &[OperatorId(3)], Slot(10));
-        assert_eq!(ahead(12), None, "its early message was a replay");
+        assert_eq!(ahead(14), None, "its early message was a replay");
+        assert!(!watch.wants_early(id, OperatorId(3), Slot(18), Slot(14)), "a forgery costs nothing now");
     }
 
     #[test]
