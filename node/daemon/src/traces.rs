@@ -10,7 +10,7 @@ mod spans;
 mod tests;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use common::Backoff;
@@ -24,11 +24,13 @@ use self::receiver::Failure;
 pub use self::receiver::Receivers;
 pub(crate) use self::spans::Origin;
 
-/// Two epochs of a thousand validators; about 10 MB.
+/// Eight minutes of 3,000 validators.
 const QUEUE: usize = 4_096;
 /// Duties in one request: about 1 MB with committees of 13. Receivers take 4 MB.
 const BATCH: usize = 256;
 const RETRY: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
+/// Retries after which a batch is given up, about ten minutes: some receivers answer 429 to what they will never take.
+const MOST_RETRIES: u32 = 24;
 /// How long a node that stops tries to send what is left.
 const LAST_EXPORT: Duration = Duration::from_secs(1);
 
@@ -61,9 +63,19 @@ impl Exporter {
     /// Returns `log` so that the duties which end in it come to the exporter.
     pub(crate) fn of(log: DutyLog, receivers: Receivers, dropped: &Dropped) -> (DutyLog, Self) {
         let ((queue, ended), overflow) = (mpsc::channel(QUEUE), dropped.clone());
+        let has_warned = AtomicBool::new(false);
         let log = log.telling_ends(Arc::new(move |record: &DutyRecord| {
-            if record.outcome != Outcome::NotSelected {
-                queue.try_reserve().map_or_else(|_| overflow.add(1), |place| place.send(record.clone()));
+            if record.outcome == Outcome::NotSelected {
+                return;
+            }
+            // Once for each time that the queue fills.
+            has_warned.fetch_and(queue.capacity() < QUEUE, Ordering::Relaxed);
+            if let Ok(place) = queue.try_reserve() {
+                return place.send(record.clone());
+            }
+            overflow.add(1);
+            if !has_warned.swap(true, Ordering::Relaxed) {
+                tracing::warn!("traces not delivered: the queue is full, the receiver is down or too slow; duties are not affected");
             }
         }));
         (log, Self { receivers, ended, batch: Vec::new(), dropped: dropped.clone() })
@@ -100,11 +112,12 @@ impl Exporter {
             }
             is_failing = outcome.is_err();
             match outcome {
-                Err(Failure::Unavailable(_)) => {
+                Err(Failure::Unavailable(_)) if retry.failures() < MOST_RETRIES => {
                     sleep(retry.failed()).await;
                     continue;
                 }
-                Err(Failure::Refused(_)) => self.dropped.add(self.batch.len()),
+                Err(Failure::Unavailable(_) | Failure::Refused(_)) => self.dropped.add(self.batch.len()),
+                Err(Failure::Partly { spans, .. }) => self.dropped.add(spans.min(self.batch.len())),
                 Ok(()) => {}
             }
             retry.reset();

@@ -241,7 +241,7 @@ impl MetricsSection {
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TracesSection {
-    /// OTLP/HTTP receivers, in order of preference; off if empty.
+    /// OTLP/HTTP receivers, used one at a time; off if empty.
     pub urls: Vec<String>,
     /// HTTP headers to send, one `Name: value` a line.
     pub headers_file: Option<PathBuf>,

@@ -30,10 +30,14 @@ pub(super) enum Failure {
     /// OTLP forbids sending them again.
     #[error("{0}")]
     Refused(String),
+    /// The receiver has kept the others.
+    #[error("{why}")]
+    Partly { spans: usize, why: String },
 }
 
 /// Where traces go: to the first that takes them.
 pub struct Receivers {
+    /// The one that took the last traces is first, so that one that hangs is not waited for each time.
     urls: Vec<SafeUrl>,
     client: reqwest::Client,
 }
@@ -62,23 +66,32 @@ impl Receivers {
         Ok(Some(Self { urls, client }))
     }
 
-    /// Sends an export without spans, as a test.
+    /// Sends each receiver an export without spans, as a test.
     ///
     /// # Errors
-    /// No receiver takes it.
+    /// One of them does not take it.
     pub async fn probe(&self) -> anyhow::Result<()> {
-        Ok(self.send(&ExportTraceServiceRequest::default()).await?)
+        futures::future::try_join_all(self.urls.iter().map(|url| self.post(url, Vec::new()))).await?;
+        Ok(())
     }
 
-    pub(super) async fn send(&self, request: &ExportTraceServiceRequest) -> Result<(), Failure> {
-        let (body, mut outcome) = (request.encode_to_vec(), Ok(()));
-        for url in &self.urls {
-            outcome = self.post(url, body.clone()).await;
-            if !matches!(outcome, Err(Failure::Unavailable(_))) {
-                break;
+    pub(super) async fn send(&mut self, request: &ExportTraceServiceRequest) -> Result<(), Failure> {
+        let (body, mut may_retry, mut reasons) = (request.encode_to_vec(), false, Vec::new());
+        for (place, url) in self.urls.iter().enumerate() {
+            match self.post(url, body.clone()).await {
+                Err(Failure::Unavailable(why)) => {
+                    may_retry = true;
+                    reasons.push(why);
+                }
+                Err(Failure::Refused(why)) => reasons.push(why),
+                taken @ (Ok(()) | Err(Failure::Partly { .. })) => {
+                    self.urls.rotate_left(place);
+                    return taken;
+                }
             }
         }
-        outcome
+        let why = reasons.join("; ");
+        Err(if may_retry { Failure::Unavailable(why) } else { Failure::Refused(why) })
     }
 
     async fn post(&self, url: &SafeUrl, body: Vec<u8>) -> Result<(), Failure> {
@@ -113,7 +126,8 @@ impl Receivers {
         match partial.filter(|partial| partial.rejected_spans > 0) {
             Some(partial) => {
                 let why: String = partial.error_message.chars().take(200).collect();
-                Err(Failure::Refused(format!("{url} rejected {} spans: {why:?}", partial.rejected_spans)))
+                let spans = usize::try_from(partial.rejected_spans).unwrap_or(usize::MAX);
+                Err(Failure::Partly { spans, why: format!("{url} rejected {spans} spans: {why:?}") })
             }
             None => Ok(()),
         }

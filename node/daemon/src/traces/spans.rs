@@ -164,6 +164,7 @@ impl<'a> Trace<'a> {
         times.iter().map(event).collect()
     }
 
+    /// What beacon nodes answered stays out: it can hold their addresses and keys, and receivers are shared.
     fn attributes(&self) -> Vec<KeyValue> {
         let record = self.record;
         let mut all = vec![
@@ -179,7 +180,6 @@ impl<'a> Trace<'a> {
         all.extend(record.round.map(|round| number("ssv.round", round.get())));
         all.extend(record.leader.map(|leader| number("ssv.leader", leader.get())));
         all.extend(record.reason.as_deref().map(|reason| text("error.type", reason)));
-        all.extend(record.beacon_answer.as_deref().map(|answer| text("ssv.beacon_answer", answer)));
         all
     }
 

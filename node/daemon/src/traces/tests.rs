@@ -134,10 +134,10 @@ fn exporter(folder: &std::path::Path, urls: Vec<String>) -> (DutyLog, Exporter, 
 }
 
 #[tokio::test]
-async fn traces_go_to_the_receiver_that_is_up_and_are_sent_again_only_where_otlp_allows() {
-    let (folder, (_socket, dead)) = (tempfile::tempdir().unwrap(), silent_port());
+async fn traces_are_sent_again_only_where_otlp_allows() {
+    let folder = tempfile::tempdir().unwrap();
     let (url, mut requests) = receiver(&[503, 200, 400]).await;
-    let (log, exporter, dropped) = exporter(folder.path(), vec![dead, format!("{url}/v1/traces/")]);
+    let (log, exporter, dropped) = exporter(folder.path(), vec![format!("{url}/v1/traces/")]);
     log.write(&[
         duty(1, Outcome::Submitted),
         duty(2, Outcome::Failed),
@@ -158,6 +158,25 @@ async fn traces_go_to_the_receiver_that_is_up_and_are_sent_again_only_where_otlp
     stop.cancel();
     running.await.unwrap().unwrap();
     assert_eq!((later, dropped.count()), (3, 1));
+}
+
+#[tokio::test]
+async fn the_receiver_that_takes_traces_is_kept_and_the_doctor_still_names_the_others() {
+    let (_socket, dead) = silent_port();
+    let ((refusing, mut refused), (good, mut taken)) = (receiver(&[404]).await, receiver(&[]).await);
+    let section = TracesSection {
+        urls: vec![dead.clone(), refusing, good],
+        headers_file: None,
+        service_name: String::new(),
+    };
+    let mut receivers = Receivers::read(&section).unwrap().unwrap();
+    let request = spans::request(&origin("a"), &[duty(1, Outcome::Submitted)]);
+    for _ in 0..2 {
+        receivers.send(&request).await.unwrap();
+    }
+    assert_eq!((refused.recv().await, taken.recv().await, taken.recv().await), (Some(1), Some(1), Some(1)));
+    assert!(refused.is_empty());
+    assert!(receivers.probe().await.unwrap_err().to_string().starts_with(&dead));
 }
 
 #[tokio::test]
