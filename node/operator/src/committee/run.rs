@@ -87,8 +87,8 @@ pub(crate) struct Run {
     pub round_ends: u64,
     machine: Machine,
     timer: Option<AbortHandle>,
-    /// What was told of this vote so far: that something was submitted, that something failed or was late.
-    told: (bool, bool),
+    /// What was told of this vote so far: that something was submitted, that something failed or was late, that the cause is this node's.
+    told: (bool, bool, bool),
 }
 
 impl Run {
@@ -113,7 +113,7 @@ impl Run {
             round_ends: 0,
             machine,
             timer: None,
-            told: (false, false),
+            told: (false, false, false),
         }
     }
 
@@ -180,11 +180,13 @@ impl Run {
         matches!(self.machine, Machine::Vote(_)) && !std::mem::replace(told, true)
     }
 
-    /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first.
+    /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first, and is told also if it
+    /// shows only later: a vote that waited for a decision may be decided on a value that this node refuses.
     pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
         let Machine::Vote(machine) = &self.machine else { return None };
         let reason = machine.obstacles().max_by_key(|reason| reason.is_own())?;
-        self.is_first_word(End::Failed(reason)).then_some(reason)
+        let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
+        (self.is_first_word(End::Failed(reason)) || is_first_own).then_some(reason)
     }
 
     /// Messages that found no place to wait.
