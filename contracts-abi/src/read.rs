@@ -20,7 +20,7 @@ const WORD: usize = 32;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Fault {
     /// The number of topics is not that of the event's indexed fields plus one.
-    #[error("{found} topics instead of {expected}")]
+    #[error("the event log has {found} topics, expected {expected}")]
     TopicCount {
         /// What the event's signature asks for.
         expected: usize,
@@ -28,7 +28,7 @@ pub enum Fault {
         found: usize,
     },
     /// A word, list or byte string ends after the data does.
-    #[error("byte {at} is needed, the data has {len}")]
+    #[error("the ABI data is too short: {len} bytes, expected at least {at}")]
     TooShort {
         /// The last byte needed (saturated).
         at: usize,
@@ -50,7 +50,7 @@ pub enum Fault {
         at: usize,
     },
     /// The signature has a type that no signature of the registry has.
-    #[error("no reader for this type")]
+    #[error("unsupported ABI type")]
     UnknownType,
 }
 

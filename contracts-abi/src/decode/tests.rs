@@ -219,7 +219,10 @@ fn an_operator_key_that_is_not_wrapped_is_undecodable() {
     let topics = [topic("OperatorAdded").unwrap(), number_topic(1), address_topic(OWNER)];
     let data = ethabi::encode(&[Token::Bytes(b"LS0tLS1CRUdJTi".to_vec()), Token::Uint(0.into())]);
     let error = decode(&topics, &data).unwrap_err();
-    assert_eq!(error.to_string(), "undecodable OperatorAdded: byte 32 is needed, the data has 14");
+    assert_eq!(
+        error.to_string(),
+        "undecodable OperatorAdded: the ABI data is too short: 14 bytes, expected at least 32"
+    );
 }
 
 /// A public key of the wrong length is malformed for whoever applies the event, not undecodable: it takes a nonce.

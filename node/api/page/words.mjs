@@ -214,7 +214,7 @@ function registryFact({ registry = {}, safety }) {
   const { block, blocks_behind: behind = 0 } = registry;
   if (block == null) return { name: "Registry", text: "not read yet", level: "none" };
   const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
-  return safety?.registry?.is_too_old ? { name: "Registry", text: `${text}: too old, nothing is signed`, level: "bad" } : { name: "Registry", text, level: "good" };
+  return safety?.registry?.is_too_old ? { name: "Registry", text: `${text}: stale, nothing is signed`, level: "bad" } : { name: "Registry", text, level: "good" };
 }
 
 /** @param {NonNullable<Status["registry"]>} registry @returns {Fact[]} */

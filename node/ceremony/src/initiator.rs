@@ -77,7 +77,7 @@ impl<'o> Initiator<'o> {
         let versions = Versions::agree(given, operators.versions().await, &needed);
         if given.is_none() && !versions.is_known() {
             out.note(format_args!(
-                "note: announcing version {} to match the operators. Capstan targets {VERSION}, and verifies every result",
+                "note: announcing version {} to match the operators. Capstan implements DKG protocol {VERSION}, and verifies every result",
                 versions.announced()
             ));
         }
@@ -326,7 +326,7 @@ impl<'o> Initiator<'o> {
             };
             let failure = Failure { faults: vec![(id, fault)], other: None };
             self.out.note(format_args!(
-                "warning: {failure}, when sent the result files of validator {}. The operator still has its share",
+                "warning: {failure}. The result files of validator {} may not have reached that operator, but it still has its share",
                 validator.key
             ));
         }

@@ -63,7 +63,7 @@ impl Setup {
         if config.proposals.delay_ms > rules.slot_millis().saturating_mul(SAFE_DELAY.0) / SAFE_DELAY.1 {
             tracing::warn!(
                 delay_ms = config.proposals.delay_ms,
-                "proposals.delay_ms leaves no time for a second round: lower it, unless late blocks are worth their risk (MEV.md#timing)"
+                "proposals.delay_ms leaves no time for a second consensus round: lower it, unless the extra MEV is worth the risk of a missed block (MEV.md#timing)"
             );
         }
         rules.warning().inspect(|warning| tracing::warn!("{warning}"));

@@ -31,7 +31,7 @@ pub enum CommitteeError {
     #[error("operator {0} is repeated or out of order: ids must ascend")]
     Order(OperatorId),
     /// Zero, or beyond the 32 bits that the protocol has for it.
-    #[error("operator id {0} cannot take part in a ceremony")]
+    #[error("operator id {0} is out of range for a ceremony: it must be nonzero and fit in 32 bits")]
     Id(OperatorId),
     /// No RSA key, or not in its registered form.
     #[error("the key of operator {0} is not an RSA-2048 key in the registry's encoding")]

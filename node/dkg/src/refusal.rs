@@ -38,7 +38,7 @@ pub enum Refusal {
     #[error(transparent)]
     Terms(#[from] TermsError),
     /// Another threshold than the committee's size gives.
-    #[error("a threshold of {0} does not fit the number of operators")]
+    #[error("threshold {0} is wrong for this number of operators")]
     Threshold(u64),
     /// The request is for another chain.
     #[error("the request is for the chain with fork version {theirs}, this operator is on {ours}")]
@@ -49,7 +49,7 @@ pub enum Refusal {
         ours: ForkVersion,
     },
     /// The committee does not have this operator, or with another id or key.
-    #[error("operator {0} is not among the operators of the request, or has another key there")]
+    #[error("operator {0} is not listed in the request, or is listed with a different key")]
     NotAMember(OperatorId),
     /// The two committees are one.
     #[error("the old and new operators are the same: use resign instead of reshare")]
@@ -79,7 +79,7 @@ pub enum Refusal {
     #[error("this operator cannot check the owner's signature: its execution client does not answer")]
     NoChain,
     /// The same request again.
-    #[error("duplicate ceremony: retry with another seed")]
+    #[error("duplicate ceremony id: start a new ceremony")]
     Known,
     /// Too many at once.
     #[error("too many ceremonies at once: try again in a minute")]
@@ -91,7 +91,7 @@ pub enum Refusal {
     #[error("ceremony message out of order: a message was repeated or skipped")]
     Order,
     /// Not every operator's message is there.
-    #[error("the message of operator {0} is missing")]
+    #[error("the ceremony message from operator {0} is missing")]
     Missing(OperatorId),
     /// Too few of the old operators.
     #[error("too few old operators: {found} take part, {needed} required")]

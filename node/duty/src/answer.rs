@@ -7,16 +7,16 @@ use crate::warning::Warning;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
     /// The vault refused it.
-    #[error("the signature was refused")]
+    #[error("signing was refused")]
     Refused,
     /// The validator is under observation, because it may be running elsewhere too.
     #[error("the validator is in the doppelganger check")]
     Doppelganger,
     /// The registry is not recent enough: the validator may have other operators by now.
-    #[error("the registry is too old")]
+    #[error("the registry is stale: contract event sync is behind")]
     RegistryTooOld,
     /// The own beacon nodes know the head only as optimistic: no execution client has verified it.
-    #[error("the head is not verified")]
+    #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
 }
 
@@ -47,7 +47,7 @@ impl Withheld {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
     /// A beacon node answered, and refused.
-    #[error("the beacon nodes refused it")]
+    #[error("the beacon nodes rejected the submission")]
     Refused,
     /// No beacon node answered.
     #[error("no beacon node answered")]

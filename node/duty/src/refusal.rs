@@ -22,7 +22,7 @@ pub enum Refusal {
     #[error("the message is empty")]
     Empty,
     /// The message is neither consensus nor partial signatures.
-    #[error("duties have no messages of this type")]
+    #[error("the message is neither a consensus nor a partial signature message")]
     UnknownType,
     /// The message is for another role.
     #[error("the message is for another role")]
@@ -37,7 +37,7 @@ pub enum Refusal {
     #[error("partial signatures with more than one signer")]
     NotOneSigner,
     /// Partial signatures of a phase that the duty does not have.
-    #[error("the duty has no partial signatures of this phase")]
+    #[error("wrong type of partial signature for this duty")]
     WrongPhase,
     /// The signer is not in the committee.
     #[error("the signer is not in the committee")]

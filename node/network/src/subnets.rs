@@ -12,7 +12,7 @@ pub struct SubnetBits([u8; 16]);
 
 /// A text that is not exactly 32 hex characters.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a subnet vector is exactly 32 hex characters")]
+#[error("invalid subnet vector: expected 32 hex characters")]
 pub struct SubnetBitsError;
 
 /// Every subnet, ascending.

@@ -111,7 +111,7 @@ pub enum StartError {
     #[error("the duty journal cannot be read: {0}")]
     Log(#[from] LogError),
     /// The signing history is not usable.
-    #[error("the exits in flight cannot be read: {0}")]
+    #[error("cannot read the pending voluntary exits: {0}")]
     Exits(#[from] vault::HistoryError),
 }
 
@@ -378,13 +378,13 @@ async fn follow(
             if heard.take().is_some()
                 && let Err(error) = context.network.withdraw().await
             {
-                tracing::error!(%error, "cannot leave the network under this node's peer id");
+                tracing::error!(%error, "duplicate instance check: cannot withdraw this node's peer id from the P2P network");
             }
         } else if is_new || heard.as_ref() != Some(&subscriptions) {
             let done = subscriptions.join(&context.network, heard.as_ref(), &directory).await;
             // What was not carried out is tried again at the next slot.
             heard = done
-                .inspect_err(|error| tracing::error!(%error, "cannot announce topics and fork"))
+                .inspect_err(|error| tracing::error!(%error, "cannot announce this node's gossip topics and SSV fork to peers"))
                 .ok()
                 .map(|()| subscriptions);
         }

@@ -389,7 +389,7 @@ impl Schedule {
                     Err(error) => (!error.is_without_relay()).then(|| (due.len(), error.to_string())),
                 };
                 if let Some((count, error)) = failure {
-                    tracing::warn!(%slot, count, %error, "builder registrations not resent");
+                    tracing::warn!(%slot, count, %error, "cannot resend validator registrations to builders");
                 }
             });
         }

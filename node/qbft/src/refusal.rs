@@ -12,7 +12,7 @@ pub enum Refusal {
     #[error("{0}")]
     Rule(RefusalCode),
     /// The proposed value was refused by the value check of the duty.
-    #[error("the value is refused: {0}")]
+    #[error("the proposed value is invalid: {0}")]
     Value(#[from] ValueRefusal),
     /// The inner message is not an SSZ encoded QBFT message.
     #[error("the inner message is not a QBFT message")]

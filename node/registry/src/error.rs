@@ -46,14 +46,15 @@ pub enum RegistryError {
     OperatorKey,
     /// The signing history is another file than the one the shares were armed in.
     #[error(
-        "the slashing protection database is missing: a different file is in its place. Replace only `history.redb` with its newest \
-         copy. Only if there is none, and no other instance of this operator is running, move the directory `registry` away as well: \
+        "the slashing protection database is missing or was replaced: this is not the file in which the shares were activated. \
+         Replace only `history.redb` with its newest copy. Only if there is none, and no other instance of this operator is \
+         running, move the directory `registry` away as well: \
          every share is then reactivated at the current epoch"
     )]
     HistoryMissing,
     /// The signing history went back.
     #[error(
-        "the slashing protection database is older (commit {found}) than when the shares were activated (commit {expected}): replace \
+        "the slashing protection database is an outdated copy (revision {found}, but the shares were activated at revision {expected}): replace \
          `history.redb` with a newer copy. Only if there is none, and no other instance of this operator is running, move the directory \
          `registry` away: every share is then reactivated at the current epoch"
     )]

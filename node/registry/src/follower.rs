@@ -184,7 +184,7 @@ impl Follower {
                 Trouble::Client(problem) => {
                     // The status first: who reads the log and then looks must find what it says.
                     self.report(problem.clone());
-                    tracing::warn!(%problem, "the registry lost its execution client");
+                    tracing::warn!(%problem, "registry sync interrupted: cannot use the execution client");
                 }
                 Trouble::Internal(error) => self.recover(error).await?,
             }
@@ -484,7 +484,7 @@ impl Follower {
     /// Our own database or vault failed: a failed database is opened anew, the rest is tried again.
     async fn recover(&mut self, error: KeeperError) -> Result<(), RegistryError> {
         self.report(Problem::Internal { reason: error.to_string() });
-        tracing::error!(%error, "registry blocks cannot be applied");
+        tracing::error!(%error, "registry sync failed: cannot apply contract events");
         let KeeperError::Registry(error) = error else { return Ok(()) };
         if error.operator_must_decide() {
             return Err(error);

@@ -144,7 +144,7 @@ impl Service {
             if total.is_power_of_two() {
                 tracing::warn!(
                     total,
-                    "cannot decrypt a share: a bad registration, or a node probing the operator key"
+                    "cannot decrypt a share: either its registration is invalid, or a node is probing the operator key with forged shares"
                 );
             }
         }

@@ -178,7 +178,7 @@ impl Web3Signer {
             Err(error @ SignerError::Mismatch(_)) => return Err(error.clone()),
             Err(_) if was_failing => {}
             Err(error) => {
-                tracing::warn!("web3signer does not list its keys, so no share is imported: {error}");
+                tracing::warn!("cannot list web3signer's keys, so no shares are imported: {error}");
             }
         }
         Ok(held.is_ok())

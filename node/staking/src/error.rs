@@ -43,7 +43,7 @@ pub enum Error {
     /// The key shares do not fit each other, or what is on chain.
     #[error("{0}")]
     Keyshares(String),
-    #[error("signed for nonce {signed} (validator {validator}), but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
+    #[error("the key shares of validator {validator} are signed for nonce {signed}, but the owner's next nonce is {next}: {}", nonce_remedy(*.next, *.signed))]
     WrongNonce { validator: PublicKeyBytes, signed: u64, next: u64 },
     #[error("--first-nonce {first} is already used: the owner's next nonce is {next}")]
     UsedNonce { first: u64, next: u64 },

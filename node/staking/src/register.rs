@@ -250,8 +250,7 @@ fn count_in_order(
         batches.len()
     } else {
         registry.out.note(format_args!(
-            "stopping after batch {guarded}: if that batch failed, later files would still execute, at the wrong nonces. \
-             --trust-order writes them anyway"
+            "stopping after batch {guarded}: if that batch failed, the transactions in later files would still execute, with the wrong owner nonces. Pass --trust-order to write them anyway"
         ));
         guarded
     }
@@ -286,13 +285,13 @@ async fn deposits(
         if is_repeat && funds.deposit_for(RESERVE_BLOCKS).is_zero() {
             registry.out.note(format_args!(
                 "cluster {cluster}: --amount is not paid again: the first batch is registered, and the cluster's balance \
-                 covers the rest. Use `capstan cluster deposit` to add more"
+                 covers the remaining validators. Use `capstan cluster deposit` to add more"
             ));
             deposit.units = U256::ZERO;
         } else if is_repeat {
             caller.must_not_repeat()?;
             registry.out.note(format_args!(
-                "cluster {cluster}: a further deposit of {deposit}, since its balance does not cover the rest"
+                "cluster {cluster}: depositing a further {deposit}, since its balance does not cover the remaining validators"
             ));
         } else if !deposit.units.is_zero() {
             registry.out.note(format_args!("cluster {cluster}: a deposit of {deposit}"));

@@ -105,7 +105,7 @@ impl Staking {
                 let others: String =
                     others.map(|ids| format!(". Cluster {} has validators", listed(&ids))).collect();
                 registry.out.note(format_args!(
-                    "warning: the cluster has no validators, so check --operators{others}"
+                    "warning: the cluster has no validators: check that --operators names the right cluster{others}"
                 ));
             }
             funds = match registry.outlook(&history, &ids).await {

@@ -80,7 +80,7 @@ impl Head {
         }
         let (found, last) = (self.generation.0, last.0);
         let detail = format!(
-            "expected commit {last}, but its last commit is {found}: commits were lost, or the file is an older copy"
+            "expected revision {last}, found revision {found}: writes were lost, or the file is an older copy"
         );
         Err(StoreError::damaged(self.file, detail))
     }

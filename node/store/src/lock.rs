@@ -78,7 +78,7 @@ impl FileLock {
     /// Writes the witness. It proves nothing by being absent, so a failure is only a missed chance to notice damage.
     pub(crate) fn write_witness(&self, witness: Witness) {
         if let Err(error) = self.try_write_witness(witness) {
-            tracing::warn!(%error, "cannot record the last commit in the lock file");
+            tracing::warn!(%error, "cannot write the database's latest revision number to its lock file");
         }
     }
 

@@ -31,7 +31,7 @@ pub enum Refused {
         now: Slot,
     },
     /// The target of a vote is not the epoch of its slot.
-    #[error("target epoch {target} does not match slot {slot}")]
+    #[error("the attestation's target epoch {target} is not the epoch of slot {slot}")]
     TargetNotOfSlot {
         /// Of the vote.
         target: Epoch,
@@ -39,7 +39,9 @@ pub enum Refused {
         slot: Slot,
     },
     /// Nobody asked for this exit, as far as the history knows.
-    #[error("no request for this exit in the slashing protection database")]
+    #[error(
+        "voluntary exit not signed: the slashing protection database has no record that the owner requested it"
+    )]
     NotRequested,
     /// The remote signer gave no usable answer.
     #[error("the remote signer is not available: see `capstan status`")]

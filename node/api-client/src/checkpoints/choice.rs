@@ -38,7 +38,7 @@ pub enum FetchError {
     )]
     OtherDigest { said: String },
     #[error(
-        "the checkpoint is too old: need one after block {needed} ({said}). Use newer sources, and update or remove the digest"
+        "the checkpoint is too old: it must be from after block {needed} ({said}). Use newer sources, and update or remove the digest"
     )]
     TooOld { needed: u64, said: String },
     #[error(

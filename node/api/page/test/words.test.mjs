@@ -134,7 +134,7 @@ test("what is wrong with the chain, the clock or the contract comes first", () =
   const optimistic = first({ ready: false, beacon: { head_slot: 100, syncing: false, optimistic: true } });
   assert.deepEqual([optimistic.level, optimistic.text.split(":")[0]], ["bad", "optimistic"]);
   const old = { registry: { block: 5, head_block: 17, blocks_behind: 4 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
-  assert.deepEqual(first(old), { name: "Registry", text: "block 5, 7 min old, 4 blocks to go: too old, nothing is signed", level: "bad" });
+  assert.deepEqual(first(old), { name: "Registry", text: "block 5, 7 min old, 4 blocks to go: stale, nothing is signed", level: "bad" });
   assert.equal(first({ forks: [{ detail: "upgrade", is_urgent: false }] }).text, "upgrade");
 });
 

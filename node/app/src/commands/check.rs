@@ -153,7 +153,7 @@ pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
         let folder = nearest_folder(path);
         access(folder, Access::WRITE_OK).map_err(|error| {
             usage(format!(
-                "absent, and this user cannot write {}: {error}; {}",
+                "the file does not exist, and this user cannot create it in {}: {error}; {}",
                 folder.display(),
                 network_key::ELSEWHERE
             ))

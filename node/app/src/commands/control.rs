@@ -67,7 +67,10 @@ pub fn reload(args: &ReloadArgs, out: Output) -> anyhow::Result<()> {
 pub fn drain(args: &DrainArgs, out: Output) -> anyhow::Result<()> {
     let DrainArgs { slots, timeout, .. } = *args;
     let mut node = Control::connect(&args.node.folder()?)?;
-    out.note(format_args!("waiting up to {timeout} s for {} without a proposal", plural(slots, "slot")));
+    out.note(format_args!(
+        "waiting up to {timeout} s for a gap of {} with no proposal duty",
+        plural(slots, "slot")
+    ));
     let done: Drained = node.ask(&Request::Drain { slots, timeout_s: timeout })?;
     node.until_closed()?;
     match done.last_slot {

@@ -146,7 +146,7 @@ impl Plan<'_> {
             let inline = inline
                 .ok_or_else(|| usage("the file names no operator key: pass --key and --password-file"))?;
             OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is not a valid operator key")?;
-            out.note("warning: the operator key is not encrypted, as in the Go node's file");
+            out.note("warning: the operator key is saved unencrypted, because it is unencrypted in the Go node's file");
             self.file("operator.key_file", "operator.key", inline);
             return Ok(());
         };

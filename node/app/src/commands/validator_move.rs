@@ -55,7 +55,11 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     let target = match args.selection.keyshares.as_slice() {
         _ if args.out => None,
         [file] => Some(Keyshares::read(file)?),
-        _ => return Err(usage("pass exactly one keyshares file with the new shares, or --out")),
+        _ => {
+            return Err(usage(
+                "pass exactly one --keyshares file with the new shares, or pass --out to move the validators out of SSV",
+            ));
+        }
     };
     let mut how = Move::new(args.funding.funding());
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);

@@ -213,7 +213,7 @@ impl Source {
         complete: impl FnOnce(RequestBuilder) -> RequestBuilder,
     ) -> anyhow::Result<T> {
         let Self::Node { client } = self else {
-            anyhow::bail!("this request needs a running node, not a journal")
+            anyhow::bail!("this request needs a running node: it cannot be answered from the duty journal")
         };
         Ok(client.send(method, path, complete).await?)
     }

@@ -72,7 +72,8 @@ fn a_history_that_is_not_the_registrys_is_neither_saved_nor_begun_anew() {
         );
     };
     let backup = ["backup", "--data-dir", "data", "--out", "bad.tar"];
-    for (copy, cause) in [("older.redb", "is older"), ("other/history.redb", "is not the database in which")]
+    for (copy, cause) in
+        [("older.redb", "is an outdated copy"), ("other/history.redb", "is not the database in which")]
     {
         fs::remove_file(data.join("history.lock")).unwrap();
         fs::copy(place.path(copy), &history).unwrap();

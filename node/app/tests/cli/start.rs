@@ -135,7 +135,7 @@ fn the_interface_answers_while_the_beacon_node_is_waited_for() {
 fn a_beacon_node_that_syncs_is_no_reason_to_wait() {
     let place = place(&node::start_syncing());
     let mut node = Node::start(&place);
-    node.until("the registry lost its execution client");
+    node.until("registry sync interrupted: cannot use the execution client");
     let (status, why) = (node.status(), node.why_not_ready());
     assert!(why.contains("syncing: head slot 18, 1000 slots behind"), "{why}");
     assert_eq!(status["beacon"]["syncing"], true);
@@ -181,7 +181,7 @@ fn a_day_before_an_unknown_fork_the_node_is_not_ready() {
 fn an_execution_client_that_is_down_is_waited_for() {
     let place = place(&node::start());
     let mut node = Node::start(&place);
-    let line = node.until("the registry lost its execution client");
+    let line = node.until("registry sync interrupted: cannot use the execution client");
     let why = node.why_not_ready();
     assert!(
         why.contains(&format!("execution client {}", nowhere())) && why.contains("execution.urls"),

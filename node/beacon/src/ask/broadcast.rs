@@ -118,7 +118,7 @@ pub(crate) async fn to_all(
             {
                 tracing::warn!(
                     node = %node.name, %call, %error,
-                    "beacon node not prepared for duties: allow this request through every proxy, or its blocks may pay the wrong fee recipient"
+                    "a duty preparation request was rejected, so this beacon node's blocks may pay the wrong fee recipient: allow the request in any proxy in front of it"
                 );
             }
             // The caller is gone when another node was faster: nobody is left to tell.
@@ -155,7 +155,7 @@ async fn submit(
         let error = match node.ask(call, request, deadline, |reply| Ok(reply.merely_accepted)).await {
             Ok(false) => return Ok(()),
             Ok(true) => {
-                tracing::warn!(node = %node.name, %call, "the beacon node broadcast the object but did not import it (202)");
+                tracing::warn!(node = %node.name, %call, "the beacon node broadcast the submission but did not import it (HTTP 202)");
                 return Ok(());
             }
             Err(error) => error,

@@ -195,7 +195,7 @@ pub enum CallError {
     },
     /// The node has told a later justified epoch than the others have now.
     #[error(
-        "it previously reported the later justified epoch {epoch}: if that was wrong, remove it from beacon.urls"
+        "it previously reported justified epoch {epoch}, higher than the one reported now: if that was wrong, remove this node from beacon.urls"
     )]
     ToldLater {
         /// Its last word.

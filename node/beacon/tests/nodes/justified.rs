@@ -99,7 +99,7 @@ async fn a_dispute_does_not_end_because_the_node_with_the_later_epoch_drops_out(
         high.on(PATH_FINALITY, checkpoints(3, false));
         next_report(&high).await;
         let error = nodes.justified().await.unwrap_err().to_string();
-        assert!(error.contains("previously reported the later justified epoch 11"), "{error}");
+        assert!(error.contains("previously reported justified epoch 11, higher"), "{error}");
         low.on(PATH_FINALITY, checkpoints(11, false));
         assert_eq!(nodes.justified().await, Ok(Epoch(11)));
     }

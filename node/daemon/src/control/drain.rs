@@ -43,7 +43,7 @@ impl Outage {
 
 /// Returns when the node can be away for the next `slots` slots.
 pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::Result<Drained> {
-    tracing::info!(slots, "draining: waiting for slots without a proposal");
+    tracing::info!(slots, "draining: waiting for a gap with no proposal duty");
     let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
         // A node that searches for a second copy has no duty to lose.

@@ -48,7 +48,7 @@ pub(super) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Re
         if let Some(block) = source.header(later.to_string()).await?.filter(|block| block.slot.get() == later)
         {
             let parent = parent_of(source, &block).await?;
-            ensure!(parent.slot < slot, "the chain changed during the query");
+            ensure!(parent.slot < slot, "a reorg happened during the query");
             return Ok(parent);
         }
     }

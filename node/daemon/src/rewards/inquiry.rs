@@ -123,7 +123,7 @@ impl Inquiry<'_> {
     async fn still(&self, source: &RewardSource, later: u64, root: Root) -> anyhow::Result<BlockHeader> {
         self.pace.turn().await;
         let last = branch::last_before(source, first_slot(self.epoch, later, self.slots_per_epoch)).await?;
-        ensure!(last.root == root, "the chain changed during the query");
+        ensure!(last.root == root, "a reorg happened during the query");
         Ok(last)
     }
 
@@ -219,7 +219,7 @@ impl Inquiry<'_> {
             let Some(proposer) = of_chain.or(self.proposers.get(&slot).copied()) else {
                 let why =
                     told.err().unwrap_or_else(|| anyhow::anyhow!("slot not found in the proposer duties"));
-                return Err(why.context(format!("the proposer of the empty slot {slot}")));
+                return Err(why.context(format!("cannot find the proposer of missed slot {slot}")));
             };
             let Some(proposer) = proposer.filter(|index| self.own.contains(index)) else { continue };
             // Rather the block before: the one after a gap is paid for the gap's attestations too.

@@ -46,7 +46,7 @@ async fn keep(view: &View, known: &Arc<Known>) {
     let (books, clock) = (&known.rewards, &known.clock);
     let network = &clock.rules().network;
     if let Err(error) = blocking(books, Books::list).await {
-        tracing::warn!(%error, "cannot read the rewards directory: check `rewards` in the data directory");
+        tracing::warn!(%error, "cannot read the rewards directory: check the `rewards` subdirectory of the data directory");
     }
     let (calendar, has_duties) = (Duties { view, known }, !known.selection.is_observer());
     let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), has_duties);

@@ -367,7 +367,7 @@ async fn an_empty_slot_whose_proposer_nobody_knows_is_not_free() {
     for answer in [not_found(), data(json!([]))] {
         world.node.on(PROPOSERS, answer);
         let refusal = world.account_at(&world.pace(), 0, &[17, 18, 22, 23], None).await.err().unwrap();
-        assert!(refusal.to_string().contains("the proposer of the empty slot 20"), "{refusal}");
+        assert!(refusal.to_string().contains("cannot find the proposer of missed slot 20"), "{refusal}");
     }
     world.account_at(&world.pace(), 0, &[17, 18, 20, 22, 23], None).await.unwrap();
 }

@@ -160,7 +160,7 @@ impl Ports {
             match added {
                 Ok(()) => {
                     if !was_held {
-                        info!(%protocol, port = outer, router = %gateway.addr.ip(), "the router forwards a port");
+                        info!(%protocol, port = outer, router = %gateway.addr.ip(), "UPnP port mapping added on the router");
                     }
                     self.held.push((mapping, gateway.clone()));
                 }

@@ -156,7 +156,7 @@ impl Service {
 
     fn set_fork(&mut self, fork: SsvFork) -> Result<(), CommandError> {
         let domains = self.rules.domains(fork).ok_or(CommandError::UnknownFork(fork))?;
-        info!(%fork, domain = %domains.current, "announcing the fork's domain");
+        info!(%fork, domain = %domains.current, "announcing this SSV fork's domain type to peers");
         self.identity.domains = domains;
         self.announce();
         Ok(())

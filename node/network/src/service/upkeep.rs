@@ -87,7 +87,7 @@ impl Service {
         if late > STALL {
             info!(
                 seconds = late.as_secs(),
-                "the network task stalled; extending peer timeouts by the same time"
+                "the network task stalled; extending peer timeouts by the length of the stall"
             );
             self.peers.extend_deadlines(late);
             self.router.lock().pongs.extend_deadlines(now);

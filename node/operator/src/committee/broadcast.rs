@@ -128,7 +128,7 @@ impl Broadcaster {
     fn encode(&self, slot: Slot, message: &SignedSsvMessage) -> Option<(Topic, Vec<u8>)> {
         let committee = self.committee;
         let Some(topic) = self.context.topic(slot, committee) else {
-            tracing::warn!(%slot, %committee, "message not published: the committee has left the registry");
+            tracing::warn!(%slot, %committee, "message not published: the committee is no longer in the registry");
             return None;
         };
         let bytes = message.to_wire(self.context.clock.rules().forks_at(slot).sizes());

@@ -95,7 +95,7 @@ impl Committee {
             }
             GasNews::Found(gas_limit) => {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
-                    tracing::info!(committee = %self.id, gas_limit, "following the committee's gas limit");
+                    tracing::info!(committee = %self.id, gas_limit, "using the gas limit that the committee's other operators sign");
                 }
                 if self.poll(id).is_some_and(|poll| poll.follow(gas_limit))
                     && let Some(run) = self.runs.get_mut(&id)

@@ -65,7 +65,7 @@ impl Status {
         if self.open_sources > 0 {
             let count = self.open_sources;
             notes.push(format!(
-                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} new shares attest only while the chain is justifying epochs"
+                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} newly activated shares cannot attest if the chain stops justifying epochs"
             ));
         }
         if let (Some(failure), 0) = (&self.validators_failure, self.unknown_validators) {

@@ -87,7 +87,7 @@ impl Armory {
                 if let Some(error) = failure.as_ref().filter(|_| !is_told) {
                     tracing::warn!(
                         shares,
-                        "justified epoch not known, so new shares attest only while the chain is justifying epochs: {error}"
+                        "justified epoch not known, so newly activated shares cannot attest if the chain stops justifying epochs: {error}"
                     );
                 }
                 is_told = failure.is_some();

@@ -227,7 +227,7 @@ impl Watch {
     /// As [`Doppelganger::saw_quorum`].
     pub(crate) fn saw_quorum(&self, index: ValidatorIndex) {
         if self.rules().is_some_and(|mut rules| rules.saw_quorum(index)) {
-            tracing::info!(validator = %index, "doppelganger check passed: committee quorum is active");
+            tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 

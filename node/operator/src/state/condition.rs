@@ -361,18 +361,21 @@ fn tell(news: &[Assigned]) {
                 tracing::warn!(%validator, state, because = %one.cause, "a validator has no duties on this node");
             }
             Condition::Ready | Condition::NotYetActive | Condition::Exiting | Condition::Removed => {
-                tracing::info!(%validator, state, because = %one.cause, "a validator of this operator changed");
+                tracing::info!(%validator, state, because = %one.cause, "a validator's state changed");
             }
         }
     }
     let unnamed = others.len().saturating_sub(TOLD_BY_NAME);
     if unnamed > 0 {
-        tracing::warn!(validators = unnamed, "more validators changed; `capstan validators` lists them");
+        tracing::warn!(
+            validators = unnamed,
+            "more validators changed state; `capstan validators` lists them"
+        );
     }
     match ready.as_slice() {
         [] => {}
-        [one] => tracing::info!(validator = %one.public_key, "a validator is ready"),
-        many => tracing::info!(validators = many.len(), "validators are ready"),
+        [one] => tracing::info!(validator = %one.public_key, "a validator is ready for duties"),
+        many => tracing::info!(validators = many.len(), "validators are ready for duties"),
     }
 }
 

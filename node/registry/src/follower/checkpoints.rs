@@ -200,7 +200,7 @@ impl Follower {
                 format!("checkpoint too old: its block {block} is not after block {read}; use a newer one");
             return Err(Failure::Refused(Untrue(why)));
         }
-        tracing::info!(block, %digest, "confirming a checkpoint with the contract");
+        tracing::info!(block, %digest, "checking a registry checkpoint against the contract's state");
         let confirmed = self.confirm(client, candidate, book).await?;
 
         // Until the head is reached again, nothing is signed that could be slashed.

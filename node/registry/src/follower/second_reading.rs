@@ -194,7 +194,7 @@ impl SecondReading {
                 tokio::time::sleep(pruned.failed()).await;
                 continue;
             }
-            tracing::info!(client = %name, %error, "background registry sync is waiting");
+            tracing::info!(client = %name, %error, "background registry sync interrupted; retrying");
             tokio::time::sleep(pause).await;
         }
     }

@@ -43,7 +43,7 @@ pub enum Problem {
     },
     /// No new block for a long time: the client is stalled, or the chain is.
     #[error(
-        "execution client {url} has no block younger than {age_seconds} s: if the beacon nodes have one, check that client; otherwise \
+        "execution client {url} has had no new block for {age_seconds} s: if the beacon nodes have a newer one, check that client; otherwise \
          the chain has stalled"
     )]
     HeadStale {
@@ -81,7 +81,7 @@ pub enum Problem {
         reason: String,
     },
     /// Our database or our vault failed.
-    #[error("blocks cannot be applied: {reason}")]
+    #[error("cannot apply contract events: {reason}")]
     Internal {
         /// What failed.
         reason: String,

@@ -80,7 +80,7 @@ impl Block {
             let block = found.end.number();
             tracing::warn!(
                 block,
-                "cannot decode a registry event: later blocks are ignored until its block is applied"
+                "cannot decode a registry event: later blocks are ignored until this block is past the follow distance"
             );
         }
         Self { at: found.end.block(), time: found.end.timestamp(), departures }

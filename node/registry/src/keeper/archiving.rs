@@ -59,6 +59,6 @@ fn of_change(change: &Change) -> Option<Fact> {
 /// No duty depends on the archive, so its failures stop nothing.
 pub(crate) fn tell(result: Result<(), CheckpointError>) {
     if let Err(error) = result {
-        tracing::warn!(%error, "checkpoints cannot be kept: check the disk of the data directory");
+        tracing::warn!(%error, "cannot store registry checkpoints: check the data directory's disk");
     }
 }

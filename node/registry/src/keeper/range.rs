@@ -61,7 +61,7 @@ pub(crate) enum KeeperError {
     #[error("cannot record or cancel exit requests: {0}")]
     Exits(ArmFailed),
     #[error(
-        "block {end} was to be applied after block {cursor}: this is a bug, please report it with the log"
+        "registry blocks out of order: block {end} is not after the last applied block {cursor}. This is a bug, please report it with the log"
     )]
     NotAfter { end: u64, cursor: u64 },
 }

@@ -30,7 +30,7 @@ pub enum SnapshotError {
         reason: String,
     },
     /// Nothing was read yet.
-    #[error("this registry has not read any block yet")]
+    #[error("the registry has not synced any blocks yet")]
     Empty,
     /// The block is out of reach.
     #[error("block {wanted} is out of range: the data directory covers blocks {oldest} to {newest}")]

@@ -183,7 +183,7 @@ pub enum ChainError {
     },
     /// A plain transfer, or a call that reverted, was mined with the nonce.
     #[error(
-        "transaction {hash} was replaced by {by}, which did not make the call: run the command again if you still want the call"
+        "transaction {hash} was replaced by {by}, so the contract call was not executed: run the command again to retry it"
     )]
     Cancelled {
         /// The transaction.
@@ -221,7 +221,7 @@ pub enum ChainError {
     NothingToReplace(Address),
     /// Replacing the first pending transaction would let the others through.
     #[error(
-        "{account} has {count} pending transactions, and replacing the first would let the others through: cancel them in the wallet that sent them"
+        "{account} has {count} pending transactions, and replacing the first would allow the others to be mined: cancel them in the wallet that sent them"
     )]
     SeveralPending {
         /// The signing account.
@@ -273,7 +273,7 @@ pub enum ChainError {
     RequestFeeRose(Money),
     /// The chain is from before Prague, or the client does not have its state.
     #[error(
-        "no request system contract at {0}: the chain has not activated Prague, or the execution client is not synced"
+        "no system contract for withdrawal or consolidation requests at {0}: the chain has not activated Prague, or the execution client is not synced"
     )]
     NoSystemContract(Address),
     /// An earlier transaction of the account is in no block yet.

@@ -66,7 +66,7 @@ impl JournalDb {
             }
         };
         if let Err(error) = take_back_archive(folder) {
-            tracing::warn!(%error, "older duty records may be left in {ASIDE}");
+            tracing::warn!(%error, "cannot move the archived duty records back from {ASIDE}");
         }
         Ok(db)
     }

@@ -79,7 +79,7 @@ function claimFresh(net, looks) {
   const isDefault = (/** @type {number} */ limit) => limit <= epochSeconds && limit >= epochSeconds - (FOLLOW_DISTANCE * net.slotMillis) / 1000;
   const bad = new Set([...unknown, ...ages.filter((age) => age.is_too_old || !isDefault(age.limit_seconds))].map(({ slot }) => slot));
   net.report.check(
-    "no operator's registry is ever too old, by the default limit of an epoch",
+    "no operator's registry is ever stale, by the default limit of an epoch",
     ages.length > 0 && bad.size === 0,
     `at most ${Math.max(...ages.map(({ seconds }) => seconds ?? 0))} s of ${epochSeconds} s; not so in ${bad.size} of ${looks.length} slots${examples([...bad])}`,
   );

@@ -30,7 +30,7 @@ const LIMITS = { blocks: 0.9, laden: 0.75, bids: 0.75, votes: 0.98 };
 const AT_LEAST = 3;
 
 /**
- * Capstan has three quarters of the stake. The helper's blocks get the chain going again if the operators' registry is too old at genesis, but
+ * Capstan has three quarters of the stake. The helper's blocks get the chain going again if the operators' registry is stale at genesis, but
  * its votes justify nothing.
  * @satisfies {Plan}
  */

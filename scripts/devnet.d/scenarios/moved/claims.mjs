@@ -94,7 +94,7 @@ export function judgeLostClient(net, seen, { moved, cut }) {
   claimPause(net, seen, cut);
   claimNotReady(net, cut);
   const ages = cut.statuses.map((status) => status?.safety?.registry);
-  net.report.check("and that the registry is too old", ages.every((age) => age?.is_too_old === true), ages.map((age) => `${age?.seconds ?? "?"} s of ${age?.limit_seconds ?? "?"}`).join(", "));
+  net.report.check("and that the registry is stale", ages.every((age) => age?.is_too_old === true), ages.map((age) => `${age?.seconds ?? "?"} s of ${age?.limit_seconds ?? "?"}`).join(", "));
   const isPaused = pauseOf(net, cut);
   const rows = cut.side.operators.flatMap((operator) => [...valueAt(net.ledgers, operator).values()]).filter((row) => row.role === "attester" && isPaused(row));
   const lost = lostRows(rows, TOO_OLD);

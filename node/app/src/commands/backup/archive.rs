@@ -124,7 +124,10 @@ impl Archive {
 
     fn verify(&mut self) -> anyhow::Result<()> {
         const PACK: &str = "`tar -cf backup.tar -C DIR .`";
-        ensure!(!self.file.metadata()?.is_dir(), "found a directory: repack an extracted backup with {PACK}");
+        ensure!(
+            !self.file.metadata()?.is_dir(),
+            "expected a tar file, found a directory: repack an extracted backup with {PACK}"
+        );
         let mut start = Vec::new();
         (&self.file).take(16).read_to_end(&mut start)?;
         if let Some(packer) = common::text::packer(&start) {

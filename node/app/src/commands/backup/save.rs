@@ -168,7 +168,7 @@ fn mismatch(
             "is not the database in which the shares were activated".to_owned()
         }
         Some((_, found)) if found < bound.generation => format!(
-            "is older (commit {}) than the database in which the shares were activated (commit {})",
+            "is an outdated copy (revision {}, but the shares were activated at revision {})",
             found.0, bound.generation.0
         ),
         Some(_) => return None,

@@ -100,7 +100,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     };
     if args.validators.is_some_and(|given| given != count) {
         return Err(usage(format!(
-            "--deposit-data contains {}: omit --validators",
+            "--validators does not match --deposit-data, which contains {}: omit --validators",
             plural(count, "new validator")
         )));
     }

@@ -107,7 +107,7 @@ async fn finish(
     let validators = made.iter().map(item).collect();
     if terms.is_partial() {
         out.note(
-            "note: these partial deposits do not activate a validator; sign the other step with `capstan dkg resign --partial \
+            "note: these partial deposits do not activate a validator; sign the remaining deposit with `capstan dkg resign --partial \
              --amount ...`. Register the key shares from only one of the two ceremonies, and keep those shares",
         );
     }

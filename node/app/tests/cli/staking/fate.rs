@@ -79,8 +79,13 @@ fn a_replacement_is_named_with_what_it_did() {
             "a different call that may have had the same effect",
             4,
         ),
-        (|new| (new["to"], new["data"]) = (json!(OWNER), json!("0x")), 1, "which did not make the call", 4),
-        (|new| new["data"] = json!("0x12345678"), 1, "which did not make the call", 4),
+        (
+            |new| (new["to"], new["data"]) = (json!(OWNER), json!("0x")),
+            1,
+            "so the contract call was not executed",
+            4,
+        ),
+        (|new| new["data"] = json!("0x12345678"), 1, "so the contract call was not executed", 4),
     ];
     for (change, code, words, paid) in cases {
         let run = Waiting::start(&chain, DEPOSIT);

@@ -195,7 +195,7 @@ fn the_fee_is_bounded_and_never_paid_to_an_empty_address() {
 
     layers.take(WITHDRAWALS);
     chain.rpc.call("anvil_setCode", &json!([WITHDRAWALS, "0x"]));
-    chain.refused(&exit(0, ""), "no request system contract");
+    chain.refused(&exit(0, ""), "no system contract for withdrawal or consolidation requests");
 }
 
 #[test]

@@ -172,7 +172,7 @@ fn imported(target: u64) -> Place {
 #[test]
 fn an_import_of_the_future_is_refused_at_the_first_start() {
     let (code, said) = ended(&imported(node::epoch_in(86_400)));
-    assert!(code == 2 && said.contains("would block its shares from signing"), "{said}");
+    assert!(code == 2 && said.contains("is dated in the future, so its shares could not sign"), "{said}");
 }
 
 #[test]

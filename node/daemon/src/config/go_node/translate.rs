@@ -57,7 +57,7 @@ pub fn settings(go: &mut GoSettings) -> anyhow::Result<Table> {
     for (name, key, convert) in SETTINGS {
         let Some(value) = go.take(name) else { continue };
         let value = convert(&value)
-            .ok_or_else(|| usage(format!("the value of {} cannot be used for {key}: correct it", name.0)))?;
+            .ok_or_else(|| usage(format!("the value of {} is not valid for {key}: correct it", name.0)))?;
         // The Go node takes 0 for "not set".
         if value != Value::Integer(0) {
             set(&mut config, key, value);

@@ -119,7 +119,7 @@ impl DepositProof {
 
 /// Another number of roots than a deposit proof has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a deposit proof has 33 roots, got {0}")]
+#[error("invalid deposit proof: expected 33 roots, got {0}")]
 pub struct DepositProofLen(pub usize);
 
 impl TryFrom<Vec<Root>> for DepositProof {
