@@ -21,10 +21,10 @@ pub enum Refusal {
     #[error("a justification is not a signed QBFT message")]
     JustificationUndecodable,
     /// A justification that should be a prepare is of another type.
-    #[error("a prepare was expected")]
+    #[error("wrong message type in a justification: expected PREPARE")]
     NotPrepare,
     /// A justification that should be a round change is of another type.
-    #[error("a round change was expected")]
+    #[error("wrong message type in a justification: expected ROUND-CHANGE")]
     NotRoundChange,
     /// A round change claims to have prepared in a round above its own.
     #[error("the prepared round is above the round of the round change")]

@@ -42,7 +42,7 @@ pub enum StandbyError {
     NoGroup,
     /// etcd is behind this machine's history.
     #[error(
-        "etcd is missing standby group state that a machine has already seen: check standby.etcd_urls. If the group was dissolved or \
+        "the standby group's state in etcd is gone or was rolled back: check standby.etcd_urls. If the group was dissolved or \
          etcd lost data, stop every machine and run `capstan standby dissolve --force` on the machine that should continue"
     )]
     Lost,

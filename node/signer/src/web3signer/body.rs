@@ -5,8 +5,8 @@ use types::{BeaconFork, ChainRules, Slot};
 use vault::{Message, Object};
 
 /// What a node with web3signer never signs, and what follows from that.
-pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, because it needs the whole payload: this operator signs the block, and a locally built \
- payload needs a quorum of the other operators. `capstan signer` signs both";
+pub(super) const NO_ENVELOPE: &str = "web3signer cannot sign payload envelopes, since it requires the whole payload. This operator still signs blocks, \
+    but envelopes must reach their quorum without it. To sign envelopes too, use `capstan signer`";
 
 /// The request for a message, or why the API has none.
 pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'static str> {

@@ -45,7 +45,7 @@ impl Gloas {
         let Ok(body) = body(&Message::Object(slot, Object::PayloadAttestation(data)), chain) else { return };
         let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
             Ok(Reply::Signed(_) | Reply::NoKey) => {
-                tracing::info!("web3signer supports Gloas. {NO_ENVELOPE}");
+                tracing::info!("web3signer supports Gloas, with one exception: {NO_ENVELOPE}");
                 *self.lock() = State::Signs;
                 return;
             }
