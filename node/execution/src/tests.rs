@@ -106,7 +106,7 @@ async fn its_pruning_is_found_and_its_flags_are_named(habits: Habits) {
         backend.script().is_syncing = true;
         assert!(client.advice_on_history().await.contains("still syncing"));
         backend.script().is_syncing = false;
-        assert!(client.advice_on_history().await.to_lowercase().contains(&format!("{} anew", habits.name)));
+        assert!(client.advice_on_history().await.to_lowercase().contains(&format!("resync {}", habits.name)));
     }
 }
 

@@ -146,7 +146,7 @@ async fn a_node_that_changes_its_chain_while_running_is_left_out() {
     // The verdict on the first of these is there when the second is asked.
     node.wait_for(PATH_GENESIS, asked + 2).await;
     let error = nodes.finality().await.unwrap_err().to_string();
-    assert!(error.contains("the genesis time was 1795158883 and is 1"), "{error}");
+    assert!(error.contains("the genesis time was 1795158883 and is now 1."), "{error}");
 }
 
 #[tokio::test]

@@ -143,7 +143,10 @@ async fn a_block_whose_payload_and_bid_do_not_fit_is_not_believed() {
         (Answer::SszWith(BARE_SSZ.to_vec(), BARE), "from different builders"),
         (Answer::SszWith(BLOCK_SSZ.to_vec(), &WITH_PAYLOAD[..1]), "Eth-Execution-Payload-Included"),
         (Answer::SszWith(BLOCK_SSZ.to_vec(), &WITH_PAYLOAD[1..]), "Eth-Consensus-Version"),
-        (Answer::Json(200, BLOCK_JSON.replace("\"version\":\"gloas\"", "\"version\":\"fulu\"")), "of fulu"),
+        (
+            Answer::Json(200, BLOCK_JSON.replace("\"version\":\"gloas\"", "\"version\":\"fulu\"")),
+            "got a fulu block",
+        ),
         (Answer::Json(200, BLOCK_JSON.replacen("\"slot\":\"17\"", "\"slot\":\"18\"", 1)), "for slot 18"),
     ] {
         node.on(PATH_BLOCK, answer);

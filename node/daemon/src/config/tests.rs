@@ -255,6 +255,7 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),
         variable("CAPSTAN__METRICS__PORT", "15000"),
         variable("CAPSTAN__API__TOKEN_FILE", "token"),
+        variable("CAPSTAN__TRACES__HEADERS_FILE", "headers.txt"),
         variable("CAPSTAN__EVENTS__SUBSCRIBERS_FILE", "subscribers.toml"),
         variable("CAPSTAN__STANDBY__NAME", "one"),
         variable("CAPSTAN__STANDBY__ETCD_URLS", "https://127.0.0.1:2379"),

@@ -25,7 +25,7 @@ attestation of validator 7 (operators 1, 2, 3 and 4; this node is operator 2): F
       0.850 s  accepted the proposal of operator 1 (round 1)
       0.853 s  sent its prepare
   what to do
-    Contact the operators that are named as missing or late. If this node's own messages were late, look at its clock and at its beacon node.
+    Contact the operators listed as missing or late. If this node's messages were late, check its clock and its beacon node.
 
 attestation of validator 6 (operators 1, 2, 3 and 4; this node is operator 2): submitted 0.960 s into the slot
   Not seen in a block so far; the node checks blocks for one epoch, while it is running.

@@ -53,7 +53,7 @@ fn a_builder_that_could_not_be_asked_is_refused_without_its_values() {
         ("[{ url = 'https://a.example', public_keys = ['0x01'] }]", "96 hex digits"),
         ("[{ url = 'https://a.example', min_bid_gwei = -1 }]", "whole numbers"),
         ("[{ url = 'https://a.example', min_bid = 1 }]", "unknown key"),
-        ("['https://a.example', { url = 'https://a.example' }]", "[1] cannot be used: an earlier one"),
+        ("['https://a.example', { url = 'https://a.example' }]", "[1] cannot be used: duplicate builder"),
         (&format!("{nine:?}"), "at most 8"),
         ("['https://a.example']\nbuilder = false", "needs proposals.builder = true"),
     ] {

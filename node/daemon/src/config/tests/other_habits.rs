@@ -140,7 +140,7 @@ fn the_go_nodes_files_and_names_lead_to_ours() {
     ];
     let environment = environment.map(|(name, value)| variable(name, value)).to_vec();
     let told = problems(&Layers { environment: environment.clone(), ..Layers::default() });
-    assert!(told.contains("BEACON_NODE_ADDR is not read") && !told.contains("secret"), "{told}");
+    assert!(told.contains("BEACON_NODE_ADDR is ignored") && !told.contains("secret"), "{told}");
     let layers = Layers { environment, ..layers(folder.path(), FILE) };
     let warnings = layers.warnings(&load(&layers).unwrap());
     let named: Vec<_> = warnings.iter().map(|line| line.rsplit(' ').next().unwrap()).collect();
