@@ -230,7 +230,7 @@ impl Asked {
             let gone = self.keys.keys().filter(|id| !messages.contains_key(id));
             let mut failure = Failure::default();
             gone.for_each(|id| {
-                failure.blame(*id, Fault::Silent("dropped out during the ceremony".to_owned()))
+                failure.blame(*id, Fault::Silent("dropped out during the ceremony".to_owned()));
             });
             return Err(failure);
         }

@@ -196,7 +196,7 @@ pub async fn run(args: &OperatorsArgs, out: Output) -> anyhow::Result<()> {
     let mut list = OperatorList::of(&registry, &args.listener, &matching(args, &registry).await?).await?;
     if args.heard || args.min_participation.is_some() {
         list.unknown_because().iter().for_each(|why| {
-            out.note(format_args!("warning: operators with unknown participation are omitted: {why}"))
+            out.note(format_args!("warning: operators with unknown participation are omitted: {why}"));
         });
     }
     list.operators.retain(|ListedOperator { activity, .. }| {

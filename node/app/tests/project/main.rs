@@ -1,6 +1,6 @@
 //! The structure of the crates, and the handbook against the code.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![allow(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
 mod edges;
 mod features;

@@ -143,7 +143,7 @@ async fn all_nodes_in_step_are_asked_at_once_and_without_a_wait_the_first_block_
 }
 
 /// The recorded blinded block, with these fields beside it.
-fn builders(fields: serde_json::Value) -> Answer {
+fn builders(fields: &serde_json::Value) -> Answer {
     let mut body: serde_json::Value = serde_json::from_str(BLINDED_JSON).unwrap();
     body["execution_payload_source"] = "builder".into();
     body["consensus_block_value"] = "34".into();
@@ -159,7 +159,7 @@ async fn the_block_that_pays_most_is_taken_and_each_node_builds_one() {
     for (round, (value, winner)) in
         [("13", &relayed), ("11", &plain), ("a lot", &relayed)].into_iter().enumerate()
     {
-        relayed.on(PATH, builders(serde_json::json!({ "execution_payload_value": value })));
+        relayed.on(PATH, builders(&serde_json::json!({ "execution_payload_value": value })));
         let best = nodes.produce_block(&patiently()).await.unwrap();
         assert_eq!(
             (best.node.as_str(), best.proposal.is_blinded()),
@@ -171,7 +171,7 @@ async fn the_block_that_pays_most_is_taken_and_each_node_builds_one() {
         assert_eq!(offers, [(false, Some(12), Some(34)), (true, value.parse().ok(), Some(34))]);
         assert_eq!([plain.seen(PATH).len(), relayed.seen(PATH).len()], [round + 1; 2]);
     }
-    relayed.on(PATH, builders(serde_json::json!({ "execution_payload_source": "engine" })));
+    relayed.on(PATH, builders(&serde_json::json!({ "execution_payload_source": "engine" })));
     let offers = nodes.produce_block(&patiently()).await.unwrap().offers;
     assert!(offers.iter().all(|offer| !offer.is_builders), "it has blinded its own payload");
 }
@@ -180,7 +180,7 @@ async fn the_block_that_pays_most_is_taken_and_each_node_builds_one() {
 async fn a_block_for_another_recipient_is_passed_over_and_all_nodes_are_told_again() {
     let (plain, relayed) = (FakeNode::start().await, FakeNode::start().await);
     plain.on(PATH, full());
-    relayed.on(PATH, builders(serde_json::json!({ "execution_payload_value": "1" })));
+    relayed.on(PATH, builders(&serde_json::json!({ "execution_payload_value": "1" })));
     let nodes = connect(&[&plain, &relayed]).await;
     let uninformed = nodes.uninformed();
     let before = *uninformed.borrow();

@@ -114,13 +114,12 @@ fn headers_are_read_in_both_spellings_and_a_bad_line_is_named_by_its_number() {
 }
 
 /// A receiver that answers with these codes, and then takes everything. It tells of each request how many traces it had.
-async fn receiver(codes: &[u16]) -> (String, mpsc::UnboundedReceiver<usize>) {
-    let (codes, (tell, told)) =
-        (Arc::new(Mutex::new(VecDeque::from(codes.to_vec()))), mpsc::unbounded_channel());
+async fn receiver(codes: &[u16]) -> (String, mpsc::Receiver<usize>) {
+    let (codes, (tell, told)) = (Arc::new(Mutex::new(VecDeque::from(codes.to_vec()))), mpsc::channel(16));
     let answer = move |headers: HeaderMap, body: Bytes| async move {
         assert_eq!(headers["content-type"], "application/x-protobuf");
         let spans = spans_of(ExportTraceServiceRequest::decode(body).unwrap());
-        tell.send(spans.into_iter().map(|span| span.trace_id).collect::<BTreeSet<_>>().len()).unwrap();
+        tell.try_send(spans.into_iter().map(|span| span.trace_id).collect::<BTreeSet<_>>().len()).unwrap();
         StatusCode::from_u16(codes.lock().unwrap().pop_front().unwrap_or(200)).unwrap()
     };
     (serve(axum::Router::new().route("/v1/traces", axum::routing::post(answer))).await, told)

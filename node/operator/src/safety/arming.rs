@@ -101,7 +101,7 @@ impl Armory {
                 match tokio::task::spawn_blocking(move || armory.look()).await {
                     Ok(Err(error)) if !error.may_pass() => return error,
                     Ok(Err(error)) => {
-                        tracing::debug!(%error, "the slashing protection database is still failing")
+                        tracing::debug!(%error, "the slashing protection database is still failing");
                     }
                     Ok(Ok(())) | Err(_) => {}
                 }

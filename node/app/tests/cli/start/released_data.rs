@@ -146,9 +146,12 @@ fn opens_whole_though_killed(commit: &str) {
     let files = || fs::read_dir(data.join("journal/duties")).map_or(0, Iterator::count);
     let mut killed_at = Vec::new();
     for _ in 0..3 {
-        let (before, node, began) = (files(), start(&place, &beacon), Instant::now());
+        let (before, mut node, began) = (files(), start(&place, &beacon), Instant::now());
         while files() == before {
-            assert!(began.elapsed() < PATIENCE, "no duty is moved");
+            if began.elapsed() > PATIENCE / 2 || node.process.0.try_wait().unwrap().is_some() {
+                let _ended = node.process.0.kill();
+                node.until("a duty that was moved");
+            }
             std::thread::sleep(Duration::from_millis(1));
         }
         kill(node);
@@ -208,7 +211,10 @@ fn a_released_backup_is_restored_whole() {
     untar(&place.path("released/backup.tar"), &parts);
     fs::remove_dir_all(&data).unwrap();
     place.json(&["restore", "released/backup.tar", "--config", CONFIG]);
-    assert_whole("backup registry", &sled_rows(&parts.join("registry")), &registry_rows(&data));
+    let mut registry = sled_rows(&parts.join("registry"));
+    // A restore makes a new slashing protection database, which the registry is bound to at the next start.
+    registry.remove(&("binding".to_owned(), b"history".to_vec())).unwrap();
+    assert_whole("backup registry", &registry, &registry_rows(&data));
     assert_whole("backup journal", &sled_rows(&parts.join("journal")), &journal_rows(&data));
     let saved: Value = serde_json::from_slice(&fs::read(parts.join("history.json")).unwrap()).unwrap();
     let shown = place.json(&["history", "show", "--config", CONFIG]);
@@ -224,12 +230,13 @@ fn a_released_backup_is_restored_whole() {
 
 #[test]
 #[ignore = "needs CAPSTAN_RELEASED_DATA"]
-fn a_released_snapshot_has_the_digest_of_its_registry() {
+fn a_released_snapshot_is_restored_whole() {
     let place = unpacked("b42f238f");
-    let digest = || place.json(&["registry", "digest", "--config", CONFIG]);
-    let before = digest();
-    fs::remove_dir_all(place.path(DATA)).unwrap();
+    let data = place.path(DATA);
+    // The snapshot is some blocks older than the directory, and no contract event lies between them.
+    let mut state = sled_rows(&data.join("registry"));
+    state.retain(|(table, _), _| ["operators", "owners", "validators"].contains(&table.as_str()));
+    fs::remove_dir_all(&data).unwrap();
     place.json(&["registry", "restore", "released/registry.snapshot", "--config", CONFIG]);
-    let after = digest();
-    assert_eq!((&after["digest"], &after["validators"]), (&before["digest"], &json!(96)));
+    assert_whole("snapshot", &state, &registry_rows(&data));
 }
