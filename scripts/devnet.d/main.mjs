@@ -18,7 +18,7 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
                 --short: the quick version
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies statuses ceremony empty-slots
-                bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards traces peers dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
+                bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards peers traces dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
                 --all-duties, instead of names: the scenarios in the first row; --part NAME (may be repeated) or --slow selects among them
   status        print the status table; --json for programs, --watch to keep it updated
