@@ -211,6 +211,6 @@ test("votes that are missing are told with their heads and what was aggregated",
   const traffic = new Map([[1, trafficOf(aggregateBy(1, { slot: 9, root: "0xbb" }), aggregateBy(2, { slot: 9, root: "0xbb" }, { status: null }))]]);
   assert.equal(
     describeSlot({ heard, traffic }, new Set([1, 2]), 9),
-    "slot 9: 2 votes of clusters and 0 others for head 0xaa, aggregates none; 0 votes of clusters and 1 others for head 0xbb, aggregates 200 no answer",
+    "slot 9: 2 attestations of clusters and 0 others for head 0xaa, aggregates none; 0 attestations of clusters and 1 others for head 0xbb, aggregates 200 no answer",
   );
 });
