@@ -57,10 +57,6 @@ function needsVectors() {
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
 }
 
-function needsReleasedData() {
-  if (!process.env.CAPSTAN_RELEASED_DATA) throw new Error("CAPSTAN_RELEASED_DATA does not name the data directories of earlier releases (an absolute path)");
-}
-
 /** The benchmarks that the head of `scripts/bench` lists. */
 export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +scripts\/bench ([a-z][a-z0-9-]*)/gm)].map(([, name]) => name))];
 
@@ -100,12 +96,6 @@ export async function allSteps(dir) {
     check("slow", "slow"),
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
     { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
-    {
-      name: "released-data",
-      command: ["cargo", "test", "--locked", "-p", "app", "-p", "feature-set", "--test", "cli", "released_data", "--", "--ignored", "--nocapture"],
-      needs: needsReleasedData,
-      closing: /^test result: /,
-    },
     { name: "properties", command: ["scripts/properties"] },
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },

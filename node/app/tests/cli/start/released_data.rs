@@ -1,7 +1,7 @@
 //! Whole data directories that earlier releases wrote, against their rows as the bare storage engines read them.
 //!
 //! They are too large for the repository, which has small ones in `migrations`. `CAPSTAN_RELEASED_DATA` names a directory with
-//! `COMMIT/data-folder.tar.xz` of each release: `cargo test -p app -p feature-set --test cli released_data -- --ignored`.
+//! `COMMIT/data-folder.tar.xz` of each release. Without them these tests fail; `scripts/test` leaves them out then, and says so.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -35,8 +35,11 @@ fn untar(archive: &Path, into: &Path) {
 }
 
 fn unpacked(commit: &str) -> Place {
-    let (place, all) = (place(nowhere()), std::env::var("CAPSTAN_RELEASED_DATA").unwrap());
-    untar(&Path::new(&all).join(commit).join("data-folder.tar.xz"), &place.path(""));
+    let beside = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../shared/released");
+    let all = std::env::var("CAPSTAN_RELEASED_DATA").unwrap_or_else(|_| beside.to_owned());
+    let (place, archive) = (place(nowhere()), Path::new(&all).join(commit).join("data-folder.tar.xz"));
+    assert!(archive.exists(), "no data of release {commit}: set CAPSTAN_RELEASED_DATA to an absolute path");
+    untar(&archive, &place.path(""));
     // The first release's configuration looks for it there.
     fs::copy(place.path("released/network.toml"), place.path("network.toml")).unwrap();
     place
@@ -192,19 +195,16 @@ fn opens_whole_though_killed(commit: &str) {
 }
 
 #[test]
-#[ignore = "needs CAPSTAN_RELEASED_DATA"]
 fn the_first_release_opens_whole() {
     opens_whole_though_killed("7183740");
 }
 
 #[test]
-#[ignore = "needs CAPSTAN_RELEASED_DATA"]
 fn the_second_release_opens_whole() {
     opens_whole_though_killed("b42f238f");
 }
 
 #[test]
-#[ignore = "needs CAPSTAN_RELEASED_DATA"]
 fn a_released_backup_is_restored_whole() {
     let place = unpacked("b42f238f");
     let (parts, data) = (place.path("parts"), place.path(DATA));
@@ -229,7 +229,6 @@ fn a_released_backup_is_restored_whole() {
 }
 
 #[test]
-#[ignore = "needs CAPSTAN_RELEASED_DATA"]
 fn a_released_snapshot_is_restored_whole() {
     let place = unpacked("b42f238f");
     let data = place.path(DATA);
