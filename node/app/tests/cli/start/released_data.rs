@@ -153,7 +153,8 @@ fn opens_whole_though_killed(commit: &str) {
         while files() == before {
             if began.elapsed() > PATIENCE / 2 || node.process.0.try_wait().unwrap().is_some() {
                 let _ended = node.process.0.kill();
-                node.until("a duty that was moved");
+                let log = std::io::read_to_string(&mut node.lines).unwrap();
+                panic!("no duty is moved: {log}");
             }
             std::thread::sleep(Duration::from_millis(1));
         }
