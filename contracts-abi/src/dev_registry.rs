@@ -24,7 +24,7 @@ pub fn runtime_bytecode() -> Result<Vec<u8>, ArtifactError> {
 /// The committed artifact cannot be read.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "contracts-abi/solidity/artifact/DevRegistry.json is damaged: run `npm run compile` in contracts-abi/solidity"
+    "contracts-abi/solidity/artifact/DevRegistry.json is corrupt: run `npm run compile` in contracts-abi/solidity"
 )]
 pub struct ArtifactError(#[from] serde_json::Error);
 

@@ -15,13 +15,22 @@ pub enum DatabaseFile {
 }
 
 impl DatabaseFile {
-    /// Name of the file inside the data folder, in messages and in the file's own head record.
+    /// Name of the file inside the data directory, in log fields and in the file's own head record.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Registry => "registry",
             Self::History => "history",
             Self::Journal => "journal",
+        }
+    }
+
+    /// The words before "database" in messages. File names and log fields use [`Self::name`], as `Display` does.
+    #[must_use]
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::History => "slashing protection",
+            Self::Registry | Self::Journal => self.name(),
         }
     }
 }

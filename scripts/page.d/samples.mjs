@@ -78,7 +78,7 @@ const validator = (id, changes = {}) => ({
   index: 1_200_000 + id,
   committee_id: hex(id % 60),
   state: "ready",
-  because: "it is active and its share can sign",
+  because: "the validator is active and its share can sign",
   ...changes,
 });
 
@@ -218,7 +218,7 @@ const large = () => healthy(3000);
 /** @returns {Sample} */
 function trouble() {
   const unusable = { state: "share_unusable", because: "the share in the registration is encrypted for another key" };
-  const liquidated = { state: "liquidated", because: "its cluster is liquidated; the owner must reactivate it with a deposit" };
+  const liquidated = { state: "liquidated", because: "the cluster is liquidated; the owner must reactivate it with a deposit" };
   const validators = times(600, (id) => validator(id, id % 150 === 5 ? unusable : id % 100 === 7 ? liquidated : {}));
   const committees = times(12, (id) => committee(id, { size: id % 9 ? 4 : 7, validators: 50, down: [109, 110], slow: 117 }));
   const bad = [

@@ -30,7 +30,7 @@ const MAX_REFUSAL: usize = 1_000;
 #[derive(Debug, thiserror::Error)]
 #[expect(missing_docs, reason = "the messages say what the fields are")]
 pub enum Error {
-    #[error("no node answers at {node}: {why}")]
+    #[error("no response from the node at {node}: {why}")]
     Unreachable { node: String, why: String },
     #[error("{node} returned {code}: {why}")]
     Refused { node: String, code: reqwest::StatusCode, why: String },

@@ -260,13 +260,16 @@ impl Handler {
         let key = made.shares.data.public_key;
         if self.folders.fetch_add(1, Ordering::Relaxed) >= MAX_FOLDERS {
             self.folders.fetch_sub(1, Ordering::Relaxed);
-            tracing::warn!(validator = %key, folder = %self.results.display(), "ceremony files not saved: limit of {MAX_FOLDERS} directories reached, move some away");
+            tracing::warn!(
+                validator = %key, folder = %self.results.display(),
+                "ceremony files not saved: limit of {MAX_FOLDERS} directories reached; archive old ones"
+            );
             return Ok(Vec::new());
         }
         let suffix = format!("--{:08x}", rand::rng().next_u32());
         match files::write(&self.results, &[made], &suffix) {
             Ok(folder) => {
-                tracing::info!(validator = %key, folder = %folder.display(), "took part in a ceremony");
+                tracing::info!(validator = %key, folder = %folder.display(), "key ceremony completed");
                 Ok(Vec::new())
             }
             Err(error) => {
@@ -284,7 +287,7 @@ fn read(results: &ResultData) -> anyhow::Result<ValidatorFiles> {
     let proofs: Vec<SignedProof> = serde_json::from_slice(&results.proofs).context(files::PROOFS)?;
     let mut shares = shares.shares;
     let Some(item) = shares.pop() else { bail!("no validator in {}", files::KEYSHARES) };
-    ensure!(shares.is_empty(), "several validators in {}", files::KEYSHARES);
+    ensure!(shares.is_empty(), "more than one validator in {}", files::KEYSHARES);
     let made = ValidatorFiles { deposit, shares: item, proofs };
     made.verify()?;
     Ok(made)

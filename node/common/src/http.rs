@@ -15,7 +15,7 @@ use crate::{Unusable, tls};
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
     /// It has more bytes than this.
-    #[error("the answer is larger than {0} bytes")]
+    #[error("response too large: over {0} bytes")]
     TooLarge(usize),
     /// The connection failed.
     #[error("{}", cause(.0))]

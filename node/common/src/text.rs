@@ -19,16 +19,16 @@ pub enum NotText {
     #[error("not UTF-8 text (first invalid byte at {0}): save the file as UTF-8")]
     Utf8(usize),
     /// Half a letter, or a binary file.
-    #[error("damaged UTF-16 text: save the file as UTF-8")]
+    #[error("invalid UTF-16 text: save the file as UTF-8")]
     Utf16,
     /// An archive, or a compressed file.
-    #[error("it is compressed with {0}: unpack it first")]
+    #[error("file is compressed with {0}: unpack it first")]
     Packed(&'static str),
     /// Not a file.
-    #[error("it is a directory: give the path of a file")]
+    #[error("expected a file, found a directory")]
     Folder,
     /// Longer than any file of its kind.
-    #[error("it is larger than the limit of {0} bytes: check that it is the right file")]
+    #[error("file too large (limit {0} bytes): check the path")]
     Long(u64),
 }
 

@@ -13,8 +13,8 @@ use crate::lock_wait::when_free;
 pub fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Path, out: impl Reporter + Copy) {
     if was_migrated {
         out.note(format_args!(
-            "note: the {} in {} was migrated to a newer schema: older versions of Capstan can no longer open it",
-            file.name(),
+            "note: the {} database in {} was migrated to a newer schema: older versions of Capstan can no longer open it",
+            file.label(),
             folder.display()
         ));
     }

@@ -197,7 +197,7 @@ pub fn execution_urls(config: &NodeConfig) -> anyhow::Result<Vec<Url>> {
     // The text is not repeated, as it may hold a password.
     let parse = |(position, text): (usize, &String)| {
         Url::parse(text)
-            .map_err(|error| usage(format!("execution.urls[{position}] is not an address: {error}")))
+            .map_err(|error| usage(format!("execution.urls[{position}] is not a valid URL: {error}")))
     };
     config.execution.urls.iter().enumerate().map(parse).collect()
 }

@@ -75,7 +75,9 @@ impl Exporter {
             }
             overflow.add(1);
             if !has_warned.swap(true, Ordering::Relaxed) {
-                tracing::warn!("traces not delivered: the queue is full, the receiver is down or too slow; duties are not affected");
+                tracing::warn!(
+                    "traces not delivered: queue full (receiver down or too slow); duties are not affected"
+                );
             }
         }));
         (log, Self { receivers, ended, batch: Vec::new(), dropped: dropped.clone() })
@@ -107,7 +109,7 @@ impl Exporter {
                 (Err(failure), false) => {
                     tracing::warn!(%failure, "traces not delivered: check traces.urls and the receiver; duties are not affected");
                 }
-                (Ok(()), true) => tracing::info!("traces are delivered again"),
+                (Ok(()), true) => tracing::info!("trace delivery resumed"),
                 (Err(_), true) | (Ok(()), false) => {}
             }
             is_failing = outcome.is_err();

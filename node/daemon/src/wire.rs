@@ -204,7 +204,7 @@ async fn start_tasks(
     let config = setup.network(fork)?;
     let stranger = setup.stranger(&config);
     let (network, events) = Network::start(config, Arc::clone(&setup.rules)).await?;
-    tracing::info!(peer_id = %network.peer_id(), enr = network.local_enr(), "listening for other operators");
+    tracing::info!(peer_id = %network.peer_id(), enr = network.local_enr(), "listening for P2P connections");
     let peer_id = network.peer_id().to_string();
     if let Some(exporter) = exporter {
         let service_name = setup.config.traces.service_name.clone();

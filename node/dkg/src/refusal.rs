@@ -20,7 +20,7 @@ pub enum Refusal {
     Kind(u64),
     /// The versions are not [compatible](crate::envelope::is_compatible).
     #[error(
-        "wrong version: remote {theirs} local {ours}; Capstan sets its own with --protocol-version or dkg.protocol_version"
+        "wrong version: remote {theirs} local {ours}; in Capstan, set the version with --protocol-version or dkg.protocol_version"
     )]
     Version {
         /// The initiator's.
@@ -41,7 +41,7 @@ pub enum Refusal {
     #[error("threshold {0} is wrong for this number of operators")]
     Threshold(u64),
     /// The request is for another chain.
-    #[error("the request is for the chain with fork version {theirs}, this operator is on {ours}")]
+    #[error("wrong network: the request has fork version {theirs}, this operator has {ours}")]
     Chain {
         /// The request's.
         theirs: ForkVersion,
@@ -70,13 +70,13 @@ pub enum Refusal {
     #[error("inconsistent proofs: their shares do not combine to the validator key")]
     ProofsDisagree,
     /// Requests of several owners at once.
-    #[error("the request mixes validators of {0} and of another owner: send one request per owner")]
+    #[error("the request has validators from multiple owners, including {0}: send one request per owner")]
     Owners(Address),
     /// The owner did not sign.
     #[error("the owner {0} did not sign this request")]
     NotTheOwner(Address),
     /// Whether the owner signed cannot be known now.
-    #[error("this operator cannot check the owner's signature: its execution client does not answer")]
+    #[error("this operator cannot check the owner's signature: its execution client is not responding")]
     NoChain,
     /// The same request again.
     #[error("duplicate ceremony id: start a new ceremony")]
@@ -85,7 +85,7 @@ pub enum Refusal {
     #[error("too many ceremonies at once: try again in a minute")]
     Full,
     /// No such ceremony.
-    #[error("no such ceremony, or it is over")]
+    #[error("unknown or finished ceremony")]
     Unknown,
     /// A message that should have come earlier, or has come before.
     #[error("ceremony message out of order: a message was repeated or skipped")]
@@ -94,7 +94,7 @@ pub enum Refusal {
     #[error("the ceremony message from operator {0} is missing")]
     Missing(OperatorId),
     /// Too few of the old operators.
-    #[error("too few old operators: {found} take part, {needed} required")]
+    #[error("too few old operators: {found} participating, {needed} required")]
     TooFew {
         /// How many do.
         found: usize,

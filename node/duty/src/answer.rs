@@ -10,7 +10,7 @@ pub enum Withheld {
     #[error("signing was refused")]
     Refused,
     /// The validator is under observation, because it may be running elsewhere too.
-    #[error("the validator is in the doppelganger check")]
+    #[error("doppelganger check in progress for this validator")]
     Doppelganger,
     /// The registry is not recent enough: the validator may have other operators by now.
     #[error("the registry is stale: contract event sync is behind")]

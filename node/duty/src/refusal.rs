@@ -31,7 +31,7 @@ pub enum Refusal {
     #[error("the message is for another validator")]
     ForeignValidator,
     /// The payload is not what the type says.
-    #[error("the payload does not decode")]
+    #[error("cannot decode the payload")]
     Undecodable,
     /// Partial signatures come from one operator.
     #[error("partial signatures with more than one signer")]
@@ -43,7 +43,7 @@ pub enum Refusal {
     #[error("the signer is not in the committee")]
     ForeignSigner,
     /// The own bundle would be larger than the network carries.
-    #[error("more partial signatures than fit one message")]
+    #[error("too many partial signatures for one message")]
     TooManySignatures,
 }
 

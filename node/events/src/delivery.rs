@@ -54,7 +54,7 @@ impl Subscriber {
             Err(EventsError::ForeignCursor(_)) => {
                 tracing::warn!(
                     subscriber = self.name,
-                    "`start` is not a cursor of this event log: starting from the oldest event"
+                    "`start` is not a valid cursor for this event log: starting from the oldest event"
                 );
                 log.locate(Start::Oldest)
             }

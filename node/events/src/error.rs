@@ -19,7 +19,7 @@ pub enum EventsError {
     )]
     ForeignCursor(Cursor),
     /// No subscriber has this name.
-    #[error("there is no subscriber {0:?} in events.subscribers_file")]
+    #[error("subscriber {0:?} not found in events.subscribers_file")]
     UnknownSubscriber(String),
     /// The thread that did the work is gone.
     #[error("the node is stopping")]

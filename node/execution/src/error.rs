@@ -23,7 +23,7 @@ const TOO_MANY_REQUESTS: u16 = 429;
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum CallError {
     /// The client answered with an error.
-    #[error("it answered with error {code}: {message}")]
+    #[error("JSON-RPC error {code}: {message}")]
     Refused {
         /// JSON-RPC error code.
         code: i32,
@@ -33,13 +33,13 @@ pub enum CallError {
         revert: Option<Vec<u8>>,
     },
     /// The client, or what stands before it, answered with an HTTP status alone.
-    #[error("it answered with HTTP status {0}")]
+    #[error("HTTP status {0}")]
     Status(u16),
     /// Too many requests in too little time.
-    #[error("it is rate limiting requests")]
+    #[error("rate limited")]
     Throttled,
     /// No answer in time.
-    #[error("it did not answer in time")]
+    #[error("request timed out")]
     Timeout,
     /// The answer cannot be understood.
     #[error("invalid response: {0}")]
@@ -101,9 +101,9 @@ impl CallError {
         {
             return match *status_code {
                 TOO_MANY_REQUESTS => Self::Throttled,
-                UNAUTHORIZED => Self::NotServed(
-                    "it answered with HTTP status 401: the login or API key is no longer accepted".to_owned(),
-                ),
+                UNAUTHORIZED => {
+                    Self::NotServed("HTTP status 401: the login or API key is no longer accepted".to_owned())
+                }
                 status => Self::Status(status),
             };
         }

@@ -40,7 +40,7 @@ pub enum ReadError {
     #[error(transparent)]
     Call(#[from] CallError),
     /// The block before the first is not in this chain any more.
-    #[error("the chain had a reorg")]
+    #[error("chain reorg detected")]
     Reorganised,
     /// Answers do not fit each other; asked again they usually do.
     #[error("{0}")]

@@ -25,7 +25,7 @@ pub(crate) fn refusal(error: &RpcError) -> Option<String> {
     if let RpcError::Call(answer) = error {
         let message = answer.message().to_lowercase();
         let is_locked = TOKEN.iter().any(|words| message.contains(words));
-        return is_locked.then(|| format!("it answered {:?}: {LOCKED}", answer.message()));
+        return is_locked.then(|| format!("error response {:?}: {LOCKED}", answer.message()));
     }
     let (status, is_handshake) = status(error)?;
     let meaning = match status {
@@ -37,7 +37,7 @@ pub(crate) fn refusal(error: &RpcError) -> Option<String> {
         404 | 405 | 501 => ABSENT,
         _ => return None,
     };
-    Some(format!("it answered with HTTP status {status}: {meaning}"))
+    Some(format!("HTTP status {status}: {meaning}"))
 }
 
 /// The HTTP status, and whether it answered the handshake of a WebSocket.

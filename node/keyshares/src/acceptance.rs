@@ -26,10 +26,10 @@ pub enum Malformed {
     #[error("unknown operator id")]
     OperatorUnknown = 4,
     /// A registration without operators.
-    #[error("the registration names no operators")]
+    #[error("the registration has no operators")]
     CommitteeEmpty = 5,
     /// More than 13 operators.
-    #[error("the registration names more than 13 operators")]
+    #[error("the registration has more than 13 operators")]
     CommitteeTooLarge = 6,
     /// Not 4, 7, 10 or 13 operators.
     #[error("the registration must have 4, 7, 10 or 13 operators")]
@@ -38,7 +38,7 @@ pub enum Malformed {
     #[error("the registration has a duplicate operator")]
     CommitteeDuplicate = 8,
     /// An operator that does not exist.
-    #[error("the registration names an operator that does not exist")]
+    #[error("the registration has an unknown operator")]
     CommitteeUnknown = 9,
     /// The shares have another length than the committee needs.
     #[error("the shares have the wrong length for this committee")]

@@ -110,7 +110,7 @@ pub enum FileError {
         path: PathBuf,
     },
     /// Not the format.
-    #[error("{} is not a keyshares file of version 1.1 or 1.2: {why}", path.display())]
+    #[error("{} is not a valid v1.1 or v1.2 keyshares file: {why}", path.display())]
     Json {
         /// Which file.
         path: PathBuf,

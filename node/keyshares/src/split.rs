@@ -20,7 +20,7 @@ pub enum SplitError {
     #[error(transparent)]
     Shamir(#[from] ShamirError),
     /// A share could not be encrypted.
-    #[error("encrypting the share of operator {operator}: {source}")]
+    #[error("cannot encrypt the share for operator {operator}: {source}")]
     Encrypt {
         /// To whom.
         operator: OperatorId,

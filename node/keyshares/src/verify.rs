@@ -53,10 +53,10 @@ pub enum VerifyError {
         nonce: u64,
     },
     /// A share public key that is none.
-    #[error("the share public key of operator {0} is not a BLS public key")]
+    #[error("invalid share public key for operator {0}: not a BLS public key")]
     ShareKey(OperatorId),
     /// The share public keys do not interpolate to the validator's key, or not all of them.
-    #[error("the shares do not belong to the validator's key")]
+    #[error("share public keys do not match the validator public key")]
     OtherKey,
 }
 

@@ -15,10 +15,12 @@ pub const MAX_TRUSTED: usize = 64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     /// It is no [`Host`].
-    #[error("it must be an IP address or a host name, without scheme or port")]
+    #[error("expected an IP address or a host name, without scheme or port")]
     Host,
     /// It is no [`TrustedPeer`].
-    #[error("write it as /ip4/203.0.113.7/tcp/13001/p2p/PEER_ID, or with /ip6/ADDRESS or /dns/NAME first")]
+    #[error(
+        "expected a multiaddress such as /ip4/203.0.113.7/tcp/13001/p2p/PEER_ID (or starting with /ip6/ADDRESS or /dns/NAME)"
+    )]
     Peer,
     /// It is a node record.
     #[error("an ENR belongs in p2p.bootnodes; run `capstan status` on that node to get its multiaddress")]

@@ -161,12 +161,12 @@ pub enum StartError {
     #[error("the network key cannot be used for encryption: {0}")]
     Noise(noise::Error),
     /// The system gives no thread for the network.
-    #[error("cannot start the network's thread: {0}; raise the limits on threads and open files")]
+    #[error("cannot start the P2P thread: {0}; raise the limits on threads and open files")]
     Thread(std::io::Error),
     /// The swarm refused its configuration.
     #[error("invalid P2P configuration: {0}")]
     Behaviour(String),
     /// The network has no such fork.
-    #[error("the network has no domain for the fork {0}; add it under [domains] of the network file")]
+    #[error("no domain type for fork {0}; add it under [domains] in the network file")]
     Fork(SsvFork),
 }

@@ -132,7 +132,7 @@ impl Discovery {
         bootnodes.retain(|enr| can_ask(&discv5, enr));
         if had_some && bootnodes.is_empty() && !record::is_temporary(&discv5.local_enr()) {
             warn!(
-                "no bootnode has an address in the IP version that this node listens on; listen on IPv4 too, or add an IPv6 node to \
+                "no bootnode matches this node's IP version; listen on IPv4 too, or add an IPv6 node to \
                  p2p.bootnodes or p2p.trusted_peers"
             );
         }

@@ -37,10 +37,10 @@ pub enum PublishError {
     #[error("no peer is subscribed to the topic")]
     NoPeers,
     /// The same bytes were published or received within the last 385 s.
-    #[error("the network has seen this message already")]
+    #[error("duplicate message: already seen on the network")]
     Duplicate,
     /// The message is larger than the network carries.
-    #[error("the message has {0} bytes, the limit is {MAX_PUBLISH_BYTES}")]
+    #[error("message too large: {0} bytes, the limit is {MAX_PUBLISH_BYTES}")]
     TooLarge(usize),
     /// The send queues of all recipients are full.
     #[error("the send queues of all peers are full")]
@@ -55,7 +55,7 @@ pub enum PublishError {
     #[error("the message could not be prepared for sending")]
     Refused,
     /// The network has been shut down.
-    #[error("the network is stopped")]
+    #[error("the P2P service has stopped")]
     Stopped,
 }
 
@@ -66,13 +66,13 @@ pub enum CommandError {
     #[error("too many topics: {0}, a node may announce at most 129")]
     TooManyTopics(usize),
     /// The topic is not of this network.
-    #[error("{0:?} is not a topic of this network")]
+    #[error("topic {0:?} does not belong to this network")]
     UnknownTopic(Topic),
     /// The network has no such fork.
-    #[error("the network file gives no domain for the fork {0}; add it under [domains]")]
+    #[error("no domain type for fork {0}; add it under [domains] in the network file")]
     UnknownFork(SsvFork),
     /// The network has been shut down.
-    #[error("the network is stopped")]
+    #[error("the P2P service has stopped")]
     Stopped,
 }
 

@@ -16,7 +16,7 @@ pub struct NetworkKey {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// Zero, or not below the order of the curve.
-    #[error("these 32 bytes are not a secp256k1 secret key; create one with `capstan network key new`")]
+    #[error("invalid network key: not a secp256k1 secret key; create one with `capstan network key new`")]
     OutOfRange,
 }
 

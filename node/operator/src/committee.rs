@@ -445,10 +445,10 @@ fn log_outcome(slot: Slot, committee: CommitteeId, effect: &Effect) {
             }
         },
         Effect::BadPartialSignature { operator, validator } => {
-            tracing::warn!(%slot, %committee, %operator, %validator, "an operator's partial signature does not verify");
+            tracing::warn!(%slot, %committee, %operator, %validator, "invalid partial signature from an operator");
         }
         Effect::Disagrees { operator, slot: SignatureSlot { validator, root } } => {
-            tracing::warn!(%slot, %committee, %operator, %validator, %root, "an operator's pre-consensus signature is for a different root than this node's");
+            tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
         }
         Effect::BeginConsensus
         | Effect::FetchView

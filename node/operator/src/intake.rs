@@ -124,7 +124,7 @@ impl Intake {
 
     /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
     fn answer(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
-        tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: telling it that this node is active, so that it exits");
+        tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
             question.answer().say(&context, &context.network, committee).await;

@@ -27,7 +27,7 @@ pub enum Refusal {
     #[error("wrong message type in a justification: expected ROUND-CHANGE")]
     NotRoundChange,
     /// A round change claims to have prepared in a round above its own.
-    #[error("the prepared round is above the round of the round change")]
+    #[error("invalid round change: the prepared round exceeds the message's round")]
     PreparedAboveRound,
     /// A proposal of a prepared value comes without a quorum of prepares.
     #[error("the proposal's prepares do not form a quorum")]

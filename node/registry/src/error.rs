@@ -22,7 +22,7 @@ pub enum RegistryError {
     },
     /// The data folder belongs to another network, chain or contract.
     #[error(
-        "this data directory belongs to the registry with {what} {found}, but the configuration says {expected}: correct the \
+        "registry mismatch: this data directory has {what} {found}, but the configuration says {expected}: correct the \
          configuration, or use another data directory"
     )]
     OtherRegistry {
@@ -46,7 +46,7 @@ pub enum RegistryError {
     OperatorKey,
     /// The signing history is another file than the one the shares were armed in.
     #[error(
-        "the slashing protection database is missing or was replaced: this is not the file in which the shares were activated. \
+        "the slashing protection database is missing or was replaced after the shares were activated. \
          Replace only `history.redb` with its newest copy. Only if there is none, and no other instance of this operator is \
          running, move the directory `registry` away as well: \
          every share is then reactivated at the current epoch"
@@ -69,7 +69,7 @@ pub enum RegistryError {
     Arm(ArmFailed),
     /// The execution client serves another chain.
     #[error(
-        "the execution client {url} serves chain {found}, this network is on chain {expected}: check `execution.urls` and \
+        "the execution client {url} is on chain {found}, expected chain {expected}: check `execution.urls` and \
          the network"
     )]
     OtherChain {
@@ -82,7 +82,7 @@ pub enum RegistryError {
     },
     /// There is no contract where it should be.
     #[error(
-        "there is no contract at {contract} on the chain of {url}: check `contract` in the network file, and that the client is on the \
+        "no contract at {contract} on execution client {url}: check `contract` in the network file, and that the client is on the \
          right chain"
     )]
     NoContract {

@@ -342,7 +342,7 @@ impl Keeper {
         let Some(why) = self.state.shares.get(&validator).and_then(|row| row.fault) else { return };
         tracing::warn!(
             %validator, %why,
-            "this operator's share of the validator cannot be used: its owner must remove it and register it again with new key shares"
+            "this operator's share of the validator cannot be used: the owner must remove the validator and register it again with new key shares"
         );
     }
 

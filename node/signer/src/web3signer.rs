@@ -196,7 +196,7 @@ impl Web3Signer {
         }
         // A failure with one share holds up neither the others nor any duty.
         let report = |Signer { validator, share }: Signer, what: &str, error: &SignerError| {
-            tracing::error!(%validator, %share, "web3signer did not {what} this share: {error}");
+            tracing::error!(%validator, %share, "web3signer failed to {what} a share: {error}");
         };
         if let Some((share, marks)) = self.shares.missing(1).pop() {
             let outcome = self.import(&share, marks).await;

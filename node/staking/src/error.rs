@@ -35,7 +35,7 @@ pub enum Error {
     /// The contract would revert; the message has its names for the reasons.
     #[error("{0}")]
     WouldRevert(String),
-    #[error("approving the SSV tokens")]
+    #[error("SSV token approval failed")]
     Approval(#[source] ChainError),
     /// The batches before this one are done.
     #[error("stopped at batch {batch} of {batches}; run the same command again to resume")]

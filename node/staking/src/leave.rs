@@ -103,7 +103,10 @@ impl Staking {
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
         if work == Work::Exit {
             for ids in clusters.keys().filter(|ids| !history.cluster(ids).cluster.active) {
-                registry.out.note(format_args!("warning: the cluster of operators {} is liquidated, so its operators may not sign: reactivate it first", listed(ids)));
+                registry.out.note(format_args!(
+                    "warning: cluster {} is liquidated, so its operators might not sign: reactivate it first",
+                    listed(ids)
+                ));
             }
             caller.confirm(&format!(
                 "an exit cannot be undone: {} will never validate again",

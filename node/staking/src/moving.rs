@@ -240,7 +240,7 @@ impl<'a> Mover<'a> {
         let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true };
         moved.removed = Some(self.staking.leave_as(leaving, named, self.signing.clone()).await?);
         self.registry.out.note(format_args!(
-            "a cluster that has no validators left keeps its balance until `capstan cluster withdraw --all`"
+            "an empty cluster keeps its balance until you run `capstan cluster withdraw --all`"
         ));
         Ok(self.sends())
     }

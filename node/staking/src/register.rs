@@ -250,7 +250,8 @@ fn count_in_order(
         batches.len()
     } else {
         registry.out.note(format_args!(
-            "stopping after batch {guarded}: if that batch failed, the transactions in later files would still execute, with the wrong owner nonces. Pass --trust-order to write them anyway"
+            "stopping after batch {guarded}: if it fails, later batches would still execute with the wrong owner nonces. \
+             Pass --trust-order to write their files anyway"
         ));
         guarded
     }
@@ -294,7 +295,7 @@ async fn deposits(
                 "cluster {cluster}: depositing a further {deposit}, since its balance does not cover the remaining validators"
             ));
         } else if !deposit.units.is_zero() {
-            registry.out.note(format_args!("cluster {cluster}: a deposit of {deposit}"));
+            registry.out.note(format_args!("cluster {cluster}: depositing {deposit}"));
         }
         let obstacle = obstacle.map(str::to_owned).or_else(|| funds.shortfall(deposit.units));
         obstacles.extend(obstacle.map(|why| format!("cluster {cluster}: {why}")));

@@ -191,7 +191,7 @@ impl Election {
         if fitness == Fitness::Barred {
             self.resign(&self.report.obstacles.join("; ")).await;
         } else if own_lease.is_none() {
-            self.resign("its lease has expired").await;
+            self.resign("the etcd lease has expired").await;
         }
 
         {

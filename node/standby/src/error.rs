@@ -33,11 +33,11 @@ pub enum StandbyError {
     #[error("the certificates for etcd cannot be used: {0}")]
     Tls(String),
     /// A value in etcd is not understood.
-    #[error("etcd holds a standby group that this version cannot read ({0}): upgrade this machine")]
+    #[error("unsupported standby group format in etcd ({0}): upgrade this machine")]
     Layout(#[from] serde_json::Error),
     /// Nobody has founded the group.
     #[error(
-        "etcd holds no standby group of this operator: check standby.etcd_urls, or stop the node that signed last and run `capstan standby init` there"
+        "no standby group for this operator in etcd: check standby.etcd_urls, or stop the node that signed last and run `capstan standby init` there"
     )]
     NoGroup,
     /// etcd is behind this machine's history.
@@ -48,11 +48,12 @@ pub enum StandbyError {
     Lost,
     /// The group was founded on an older history than this one.
     #[error(
-        "this machine has signed in slot {0}, which the standby group has no record of: stop every machine, then run `capstan standby dissolve` and `capstan standby init` here"
+        "this machine signed in slot {0} outside the standby group: stop every machine, \
+         then run `capstan standby dissolve` and `capstan standby init` here"
     )]
     SignedOutside(Slot),
     /// The group is there already.
-    #[error("this operator has a standby group already: a machine joins it with `capstan run`")]
+    #[error("this operator already has a standby group: join it with `capstan run`")]
     Exists,
     /// The history is no basis for a group.
     #[error(

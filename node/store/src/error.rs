@@ -30,7 +30,8 @@ pub const fn remedy(file: DatabaseFile) -> &'static str {
 pub enum StoreError {
     /// Another process has the file open.
     #[error(
-        "the {file} database is in use by another process (lock {lock}): stop the other node, two nodes must never share a data directory"
+        "the {} database is in use by another process (lock {lock}): stop the other node; two nodes must never share a data directory",
+        .file.label()
     )]
     InUse {
         /// The file.
@@ -39,7 +40,10 @@ pub enum StoreError {
         lock: PathBuf,
     },
     /// The file was asked for, and there is none.
-    #[error("there is no {file} database at {path}: check the data directory")]
+    #[error(
+        "there is no {} database at {path}: check the data directory",
+        .file.label()
+    )]
     Missing {
         /// The file.
         file: DatabaseFile,
@@ -47,7 +51,10 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file system refused.
-    #[error("{action} of the {file} database failed at {path}: {source}; check disk, space and permissions")]
+    #[error(
+        "{} database error: {action} failed at {path}: {source}; check disk, space and permissions",
+        .file.label()
+    )]
     Io {
         /// The file.
         file: DatabaseFile,
@@ -59,7 +66,10 @@ pub enum StoreError {
         source: io::Error,
     },
     /// The engine refused.
-    #[error("{action} of the {file} database failed: {source}; check disk, space and permissions")]
+    #[error(
+        "{} database error: {action} failed: {source}; check disk, space and permissions",
+        .file.label()
+    )]
     Engine {
         /// The file.
         file: DatabaseFile,
@@ -69,7 +79,11 @@ pub enum StoreError {
         source: Box<dyn Error + Send + Sync>,
     },
     /// The content is not what was written.
-    #[error("the {file} database is damaged ({detail}); {}", remedy(*.file))]
+    #[error(
+        "the {} database is damaged ({detail}); {}",
+        .file.label(),
+        remedy(*.file)
+    )]
     Damaged {
         /// The file.
         file: DatabaseFile,
@@ -87,15 +101,19 @@ pub enum StoreError {
         path: PathBuf,
     },
     /// The file belongs to another place in the data folder.
-    #[error("not a {file} database: were files in the data directory swapped?")]
+    #[error(
+        "not a {} database: were files in the data directory swapped?",
+        .file.label()
+    )]
     OtherKind {
         /// The file that was expected.
         file: DatabaseFile,
     },
     /// A newer version of the node wrote the file.
     #[error(
-        "the {file} database has schema {found}, but this version supports {known}: run the newer version again; do not delete the file \
-         or replace it with an older copy"
+        "the {} database has schema {found}, but this version supports {known}: run the newer version again; do not delete the file \
+         or replace it with an older copy",
+        .file.label()
     )]
     NewerSchema {
         /// The file.
@@ -106,7 +124,10 @@ pub enum StoreError {
         known: u32,
     },
     /// A schema step could not be applied; the file is as it was before the step.
-    #[error("migration {number} ({name}) of the {file} database failed, the file is unchanged: {source}")]
+    #[error(
+        "migration {number} ({name}) of the {} database failed (the file is unchanged): {source}",
+        .file.label()
+    )]
     Step {
         /// The file.
         file: DatabaseFile,
@@ -119,7 +140,8 @@ pub enum StoreError {
     },
     /// Another file has taken the place of one that is open.
     #[error(
-        "the {file} database was replaced while it was open: start again, so that the new file is checked"
+        "the {} database was replaced while it was open: start again, so that the new file is checked",
+        .file.label()
     )]
     Replaced {
         /// The file.
@@ -127,7 +149,8 @@ pub enum StoreError {
     },
     /// An earlier write failed, so nothing is known about the disk.
     #[error(
-        "an earlier write to the {file} database failed: writes are refused until the disk works again; check disk and space"
+        "an earlier write to the {} database failed: writes are refused until the disk works again; check disk and space",
+        .file.label()
     )]
     Stopped {
         /// The file.

@@ -79,7 +79,7 @@ pub enum HistoryError {
     InGroup,
     /// A row of the standby group is not understood.
     #[error(
-        "the shared slashing protection database has a row that this version cannot read: upgrade this machine"
+        "the shared slashing protection database has a row in an unsupported format: upgrade this machine"
     )]
     SharedLayout,
     /// A node counts slots otherwise than the history of its signer.

@@ -38,7 +38,7 @@ pub enum FetchError {
     )]
     OtherDigest { said: String },
     #[error(
-        "the checkpoint is too old: it must be from after block {needed} ({said}). Use newer sources, and update or remove the digest"
+        "the checkpoint is too old: it must be newer than block {needed} ({said}). Use newer sources, and update or remove the digest"
     )]
     TooOld { needed: u64, said: String },
     #[error(
@@ -48,7 +48,7 @@ pub enum FetchError {
     #[error("the node serves no checkpoint ({said})")]
     OwnNode { said: String },
     #[error(
-        "the sources disagree on the checkpoint of block {block} ({said}): find out which are wrong and remove them"
+        "the sources disagree on the checkpoint of block {block} ({said}): identify and remove the faulty sources"
     )]
     Disagreement { block: u64, said: String },
     #[error("cannot fetch the checkpoint ({said}): try again, or add a source")]

@@ -153,7 +153,7 @@ pub(super) fn network_key_file(path: &Path) -> anyhow::Result<String> {
         let folder = nearest_folder(path);
         access(folder, Access::WRITE_OK).map_err(|error| {
             usage(format!(
-                "the file does not exist, and this user cannot create it in {}: {error}; {}",
+                "the file does not exist, and the current user cannot create it in {}: {error}; {}",
                 folder.display(),
                 network_key::ELSEWHERE
             ))
@@ -175,7 +175,7 @@ pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
         if let Err(error) = access(&place, wanted) {
             let place = place.display();
             return Err(usage(format!(
-                "this user cannot write {place}: {error}; chown it to the node's user, or change data_dir"
+                "the current user cannot write to {place}: {error}; chown it to the node's user, or change data_dir"
             )));
         }
     }

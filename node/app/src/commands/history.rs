@@ -128,7 +128,7 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
     }
     if matches!(error, StoreError::InUse { .. }) {
         return anyhow::Error::new(error).context(format!(
-            "a node is running on {folder}, and is using the slashing protection database: stop the node, then try again"
+            "the slashing protection database in {folder} is in use by a running node: stop the node, then try again"
         ));
     }
     unopened(error)
@@ -171,8 +171,9 @@ async fn open_or_create(folder: &Path, config: Option<Loaded>, out: Output) -> a
     let rules = Arc::new(rules(&config)?);
     let nodes = BeaconNodes::start(&beacon_settings(&config, &rules), Expectations::of(&rules, None))?;
     let spec = tokio::time::timeout(CLIENT_TIMEOUT, nodes.chain()).await;
-    let spec =
-        spec.context("no beacon node answers: start one, or pass only --data-dir to import without checks")??;
+    let spec = spec.context(
+        "no beacon node is reachable: start one, or pass only --data-dir to import without checks",
+    )??;
     drop(Vault::open(db, Arc::new(ChainRules::new(rules, spec)?))?);
     open(folder, out)
 }

@@ -127,7 +127,9 @@ impl Plan<'_> {
             None => named.as_ref().map_or("mainnet", |name| name.as_str()),
         };
         if named.is_none() && self.args.network.is_none() {
-            out.note("the file names no network, so mainnet is assumed; use --network to override");
+            out.note(
+                "no network set in the Go node's configuration, assuming mainnet; use --network to override",
+            );
         }
         networks::by_name_or_file(network).context("specify the network with --network")?;
         match networks::built_in(network) {
@@ -143,8 +145,9 @@ impl Plan<'_> {
         let password =
             self.locate(go_node::PASSWORD_FILE, self.args.password_file.as_deref(), "--password-file")?;
         let Some(key) = key else {
-            let inline = inline
-                .ok_or_else(|| usage("the file names no operator key: pass --key and --password-file"))?;
+            let inline = inline.ok_or_else(|| {
+                usage("no operator key set in the Go node's configuration: pass --key and --password-file")
+            })?;
             OperatorKeyFile::parse(&inline).context("OperatorPrivateKey is not a valid operator key")?;
             out.note("warning: the operator key is saved unencrypted, because it is unencrypted in the Go node's file");
             self.file("operator.key_file", "operator.key", inline);
@@ -173,7 +176,7 @@ impl Plan<'_> {
         let found = [near.join(path), path.to_owned()].into_iter().chain(by_name).find(|path| path.is_file());
         found
             .map(Some)
-            .ok_or_else(|| usage(format!("the file named by {} was not found: pass it with {flag}", name.0)))
+            .ok_or_else(|| usage(format!("file not found for setting {}: pass its path with {flag}", name.0)))
     }
 
     fn data_folder(&mut self) -> anyhow::Result<()> {

@@ -145,7 +145,7 @@ pub async fn split(args: &ValidatorSplitArgs, out: Output) -> anyhow::Result<Val
     let counts = places.chunk_by(usize::eq).map(|run| batches::count(run.len(), committees[run[0]].len()));
     let parts = batches::numbered(&args.out, counts.sum());
     if let Some(taken) = std::iter::once(&args.out).chain(&parts).find(|file| file.exists()) {
-        return Err(usage(format!("{} already exists: move it away or use another --out", taken.display())));
+        return Err(usage(format!("{} already exists: rename it or use a different --out", taken.display())));
     }
     let password = Arc::new(password::from_file(&args.password_file, out)?);
     let keys = paths.into_iter().map(|path| ValidatorKey::Keystore(path, Arc::clone(&password))).collect();

@@ -184,7 +184,9 @@ impl Source {
     /// The node does not answer, or does not run.
     pub async fn validators(&self, query: &[(&str, Option<String>)]) -> anyhow::Result<api::Validators> {
         if matches!(self, Self::Journal { .. }) {
-            return Err(usage("validator states need a running node: start the node, or pass --api-url"));
+            return Err(usage(
+                "validator status is only available from a running node: start the node, or pass --api-url",
+            ));
         }
         self.send(Method::GET, "/v1/validators", |request| request.query(query)).await
     }
@@ -195,7 +197,9 @@ impl Source {
     /// It does not answer, or this is a journal.
     pub async fn status(&self) -> anyhow::Result<api::Status> {
         if matches!(self, Self::Journal { .. }) {
-            return Err(usage("status needs a running node: start the node, or pass --api-url"));
+            return Err(usage(
+                "status is only available from a running node: start the node, or pass --api-url",
+            ));
         }
         self.ask("/v1/status").await
     }

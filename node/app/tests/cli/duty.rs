@@ -160,7 +160,11 @@ fn the_validators_of_a_running_node_are_listed_with_their_states() {
     assert!(wrong.code == 1 && wrong.stderr.contains("1 to 1000"), "{}", wrong.stderr);
     journal(&place.path("data"));
     let stopped = place.run(&["validators", "--data-dir", "data"]);
-    assert!(stopped.code == 2 && stopped.stderr.contains("need a running node"), "{}", stopped.stderr);
+    assert!(
+        stopped.code == 2 && stopped.stderr.contains("only available from a running node"),
+        "{}",
+        stopped.stderr
+    );
 }
 
 #[test]
@@ -186,7 +190,8 @@ fn with_a_configuration_the_node_is_asked_and_the_journal_read_when_it_does_not_
     let stopped = place.run(&["duty", "50", "--config", "capstan.toml", "--json"]);
     assert_eq!(stopped.code, 0, "{}", stopped.stderr);
     assert!(
-        stopped.stderr.contains("no node answers at") && stopped.stderr.contains("reading the journal"),
+        stopped.stderr.contains("no response from the node at")
+            && stopped.stderr.contains("reading the journal"),
         "{}",
         stopped.stderr
     );
@@ -225,7 +230,7 @@ fn what_cannot_be_told_says_why() {
     failing(
         &["duty", "50", "--api-url", nowhere()],
         1,
-        &["--data-dir", &format!("no node answers at {}", nowhere())],
+        &["--data-dir", &format!("no response from the node at {}", nowhere())],
     );
     failing(&["duty", "50", "--api-url", "nonsense"], 2, &["is not a valid URL"]);
     let _running = DutyLog::open(&place.path("data")).unwrap();

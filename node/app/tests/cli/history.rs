@@ -121,7 +121,8 @@ fn a_running_node_a_missing_folder_and_damage_are_told_apart() {
     let absent = place.run(&["history", "show", "--data-dir", "data"]);
     assert_eq!(absent.code, 2);
     assert!(
-        absent.stderr.contains("--data-dir data") && absent.stderr.contains("there is no history database"),
+        absent.stderr.contains("--data-dir data")
+            && absent.stderr.contains("there is no slashing protection database"),
         "{}",
         absent.stderr
     );

@@ -92,7 +92,7 @@ fn stray_spaces_and_old_line_ends_change_nothing_and_a_default_network_is_named(
     {
         place.write("go", text, 0o600);
         let said = place.run(&["import", "ssv", "go", "--out", network]).stderr;
-        assert_eq!(said.contains("mainnet is assumed"), network == "mainnet", "{said}");
+        assert_eq!(said.contains("assuming mainnet"), network == "mainnet", "{said}");
         assert_eq!(written(&place, network).network.name.unwrap(), network);
     }
 }

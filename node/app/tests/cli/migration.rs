@@ -18,7 +18,8 @@ fn a_command_that_migrates_a_database_says_so_once() {
         fixture::unpack(&old, &place.path("data"));
         let args = [command, &["--data-dir", "data", "--json"]].concat();
         let (first, second) = (place.run(&args), place.run(&args));
-        let note = format!("the {database} in data was migrated");
+        let label = if database == "history" { "slashing protection" } else { database };
+        let note = format!("the {label} database in data was migrated");
         assert_eq!(first.stderr.matches(&note).count(), 1, "{command:?}: {}{}", first.stdout, first.stderr);
         assert!(!first.stdout.contains("migrated"), "{command:?}: {}", first.stdout);
         assert!(!second.stderr.contains("migrated"), "{command:?}: {}", second.stderr);
@@ -33,7 +34,7 @@ fn a_restore_says_what_it_migrates() {
     }
     place.json(&["backup", "--data-dir", "saved", "--out", "backup.tar"]);
     let said = place.run(&["restore", "backup.tar", "--data-dir", "data"]).stderr;
-    for database in ["history", "journal"] {
-        assert!(said.contains(&format!("the {database} in data was migrated")), "{said}");
+    for database in ["slashing protection", "journal"] {
+        assert!(said.contains(&format!("the {database} database in data was migrated")), "{said}");
     }
 }

@@ -58,7 +58,11 @@ fn what_cannot_be_done_says_why() {
     failing(&[&verify[..], &["nonsense", "--network", "network.toml"]].concat(), 2, "not a valid URL");
     let low = start_chain(1, 7);
     failing(&[&verify[..], &[&low, "--network", "network.toml"]].concat(), 1, "head is block 7");
-    failing(&["verify", "--snapshot", "network.toml", "--execution-url", &url], 2, "not a registry snapshot");
+    failing(
+        &["verify", "--snapshot", "network.toml", "--execution-url", &url],
+        2,
+        "invalid or damaged registry snapshot",
+    );
 }
 
 #[test]

@@ -118,7 +118,7 @@ fn a_beacon_node_of_another_network_is_for_an_operator_to_decide() {
     let (code, report) = check(&place, &[]);
     assert_eq!(code, 3);
     let beacon = finding(&report, "beacon node")["detail"].as_str().unwrap();
-    assert!(beacon.contains("slots of 3 s") && beacon.contains("seconds_per_slot"), "{beacon}");
+    assert!(beacon.contains("slot time of 3 s") && beacon.contains("seconds_per_slot"), "{beacon}");
 }
 
 #[test]

@@ -195,14 +195,14 @@ fn an_execution_client_that_is_down_is_waited_for() {
 fn an_execution_client_of_another_chain_is_for_an_operator_to_decide() {
     let (code, said) = ended(&place_with(&node::start(), &node::start_execution(1)));
     assert_eq!(code, 3, "{said}");
-    assert!(said.contains("serves chain 1, this network is on chain 5: check `execution.urls`"), "{said}");
+    assert!(said.contains("is on chain 1, expected chain 5: check `execution.urls`"), "{said}");
 }
 
 #[test]
 fn a_contract_without_code_is_for_an_operator_to_decide() {
     let (code, said) = ended(&place_with(&node::start(), &node::start_execution(5)));
     assert_eq!(code, 3, "{said}");
-    assert!(said.contains("there is no contract at 0x5FbDB") && said.contains("network file"), "{said}");
+    assert!(said.contains("no contract at 0x5FbDB") && said.contains("network file"), "{said}");
 }
 
 #[test]
@@ -224,7 +224,10 @@ fn a_damaged_history_is_for_an_operator_to_decide() {
     std::fs::write(place.path("data").join("history.redb"), "something else").unwrap();
     let (also, otherwise) = ended(&place);
     assert!(also == 3 && otherwise.contains("newest copy"), "{otherwise}");
-    assert!(said.contains("history database is damaged") && said.contains("newest copy"), "{said}");
+    assert!(
+        said.contains("slashing protection database is damaged") && said.contains("newest copy"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -118,7 +118,7 @@ pub(crate) async fn to_all(
             {
                 tracing::warn!(
                     node = %node.name, %call, %error,
-                    "a duty preparation request was rejected, so this beacon node's blocks may pay the wrong fee recipient: allow the request in any proxy in front of it"
+                    "duty preparation request rejected: this beacon node's blocks may pay the wrong fee recipient. If it is behind a proxy, allow this endpoint"
                 );
             }
             // The caller is gone when another node was faster: nobody is left to tell.

@@ -205,7 +205,7 @@ mod tests {
         let outvoted = choice.outvoted(&answers(&[data(20, 1), data(18, 0)]));
         assert_eq!(outvoted.len(), 2);
         let text = outvoted[1].1.to_string();
-        assert!(text.contains("source epoch 0") && text.contains("1 nodes, but 2 must agree"), "{text}");
+        assert!(text.contains("source epoch 0") && text.contains("1 agree, 2 required"), "{text}");
     }
 
     #[test]

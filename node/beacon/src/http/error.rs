@@ -53,7 +53,7 @@ pub enum SettingsError {
 pub enum ChainError {
     /// Another genesis than the one this data folder was used with.
     #[error(
-        "beacon node {node} has a different genesis: its genesis validators root is {found}, this node's data belongs to {expected}. \
+        "beacon node {node} has a different genesis: genesis validators root is {found}, the data directory expects {expected}. \
          Point beacon.urls at a node of the right network, or use another data_dir for this one"
     )]
     AnotherGenesis {
@@ -66,7 +66,7 @@ pub enum ChainError {
     },
     /// Another preset than the network's.
     #[error(
-        "beacon node {node} runs the {found} preset, the configured network has {expected}. Point beacon.urls at a node of \
+        "beacon node {node} runs the {found} preset, expected {expected}. Point beacon.urls at a node of \
          the right network, or correct `preset` in the network file"
     )]
     AnotherPreset {
@@ -79,7 +79,7 @@ pub enum ChainError {
     },
     /// Another slot length than the network's.
     #[error(
-        "beacon node {node} has slots of {found} s, the configured network {expected} s. Point beacon.urls at a node of the \
+        "beacon node {node} has a slot time of {found} s, expected {expected} s. Point beacon.urls at a node of the \
          right network, or correct `seconds_per_slot` in the network file"
     )]
     AnotherSlotLength {
@@ -92,7 +92,7 @@ pub enum ChainError {
     },
     /// Another execution chain than the network's.
     #[error(
-        "beacon node {node} belongs to execution chain {found} (DEPOSIT_CHAIN_ID), the configured network is on {expected}. \
+        "beacon node {node} has chain id {found} (DEPOSIT_CHAIN_ID), expected {expected}. \
          Point beacon.urls at a node of the right network, or correct `chain_id` in the network file"
     )]
     AnotherExecutionChain {
@@ -141,13 +141,13 @@ pub enum ChainError {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
     /// The budget of the call ended first.
-    #[error("no answer in time")]
+    #[error("request timed out")]
     Timeout,
     /// No connection: refused, unreachable, or a failed handshake.
     #[error("no connection ({0})")]
     Connect(String),
     /// The connection broke before the answer was complete.
-    #[error("the connection broke ({0})")]
+    #[error("connection lost ({0})")]
     Broken(String),
     /// The node refused: it is at fault (5xx), or the request is (4xx).
     #[error("HTTP {status}: {message}")]
@@ -160,7 +160,7 @@ pub enum CallError {
         failures: Vec<ItemFailure>,
     },
     /// The answer is larger than any honest one.
-    #[error("the answer is larger than {limit} bytes")]
+    #[error("response too large: over {limit} bytes")]
     TooLarge {
         /// The bound, in bytes.
         limit: usize,
@@ -170,7 +170,7 @@ pub enum CallError {
     Malformed(String),
     /// The answer is sound, but fewer nodes than must agree have these checkpoints.
     #[error(
-        "its checkpoints (source epoch {}, target epoch {} {}) are reported by {voices} nodes, but {needed} must agree",
+        "too few beacon nodes agree on the checkpoints (source epoch {}, target epoch {} {}): {voices} agree, {needed} required",
         .source_checkpoint.epoch, .target.epoch, .target.root
     )]
     Outvoted {
@@ -184,7 +184,9 @@ pub enum CallError {
         needed: usize,
     },
     /// The answer is sound, but fewer nodes than must agree have this justified or finalized checkpoint.
-    #[error("its checkpoint for epoch {epoch} is reported by {voices} nodes, but {needed} must agree")]
+    #[error(
+        "too few beacon nodes agree on the checkpoint for epoch {epoch}: {voices} agree, {needed} required"
+    )]
     Disputed {
         /// The epoch of the checkpoint.
         epoch: Epoch,
@@ -195,7 +197,7 @@ pub enum CallError {
     },
     /// The node has told a later justified epoch than the others have now.
     #[error(
-        "it previously reported justified epoch {epoch}, higher than the one reported now: if that was wrong, remove this node from beacon.urls"
+        "justified epoch mismatch: this beacon node last reported {epoch}, the others are lower. If it was wrong, remove it from beacon.urls"
     )]
     ToldLater {
         /// Its last word.
@@ -203,14 +205,14 @@ pub enum CallError {
     },
     /// The first of the configured nodes has not told the justified epoch, and the others tell an old one.
     #[error(
-        "it is first in beacon.urls and has not reported the justified epoch yet: fix it, or put a healthy node first"
+        "no justified epoch yet from the first node in beacon.urls: fix that node, or list a healthy one first"
     )]
     FirstUntold,
     /// The node's head is not verified, so its word does not count.
-    #[error("it is optimistic: its execution client has not verified its head")]
+    #[error("optimistic head: not yet verified by the execution client")]
     Optimistic,
     /// The answer names a block that is not verified.
-    #[error("its response refers to block {block}, which no execution client has verified")]
+    #[error("response refers to optimistic block {block}: not verified by any execution client")]
     Unverified {
         /// The block.
         block: Root,
@@ -219,7 +221,7 @@ pub enum CallError {
     #[error("too many requests in flight")]
     Busy,
     /// The node was lost and came back on another chain; its condition says which.
-    #[error("it is on a different chain since it reconnected")]
+    #[error("on a different chain after reconnecting")]
     AnotherChain,
 }
 
@@ -588,7 +590,7 @@ mod tests {
         };
         assert_eq!(
             error.to_string(),
-            "attestation_data: no beacon node gave an answer within 1s: http://a:1: no answer in time; http://b:2: HTTP 503: syncing"
+            "attestation_data: no beacon node gave an answer within 1s: http://a:1: request timed out; http://b:2: HTTP 503: syncing"
         );
         assert!(!error.is_syncing(), "a node that timed out says nothing about syncing");
     }

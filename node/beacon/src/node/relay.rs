@@ -5,7 +5,7 @@ use crate::node::Node;
 use std::time::{Duration, Instant};
 
 /// What to tell of a node that has none.
-pub(crate) const NO_RELAY: &str = "no relay: it accepts no builder registrations and builds blocks locally. For MEV, connect it to mev-boost; either way leave \
+pub(crate) const NO_RELAY: &str = "no relay: builder registrations are rejected, blocks are built locally. For MEV, connect it to mev-boost; either way leave \
  proposals.builder on, because the other operators need this node's signature";
 
 impl Node {

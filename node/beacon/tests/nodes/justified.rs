@@ -43,7 +43,7 @@ async fn a_single_node_on_another_chain_neither_raises_nor_lowers_it() {
 async fn without_agreement_it_is_not_known() {
     let (a, b) = (node(100, 11, &[]).await, node(100, 10, &[]).await);
     let error = justified(2, &[&a, &b]).await.unwrap_err().to_string();
-    assert!(error.contains("epoch 11 is reported by 1 nodes, but 2 must agree"), "{error}");
+    assert!(error.contains("epoch 11: 1 agree, 2 required"), "{error}");
     assert!(connect(2, &[&a, &b]).await.finality().await.is_err());
 }
 
@@ -52,7 +52,7 @@ async fn a_spare_on_a_minority_fork_makes_it_unknown_and_one_that_is_stuck_has_n
     let (high, low, stuck) = (node(100, 11, &[]).await, node(95, 10, &[]).await, node(40, 3, &[]).await);
     for nodes in [[&high, &low], [&low, &high]] {
         let error = justified(1, &nodes).await.unwrap_err().to_string();
-        assert!(error.contains("epoch 10 is reported by 1 nodes, but 2 must agree"), "{error}");
+        assert!(error.contains("epoch 10: 1 agree, 2 required"), "{error}");
     }
     assert_eq!(justified(1, &[&high, &stuck]).await, Ok(11));
 }
@@ -99,7 +99,7 @@ async fn a_dispute_does_not_end_because_the_node_with_the_later_epoch_drops_out(
         high.on(PATH_FINALITY, checkpoints(3, false));
         next_report(&high).await;
         let error = nodes.justified().await.unwrap_err().to_string();
-        assert!(error.contains("previously reported justified epoch 11, higher"), "{error}");
+        assert!(error.contains("this beacon node last reported 11"), "{error}");
         low.on(PATH_FINALITY, checkpoints(11, false));
         assert_eq!(nodes.justified().await, Ok(Epoch(11)));
     }
@@ -119,7 +119,7 @@ async fn after_a_start_a_spare_alone_tells_only_an_epoch_than_which_none_is_late
     let (silent, spare) = (node(100, 11, &["is_syncing"]).await, node(100, 10, &[]).await);
     in_slot_100(&[&silent, &spare]);
     let error = justified(1, &[&silent, &spare]).await.unwrap_err().to_string();
-    assert!(error.contains("is first in beacon.urls"), "{error}");
+    assert!(error.contains("the first node in beacon.urls"), "{error}");
     assert_eq!(justified(1, &[&spare, &silent]).await, Ok(10), "a silent spare is not waited for");
     spare.on(PATH_FINALITY, checkpoints(11, false));
     assert_eq!(justified(1, &[&silent, &spare]).await, Ok(11));

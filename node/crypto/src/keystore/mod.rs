@@ -40,10 +40,12 @@ pub enum KeystoreError {
         expected: &'static str,
     },
     /// The parameters ask for more work or memory than an honest keystore does.
-    #[error("keystore parameter {0} is out of range: the file is damaged or malicious")]
+    #[error("keystore parameter {0} is out of range: the file is corrupt or malicious")]
     Limits(&'static str),
     /// The checksum does not match.
-    #[error("wrong password (or the keystore is damaged: copy it again): its checksum does not match")]
+    #[error(
+        "wrong password or corrupt keystore (checksum mismatch): check the password, or copy the keystore again"
+    )]
     WrongPassword,
     /// Nothing is left of the password after trimming and normalising.
     #[error("the password is empty: give the keystore's password")]
@@ -52,7 +54,7 @@ pub enum KeystoreError {
     #[error("the decrypted keystore is not a BLS secret key")]
     NotASecretKey,
     /// Decrypted, but to the key of another public key than the file says.
-    #[error("keystore mismatch: it states public key {stated}, but contains the secret key for {found}")]
+    #[error("keystore public key mismatch: pubkey is {stated}, but the secret key belongs to {found}")]
     PublicKeyMismatch {
         /// What the file says.
         stated: String,

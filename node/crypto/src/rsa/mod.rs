@@ -38,7 +38,7 @@ pub enum RsaError {
     #[error("PEM text is not an RSA private key: expected `RSA PRIVATE KEY` or unencrypted `PRIVATE KEY`")]
     NotPrivate,
     /// Well-formed armour around something that is no RSA key.
-    #[error("the encoded key is damaged or is not an RSA key")]
+    #[error("the encoded key is corrupt or not an RSA key")]
     Key,
     /// An RSA key of another length.
     #[error("the key has {0} bits; operator keys have 2048")]

@@ -18,7 +18,7 @@ pub enum ShareError {
     #[error("the decrypted share is not a BLS secret key in hex")]
     Plaintext,
     /// The share is a key, but not that of the registered share public key.
-    #[error("the decrypted share belongs to public key {found}, the registration says {registered}")]
+    #[error("share public key mismatch: decrypted {found}, registered {registered}")]
     PublicKey {
         /// The public key of what was decrypted.
         found: PublicKeyBytes,

@@ -144,7 +144,7 @@ impl Given {
             ))
         };
         if !path.try_exists().map_err(hidden)? {
-            return Err(usage(format!("there is no configuration file {shown}")));
+            return Err(usage(format!("configuration file not found: {shown}")));
         }
         let text = text::read(path, MAX_FILE)
             .map_err(|error| usage(format!("configuration file {shown}: {error}")))?;

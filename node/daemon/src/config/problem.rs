@@ -9,12 +9,12 @@ use super::keys::Key;
 pub(super) enum Problem {
     #[error("{} ({source_name}) is not a known setting{}", plain(.path), .nearest.map(|key| format!("; did you mean {key}?")).unwrap_or_default())]
     UnknownKey { path: String, source_name: String, nearest: Option<&'static str> },
-    #[error("{} is needed: set it in the configuration file, or with {}{}", .0.path, .0.variable(), .0.flag.map(|flag| format!(", --{flag}")).unwrap_or_default())]
+    #[error("{} is required: set it in the config file, or with {}{}", .0.path, .0.variable(), .0.flag.map(|flag| format!(", --{flag}")).unwrap_or_default())]
     Missing(&'static Key),
     #[error("{key} ({source_name}) {fault}")]
     Value { key: &'static str, source_name: String, fault: Fault },
     #[error(
-        "network.name or network.file is needed: pass --network with a built-in network such as mainnet, or a network file"
+        "network.name or network.file is required: pass --network with a built-in network such as mainnet, or a network file"
     )]
     NoNetwork,
     #[error("network.name ({name}) and network.file ({file}) are both set: keep one")]
@@ -38,7 +38,7 @@ pub(super) enum Fault {
     NotSingle,
     #[error("must be a list of strings")]
     NotAList,
-    #[error("is {}; it can be {}", quoted(.text), .words.join(" or "))]
+    #[error("is {}; expected {}", quoted(.text), .words.join(" or "))]
     Word { text: String, words: &'static [&'static str] },
     #[error("is an empty path")]
     EmptyPath,
@@ -77,15 +77,13 @@ pub(super) enum Fault {
     Host { position: usize },
     #[error("has {}: {why}", quoted(.text))]
     Entry { text: String, why: String },
-    #[error(
-        "is set, and so is [observer]: an observer has no operator. Keep one of the two, or run two nodes"
-    )]
+    #[error("conflicts with [observer]: an observer has no operator. Remove one of them, or run two nodes")]
     NotForObservers,
-    #[error("is set, and needs {0}")]
+    #[error("requires {0}")]
     Needs(&'static str),
-    #[error("is set, and so is {other}: {remedy}")]
+    #[error("conflicts with {other}: {remedy}")]
     Conflict { other: &'static str, remedy: &'static str },
-    #[error("has {given} addresses, at most {limit} are used")]
+    #[error("has {given} addresses, at most {limit} are allowed")]
     TooMany { given: usize, limit: usize },
     #[error(
         "is {needed}, but beacon.urls has only {nodes} distinct addresses: lower it, or add beacon nodes"
@@ -95,7 +93,7 @@ pub(super) enum Fault {
     TooLong { given: usize, limit: usize },
     #[error("is true: also set dkg.tls_cert_file and dkg.tls_key_file, because initiators only use HTTPS")]
     NoCertificate,
-    #[error("is {port}, and so is {other}: {user} need a separate port")]
+    #[error("uses the same port ({port}) as {other}: {user} need a separate port")]
     SharedPort { port: u16, other: &'static str, user: &'static str },
     #[error("is not a reachable address: set the address that peers can reach, or leave it unset")]
     Unspecified,

@@ -58,7 +58,7 @@ pub(super) fn faults(config: &NodeConfig) -> Vec<(&'static str, Fault)> {
         (
             place == URL && url.is_none(),
             URL,
-            Fault::Needs("to be an https URL, or an http URL on localhost, without user or query"),
+            Fault::Needs("an https URL, or an http URL on localhost, without user or query"),
         ),
         (has_key && operator.key_file.is_some(), "operator.key_file", keeps_key.clone()),
         (has_key && operator.password_file.is_some(), "operator.password_file", keeps_key),

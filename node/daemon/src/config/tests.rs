@@ -162,7 +162,7 @@ fn every_problem_is_told_with_its_place() {
 fn what_is_needed_is_named_with_every_way_to_set_it() {
     let text = problems(&Layers::default());
     assert!(text.contains(
-        "beacon.urls is needed: set it in the configuration file, or with CAPSTAN__BEACON__URLS, --beacon-url"
+        "beacon.urls is required: set it in the config file, or with CAPSTAN__BEACON__URLS, --beacon-url"
     ));
     assert!(text.contains("operator.key_file is needed"));
     let folder = tempfile::tempdir().unwrap();
@@ -177,7 +177,7 @@ fn relations_between_values_are_checked() {
         assert!(FILE.contains(from));
         problems(&layers(folder.path(), &FILE.replace(from, to)))
     };
-    assert!(check("name = \"mainnet\"", "").contains("network.name or network.file is needed"));
+    assert!(check("name = \"mainnet\"", "").contains("network.name or network.file is required"));
     assert!(check("name = \"mainnet\"", "name = \"mainnet\"\nfile = \"x.toml\"").contains("keep one"));
     assert!(check("tcp_port = 14001", "tcp_port = 16000").contains("are both 16000"));
     assert!(check("tcp_port = 14001", "external_address = \"0.0.0.0\"").contains("not a reachable address"));
@@ -233,7 +233,7 @@ fn a_file_that_is_no_toml_or_is_not_there_is_named() {
     let folder = tempfile::tempdir().unwrap();
     assert!(problems(&layers(folder.path(), "data_dir = ")).contains("config.toml"));
     let missing = Layers { file: Some(folder.path().join("none.toml")), ..Layers::default() };
-    assert!(problems(&missing).contains("there is no configuration file"));
+    assert!(problems(&missing).contains("configuration file not found"));
 }
 
 #[test]

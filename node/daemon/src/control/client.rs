@@ -38,7 +38,7 @@ impl Control {
     /// As [`Self::find`], for commands that need a running node.
     pub fn connect(folder: &Path) -> anyhow::Result<Self> {
         Self::find(folder)?.with_context(|| {
-            format!("no node answers in {}: it is stopped, uses a different data directory, or is too old for this command", folder.display())
+            format!("cannot reach a node in {}: the node is stopped, uses a different data directory, or is too old for this command", folder.display())
         })
     }
 
@@ -51,7 +51,7 @@ impl Control {
         BufReader::new(&self.0)
             .take(MAX_ANSWER)
             .read_line(&mut line)
-            .context("the node does not answer: see its log")?;
+            .context("the node is not responding: see its log")?;
         ensure!(!line.is_empty(), "the node stopped before it answered: see its log");
         match serde_json::from_str(&line).context("cannot parse the node's response: version mismatch")? {
             Answer::Done(value) => Ok(value),

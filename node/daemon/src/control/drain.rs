@@ -19,9 +19,9 @@ const OUTAGE_SLOTS: u64 = 2;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 enum Obstacle {
-    #[error("a validator of this operator proposes in slot {0}")]
+    #[error("block proposal scheduled for slot {0}")]
     Proposal(Slot),
-    #[error("the proposer of slot {0} is not known from the beacon nodes yet")]
+    #[error("proposer duties for slot {0} are not yet available from the beacon nodes")]
     UnknownProposer(Slot),
     #[error("the current slot's duties are still running")]
     Duties,

@@ -110,8 +110,8 @@ impl Controlled {
     async fn serve_connection(self: Arc<Self>, mut stream: UnixStream) -> io::Result<()> {
         let mut line = String::new();
         timeout(IO_TIMEOUT, BufReader::new(&mut stream).take(MAX_REQUEST).read_line(&mut line)).await??;
-        let request =
-            serde_json::from_str(&line).context("the running node does not know this command: restart it");
+        let request = serde_json::from_str(&line)
+            .context("command not supported by the running node's version: restart the node");
         let is_drain = matches!(request, Ok(Request::Drain { .. }));
         let outcome = tokio::select! {
             outcome = async { self.answer(&request?).await } => outcome,

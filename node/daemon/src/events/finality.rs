@@ -103,7 +103,7 @@ async fn proposer_of<F: Future<Output = Result<Option<BlockVotes>, BeaconError>>
         let Some(found) = found.filter(|found| found.slot <= slot) else { break };
         return Ok((found.slot == slot).then_some(found.proposer));
     }
-    bail!("no beacon node has the blocks around that slot")
+    bail!("no beacon node has the blocks around the proposal slot")
 }
 
 #[cfg(test)]

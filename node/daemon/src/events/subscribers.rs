@@ -138,7 +138,7 @@ impl Entry {
 
     /// Messages do not repeat it: its path may hold a token.
     fn url(&self) -> anyhow::Result<Url> {
-        let url = Url::parse(&self.url).context("url is not an address of the form SCHEME://HOST")?;
+        let url = Url::parse(&self.url).context("invalid url: expected SCHEME://HOST")?;
         ensure!(
             url.username().is_empty() && url.password().is_none(),
             "url must not contain a user or password: put secrets in files"
@@ -196,7 +196,7 @@ impl Entry {
         };
         let ca_file = self.ca_file.as_ref().map(|file| folder.join(file));
         if let Some(file) = &ca_file {
-            ensure!(file.is_file(), "ca_file: there is no file {}", file.display());
+            ensure!(file.is_file(), "ca_file not found: {}", file.display());
         }
         let (max_bytes, replicas) = (self.max_mb.map(|mb| i64::from(mb) << 20), self.replicas.unwrap_or(1));
         ensure!(max_bytes != Some(0), "max_mb must be at least 1");

@@ -95,7 +95,7 @@ pub fn fresh(
 
 fn ask(prompt: &str, flag: &str) -> anyhow::Result<Zeroizing<String>> {
     if !io::stdin().is_terminal() {
-        return Err(usage(format!("no terminal to ask for the password: give it with {flag} FILE")));
+        return Err(usage(format!("cannot prompt for the password without a terminal: pass {flag} FILE")));
     }
     let typed = rpassword::prompt_password(prompt).context("the password could not be read")?;
     Ok(Zeroizing::new(typed))

@@ -31,7 +31,7 @@ pub(super) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<
             return Ok(Branch { last, sources });
         }
     }
-    anyhow::bail!("fewer than beacon.agreement beacon nodes agree on the last block before slot {slot}")
+    anyhow::bail!("too few beacon nodes agree on the last block before slot {slot} (see beacon.agreement)")
 }
 
 /// Whether this block is on the node's branch.

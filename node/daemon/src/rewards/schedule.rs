@@ -221,7 +221,7 @@ async fn of_any<T, F: Future<Output = anyhow::Result<T>>>(
 fn subjects(known: &Known, overview: &Overview, epoch: Epoch) -> anyhow::Result<Subjects> {
     anyhow::ensure!(
         overview.status().unknown_validators == 0,
-        "some validators' beacon chain status is not known yet"
+        "beacon chain status not yet known for some validators"
     );
     let (set, statuses) = (known.registry.set(), overview.beacon_statuses());
     let mut subjects = BTreeMap::new();

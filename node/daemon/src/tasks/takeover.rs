@@ -28,7 +28,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
         && interchange::show(db)?.iter().all(|share| share.validator.is_none())
     {
         interchange::import(db, &interchange::export(db)?, unix_millis() / 1_000)
-            .context("the imported slashing protection data is dated in the future, so its shares could not sign: move history.redb away and import a correct interchange file")?;
+            .context("imported slashing protection data is future-dated and would block signing: move history.redb aside and import a valid interchange file")?;
     }
     Ok(())
 }

@@ -183,7 +183,7 @@ fn of_go_node(text: &str) -> anyhow::Result<(Table, Vec<PathBuf>)> {
     let mut settings = go_node::settings(&mut go)?;
     if !settings.contains_key("beacon") {
         return Err(usage(
-            "it names no beacon node: give the Go node's config.yaml or env file, a file with Anchor's command line, or a capstan.toml",
+            "no beacon node configured in this file: pass the Go node's config.yaml or env file, a file with Anchor's command line, or a capstan.toml",
         ));
     }
     if !go.names().any(|name| name.starts_with("ssv.Custom") || name.starts_with("CUSTOM_")) {
@@ -304,7 +304,7 @@ mod tests {
             RunningNode::parse("a: b", Path::new("/"))
                 .unwrap_err()
                 .to_string()
-                .contains("names no beacon node")
+                .contains("no beacon node configured")
         );
     }
 }

@@ -24,14 +24,15 @@ pub(super) fn journal_obstacle(failure: &str) -> String {
 pub(super) fn active(conductor: &operator::Status, is_observer: bool) -> Option<String> {
     let silent = conductor.waiting_shares.saturating_add(conductor.blocked_shares);
     if is_observer {
-        Some("it is active".to_owned())
+        Some("the validator is active".to_owned())
     } else if conductor.history_failure.is_some() || silent >= conductor.own_validators {
         Some(
-            "it is active, but none of this node's shares can sign now: `capstan status` says why".to_owned(),
+            "the validator is active, but none of this node's shares can sign now: see `capstan status`"
+                .to_owned(),
         )
     } else {
         let shares = plural(silent, "share");
-        (silent > 0).then(|| format!("it is active, but {shares} on this node cannot sign now, possibly including this validator's: `capstan status` says why"))
+        (silent > 0).then(|| format!("the validator is active, but {shares} on this node cannot sign now (possibly its own): see `capstan status`"))
     }
 }
 
@@ -54,7 +55,10 @@ mod tests {
     #[test]
     fn a_share_is_vouched_for_only_while_all_can_sign() {
         let well = || operator::Status { own_validators: 3, ..operator::Status::default() };
-        assert_eq!((active(&well(), false), active(&well(), true).as_deref()), (None, Some("it is active")));
+        assert_eq!(
+            (active(&well(), false), active(&well(), true).as_deref()),
+            (None, Some("the validator is active"))
+        );
         for (status, words) in [
             (operator::Status { waiting_shares: 1, ..well() }, "1 share on this node cannot sign"),
             (operator::Status { blocked_shares: 3, ..well() }, "none of this node's shares can sign"),

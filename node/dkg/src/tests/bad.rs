@@ -365,7 +365,7 @@ fn requests_that_cannot_be_followed_are_refused_for_their_reason() {
     let refusal = world.ask(OperatorId(1), Path::Init, &body).unwrap_err();
     assert_eq!(
         refusal.to_string(),
-        "wrong version: remote v2.0.0 local v3.1.0; Capstan sets its own with --protocol-version or dkg.protocol_version"
+        "wrong version: remote v2.0.0 local v3.1.0; in Capstan, set the version with --protocol-version or dkg.protocol_version"
     );
     let (_, body) = Asked::init(&world.initiator, committee(&IDS), terms(0), seed).unwrap();
     for place in [100, 3000, body.len() - 1] {

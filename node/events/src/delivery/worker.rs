@@ -241,8 +241,8 @@ impl Worker<'_> {
     fn set_status(&self, problem: Option<String>) {
         let (subscriber, mut state) = (&self.subscriber.name, self.subscription.state());
         match (&state.problem, &problem) {
-            (None, Some(problem)) => tracing::warn!(subscriber, problem, "events cannot be delivered"),
-            (Some(_), None) => tracing::info!(subscriber, "events are delivered again"),
+            (None, Some(problem)) => tracing::warn!(subscriber, problem, "event delivery failed"),
+            (Some(_), None) => tracing::info!(subscriber, "event delivery resumed"),
             (None, None) | (Some(_), Some(_)) => {}
         }
         (state.progress, state.problem) = (self.progress, problem);

@@ -53,11 +53,11 @@ impl Bootnodes {
     pub(super) fn checked(&mut self, one_answers: bool) {
         if !one_answers {
             warn!(
-                "no bootnode answers; the node keeps trying. If it has no peers, allow UDP through the firewall, or add the ENR \
+                "no bootnode is reachable; retrying. If the node has no peers, allow UDP through the firewall, or add the ENR \
                  (`enr:...`) of a running node to p2p.bootnodes"
             );
         } else if self.are_silent {
-            info!("a bootnode answers again");
+            info!("a bootnode is reachable again");
         }
         self.are_silent = !one_answers;
     }

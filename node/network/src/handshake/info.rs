@@ -29,11 +29,11 @@ pub(crate) struct Metadata {
 /// Why a payload is not a NodeInfo. All of them are the peer's fault.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum InfoError {
-    #[error("the payload is not the JSON of a NodeInfo: {0}")]
+    #[error("invalid NodeInfo JSON: {0}")]
     Json(#[from] serde_json::Error),
-    #[error("a NodeInfo has at least two entries, this one has {0}")]
+    #[error("invalid NodeInfo: expected at least 2 entries, got {0}")]
     TooFewEntries(usize),
-    #[error("the subnets of the metadata are not 32 hex characters")]
+    #[error("invalid subnets in the node metadata: expected 32 hex characters")]
     Subnets,
 }
 

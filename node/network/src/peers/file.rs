@@ -101,7 +101,7 @@ impl PeersFile {
             Ok(version) => self.written = version,
             Err(_) if was_failing => {}
             Err(error) => {
-                warn!(file = %self.path.display(), %error, "known peers cannot be saved; check the directory's space and permissions, or a restart may have to wait for a bootnode");
+                warn!(file = %self.path.display(), %error, "cannot save known peers; check disk space and permissions");
             }
         }
     }

@@ -95,7 +95,7 @@ impl Committee {
             }
             GasNews::Found(gas_limit) => {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
-                    tracing::info!(committee = %self.id, gas_limit, "using the gas limit that the committee's other operators sign");
+                    tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
                 if self.poll(id).is_some_and(|poll| poll.follow(gas_limit))
                     && let Some(run) = self.runs.get_mut(&id)
@@ -109,7 +109,7 @@ impl Committee {
 
     async fn sign_default_gas_limit(&mut self, id: RunId) {
         if let Some(before) = self.gas.last.take() {
-            tracing::info!(committee = %self.id, before, "back to the default gas limit: too few operators sign a different one");
+            tracing::info!(committee = %self.id, before, "reverting to the default gas limit: too few operators sign another value");
         }
         self.feed(id, Input::Begin).await;
     }

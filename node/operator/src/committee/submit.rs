@@ -314,10 +314,10 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
         match answer {
             Ok(()) => tracing::info!(%validator, epoch = %exit.message.epoch, "voluntary exit submitted"),
             Err(_) if context.statuses.leaves(validator) => {
-                tracing::info!(%validator, "the exit is already on the chain");
+                tracing::info!(%validator, "voluntary exit is already on chain");
             }
             Err(error) => {
-                tracing::warn!(%validator, %error, "the exit was not accepted; submitting it again in the next slot");
+                tracing::warn!(%validator, %error, "voluntary exit not accepted; retrying in the next slot");
                 // Blocks and votes come first in a slot.
                 context.clock.sleep_into_next_slot().await;
                 continue;

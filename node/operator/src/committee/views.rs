@@ -96,7 +96,7 @@ impl Views {
         note(&why);
         let late = async {
             let answer = self.ask(slot, head_source, last).await;
-            answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node gave attestation data"))
+            answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node returned attestation data"))
         };
         self.asking.get((slot, last), late).await.ok()
     }

@@ -84,7 +84,7 @@ impl Newcomer {
                     return search;
                 }
                 Err(error) => {
-                    tracing::error!(%error, "duplicate instance check: cannot start a temporary peer, listening under this node's peer id only");
+                    tracing::error!(%error, "duplicate instance check: cannot start a temporary peer; falling back to this node's peer id");
                 }
             }
         }

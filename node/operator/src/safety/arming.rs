@@ -252,7 +252,7 @@ impl Armer for Armory {
                 Ok(_) => {}
                 // The blocks must not wait for that.
                 Err(error @ ExitError::TooMany) => {
-                    tracing::error!(validator = %exit.validator, %error, "exit request lost: the owner must request it again");
+                    tracing::error!(validator = %exit.validator, %error, "exit request lost: the owner must request the exit again");
                 }
                 Err(error @ ExitError::History(_)) => return Err(error.into()),
             }

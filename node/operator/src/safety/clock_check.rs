@@ -39,13 +39,13 @@ pub(crate) enum ClockDoubt {
     )]
     Behind { now: Slot, said: Slot },
     #[error(
-        "this machine's clock is {millis} ms ahead of the beacon nodes', more than a slot: check that time synchronisation (chrony, \
+        "this machine's clock is {millis} ms ahead of the beacon nodes (more than a slot): check that time synchronisation (chrony, \
          systemd-timesyncd) runs on this machine and on the beacon nodes"
     )]
     AheadOfDates { millis: u64 },
     #[error(
         "this machine's clock is at slot {now}, and only some beacon nodes have a block at slot {said}: set the clock (chrony, \
-         systemd-timesyncd), or remove the node that `capstan status` names from beacon.urls"
+         systemd-timesyncd), or remove the faulty beacon node from beacon.urls (see `capstan status`)"
     )]
     Disputed { now: Slot, said: Slot },
 }

@@ -254,7 +254,7 @@ impl Monitors {
                 for validator in watch.answer(epoch, &alive) {
                     tracing::warn!(
                         %epoch, %validator,
-                        "doppelganger check continues: the validator was live without this node's signature, so its committee or a duplicate instance is signing for it"
+                        "doppelganger check continues: validator is live without this node's signature; its committee or a duplicate instance is signing"
                     );
                 }
                 let open = watch.observation().unwrap_or_default();

@@ -33,7 +33,7 @@ impl UsedSlots {
             if last > own {
                 tracing::warn!(
                     clock = %own, until = %last,
-                    "duties are paused: this machine's clock is behind the beacon nodes or the node's previous run; check that time synchronisation runs"
+                    "duties are paused: this machine's clock is behind the beacon nodes or went back since the last run; check that time synchronisation runs"
                 );
             }
             last

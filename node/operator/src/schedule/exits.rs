@@ -25,7 +25,7 @@ pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Opt
     for exit in context.exits.pending() {
         let known = context.statuses.get(&exit.validator);
         let Some(validator) = known.filter(|known| known.exit_epoch != Epoch::FAR_FUTURE) else { continue };
-        tracing::info!(validator = %exit.validator, epoch = %validator.exit_epoch, "the exit is on the chain");
+        tracing::info!(validator = %exit.validator, epoch = %validator.exit_epoch, "voluntary exit confirmed on chain");
         if let Some(duty) = context.exits.forget(exit) {
             // The duty did not fail, whoever submitted the exit.
             end_duty(context, routes, (exit, duty), End::Submitted).await;

@@ -58,7 +58,7 @@ impl FeeRecipientChanges {
         for change in waiting {
             let Waiting { slot, block: changed_in, owner } = change;
             if is_over(slot) {
-                tracing::warn!(%slot, %owner, block = changed_in, "a new fee recipient arrived too late: builders get it with the validators' next registrations");
+                tracing::warn!(%slot, %owner, block = changed_in, "late fee recipient change: deferred to the next validator registration");
             } else if slot > now || changed_in > block {
                 self.waiting.insert(change);
             } else if self.begun.get(&owner) < Some(&slot) {
@@ -78,7 +78,7 @@ impl FeeRecipientChanges {
                 Err(TryRecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
-                        "fee recipient changes arrived faster than they could be processed: builders get them with the validators' next registrations"
+                        "fee recipient queue overflow: changes deferred to the next validator registration"
                     );
                 }
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
@@ -92,7 +92,7 @@ impl FeeRecipientChanges {
         if self.waiting.len() > WAITING
             && let Some(Waiting { slot, owner, .. }) = self.waiting.pop_first()
         {
-            tracing::warn!(%slot, %owner, "too many new fee recipients at once: builders get them with the validators' next registrations");
+            tracing::warn!(%slot, %owner, "too many fee recipient changes: deferred to the next validator registration");
         }
     }
 }

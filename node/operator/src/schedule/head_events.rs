@@ -30,7 +30,7 @@ impl HeadEvents {
                     }
                     let now = self.clock.slot();
                     if is_of_the_future(head.slot, now) {
-                        tracing::warn!(slot = %head.slot, %now, node = ?event.node, "a beacon node announced a head from the future: its clock or this machine's is wrong");
+                        tracing::warn!(slot = %head.slot, %now, node = ?event.node, "head event for a future slot: check the local and beacon node clocks");
                         continue;
                     }
                     let seen = SeenHead {
@@ -50,7 +50,7 @@ impl HeadEvents {
                     let stale =
                         self.duty_cache.mark_stale(self.clock.rules().network.epoch_of(head.slot), &head);
                     if !stale.is_empty() {
-                        tracing::info!(epochs = ?stale, "a reorg changed an epoch's duties; fetching them again");
+                        tracing::info!(epochs = ?stale, "duties changed after a reorg; refetching");
                         self.bell.notify_one();
                     }
                 }

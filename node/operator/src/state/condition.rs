@@ -157,24 +157,24 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Active => f.write_str("it is active and its share can sign"),
+            Self::Active => f.write_str("the validator is active and its share can sign"),
             Self::Unusable(why) => why.fmt(f),
             Self::Liquidated => {
-                f.write_str("its cluster is liquidated; the owner must reactivate it with a deposit")
+                f.write_str("the cluster is liquidated; the owner must reactivate it with a deposit")
             }
             Self::NotAsked => f.write_str(
-                "the beacon nodes have not reported its status: it may be active, but gets no duties here; if this persists, `capstan status` shows their response",
+                "no validator status from the beacon nodes yet: the validator may be active, but gets no duties here; if this persists, see `capstan status`",
             ),
-            Self::UnknownToTheChain => f.write_str("the beacon chain does not know it: no deposit was seen"),
-            Self::Pending(None) => f.write_str("it is waiting for activation on the beacon chain"),
-            Self::Pending(Some(epoch)) => write!(f, "the beacon chain activates it in epoch {epoch}"),
+            Self::UnknownToTheChain => f.write_str("validator not found on the beacon chain: no deposit was seen"),
+            Self::Pending(None) => f.write_str("the validator is waiting for activation on the beacon chain"),
+            Self::Pending(Some(epoch)) => write!(f, "the validator activates in epoch {epoch}"),
             Self::UnknownStatus => {
-                f.write_str("the beacon nodes report a validator status that this version does not know")
+                f.write_str("the beacon nodes report an unrecognised validator status")
             }
-            Self::LeavesIn(epoch) => write!(f, "it exits in epoch {epoch} and has duties until then"),
-            Self::Left { slashed: false } => f.write_str("it has exited the beacon chain"),
-            Self::Left { slashed: true } => f.write_str("it was slashed"),
-            Self::Removed => f.write_str("its owner removed it from its operators"),
+            Self::LeavesIn(epoch) => write!(f, "the validator exits in epoch {epoch} and has duties until then"),
+            Self::Left { slashed: false } => f.write_str("the validator has exited the beacon chain"),
+            Self::Left { slashed: true } => f.write_str("the validator was slashed"),
+            Self::Removed => f.write_str("the owner removed the validator from its cluster"),
             Self::OperatorRemoved => f.write_str("this operator was removed from the contract"),
         }
     }
@@ -202,15 +202,15 @@ impl Assigned {
     #[must_use]
     pub fn because(&self) -> String {
         if self.slashed && self.cause != (Cause::Left { slashed: true }) {
-            format!("it was slashed, and {}", self.cause)
+            format!("the validator was slashed, and {}", self.cause)
         } else if let (Cause::Active | Cause::LeavesIn(_), Some(is_alive)) = (self.cause, self.observed) {
             let life = if is_alive {
-                "; it is live, so its key may be in use elsewhere: find that instance and stop it"
+                "; the validator is live, so its key may be in use elsewhere: find that instance and stop it"
             } else {
                 ""
             };
             format!(
-                "it is in the doppelganger check (safety.doppelganger) and signs no attestations or blocks here{life}"
+                "the validator is in the doppelganger check (safety.doppelganger) and signs no attestations or blocks here{life}"
             )
         } else {
             self.cause.to_string()

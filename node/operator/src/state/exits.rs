@@ -95,7 +95,7 @@ impl Exits {
                 Err(RecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
-                        "exit requests arrived faster than they could be processed: exit messages for other operators' validators will not be accepted"
+                        "exit request queue overflow: exit messages for other operators' validators will not be accepted"
                     );
                     self.take_up(Vault::pending_exits).await;
                 }
@@ -121,7 +121,7 @@ impl Exits {
         match tokio::task::spawn_blocking(move || read(&exits.vault)).await {
             Ok(Ok(held)) => self.requests().pending.extend(held),
             Ok(Err(error)) => {
-                tracing::error!(%error, "requested exits cannot be read: they are resumed at the next start");
+                tracing::error!(%error, "cannot read pending exits; retrying at the next start");
             }
             // The node stops.
             Err(_) => {}

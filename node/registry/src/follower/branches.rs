@@ -202,11 +202,11 @@ impl Follower {
         match finding {
             Finding::Unread => {}
             Finding::Same => {
-                tracing::info!(block = block.number, %digest, "the snapshot agrees with the chain");
+                tracing::info!(block = block.number, %digest, "snapshot verified against the chain");
             }
             Finding::OtherBlock | Finding::OtherState => {
                 let finding = finding.name();
-                tracing::error!(block = block.number, %digest, finding, "the snapshot does not agree with the chain and is no longer used");
+                tracing::error!(block = block.number, %digest, finding, "snapshot verification failed: mismatch with the chain; snapshot no longer used");
             }
         }
     }
@@ -281,7 +281,7 @@ impl Follower {
 /// Says what the snapshot had wrong, at the present block.
 fn log_snapshot_difference(difference: &Difference) {
     let Difference { added, removed, changed, operators, shares, owners } = difference;
-    tracing::info!(shares, "registry history synced; it replaces the snapshot");
+    tracing::info!(shares, "registry history synced; replacing the snapshot");
     let is_right = [added, removed, changed].iter().all(|list| list.is_empty());
     if is_right && (*operators, *owners) == (0, 0) {
         return;

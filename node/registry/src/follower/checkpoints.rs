@@ -337,11 +337,11 @@ impl Follower {
         match basis.finding {
             Finding::Unread => {}
             Finding::Same => {
-                tracing::info!(block, %digest, "the checkpoint agrees with the contract's history");
+                tracing::info!(block, %digest, "checkpoint audit passed: the checkpoint matches the contract's history");
             }
             Finding::OtherBlock | Finding::OtherState => {
                 let finding = basis.finding.name();
-                tracing::error!(block, %digest, finding, "the checkpoint was wrong and has been replaced: do not trust its sources again");
+                tracing::error!(block, %digest, finding, "checkpoint audit failed: wrong checkpoint replaced; do not trust its sources again");
             }
         }
     }

@@ -188,7 +188,7 @@ impl SecondReading {
                 if pruned.failures() == 0 {
                     tracing::warn!(
                         block,
-                        "cannot verify registry history: no execution client has the old logs. Add a client that has them to `execution.history_urls`"
+                        "cannot verify registry history: no execution client has the old logs. Add a client with full log history to `execution.history_urls`"
                     );
                 }
                 tokio::time::sleep(pruned.failed()).await;

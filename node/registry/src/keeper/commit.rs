@@ -54,7 +54,7 @@ impl Keeper {
             };
             tracing::warn!(
                 validator = %place.validator,
-                "not signing for a validator that is registered with another validator's share: its owner must create new key shares"
+                "duplicate share, not signing: the share belongs to another validator; the owner must create new key shares"
             );
             let after = Some(Arc::new(ShareRow {
                 usable: false,

@@ -46,7 +46,7 @@ pub enum SnapshotError {
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The file is none, or damaged.
-    #[error("not a registry snapshot, or a damaged one: {0}")]
+    #[error("invalid or damaged registry snapshot: {0}")]
     File(&'static str),
     /// The snapshot is of another network.
     #[error("the snapshot belongs to {found}, but the configuration says {expected}")]

@@ -29,7 +29,7 @@ pub enum ShareFault {
     #[error("the remote signer reports that the share does not decrypt to its registered public key")]
     Rejected,
     /// It was registered for another validator before.
-    #[error("the share belongs to another validator, which was registered with it first")]
+    #[error("the share belongs to another validator (registered earlier)")]
     OtherValidator,
     /// The share keys that a checkpoint has for the validator are no sharing of its key.
     #[error("this validator's share public keys in the checkpoint do not combine to its public key")]

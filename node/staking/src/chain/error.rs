@@ -21,7 +21,7 @@ pub enum ChainError {
     },
     /// No answer, or none that makes sense.
     #[error(
-        "no usable answer from the execution client at {url} to {method}: {cause}. {} (--execution-url; execution.urls in the configuration)",
+        "{method} request to the execution client at {url} failed: {cause}. {} (--execution-url; execution.urls in the configuration)",
         advice(.cause)
     )]
     Unreachable {
@@ -216,7 +216,7 @@ pub enum ChainError {
     /// The transaction that was to be replaced may have been mined, and may have been the same payment.
     #[error(
         "{0} has no pending transaction to replace, so nothing was sent. The transaction may have been mined and already \
-         transferred this amount. Check the account: without --replace-pending the command transfers the amount"
+         transferred this amount. Check the account: without --replace-pending the command sends a new transfer"
     )]
     NothingToReplace(Address),
     /// Replacing the first pending transaction would let the others through.
@@ -231,7 +231,7 @@ pub enum ChainError {
     },
     /// The ceilings do not allow the price of a replacement.
     #[error(
-        "cannot outbid the pending transaction of {account} (nonce {nonce}): raise --max-gas-price and --max-tip"
+        "cannot outbid the pending transaction from {account} (nonce {nonce}): raise --max-gas-price and --max-tip"
     )]
     NotOutbid {
         /// The signing account.
@@ -294,8 +294,8 @@ pub enum ChainError {
     AccountInUse(Address),
     /// The transaction that the command waited for may have been the same payment.
     #[error(
-        "a pending transaction of {0} was just mined and may have already transferred this amount, so nothing was sent. Check \
-         the account: running the command again transfers the amount"
+        "a pending transaction from {0} was just mined and may have already transferred this amount, so nothing was sent. Check \
+         the account: running the command again sends a new transfer"
     )]
     MaybeRepeated(Address),
     /// Gas costs more than the user allows.
@@ -323,11 +323,11 @@ pub enum ChainError {
         block: u64,
     },
     /// A registration that the contract's view knows is not in the logs.
-    #[error("the execution client's logs lack the registration of {0}: use another client")]
+    #[error("the execution client's logs are missing the registration of validator {0}: use another client")]
     MissingRegistration(PublicKeyBytes),
     /// Logs and view disagree about a validator.
     #[error(
-        "the execution client contradicts itself: its logs and its state disagree on whether validator {0} is registered. Run the command again, or use another client"
+        "inconsistent execution client data: logs and state disagree on whether validator {0} is registered. Run the command again, or use another client"
     )]
     Contradiction(PublicKeyBytes),
     /// A transaction of the run has left its block.
@@ -345,7 +345,7 @@ pub enum ChainError {
     #[error("the signer failed: {0}")]
     Signer(String),
     /// The registry has no token.
-    #[error("the registry of this network has no SSV token")]
+    #[error("this network's registry has no SSV token")]
     NoToken,
     /// What the registry logged cannot be read completely.
     #[error(
@@ -383,7 +383,7 @@ pub enum ChainError {
     },
     /// The checkpoint and the events since do not lead to what the contract has.
     #[error(
-        "the contract contradicts the checkpoint: {what}. If the account has just sent a transaction, run the command again; \
+        "the checkpoint does not match the contract: {what}. If the account has just sent a transaction, run the command again; \
          otherwise use other checkpoint sources"
     )]
     FalseCheckpoint {

@@ -115,7 +115,7 @@ impl<'a> Sender<'a> {
                 return Err(ChainError::Pending { account, nonce });
             }
             if !std::mem::replace(&mut is_announced, true) {
-                self.registry.out.note(format_args!("waiting for a pending transaction of {account}"));
+                self.registry.out.note(format_args!("waiting for a pending transaction from {account}"));
             }
             sleep(POLL).await;
         }
@@ -136,7 +136,7 @@ impl<'a> Sender<'a> {
         let what =
             seen.as_ref().map_or_else(|| "the execution client gives no details".to_owned(), described);
         self.registry.out.note(format_args!(
-            "warning: if this command sends a transaction, it cancels the pending transaction of {account} (nonce {nonce}): {what}"
+            "warning: if this command sends a transaction, it cancels the pending transaction from {account} (nonce {nonce}): {what}"
         ));
         self.stuck = Some(Stuck { fees: seen.as_ref().and_then(Seen::fees) });
         Ok(true)

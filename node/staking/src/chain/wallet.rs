@@ -94,7 +94,7 @@ fn of_the_signer(error: ChainError) -> ChainError {
             "--signer-url must start with http://, https://, ws:// or wss://".to_owned()
         }
         ChainError::Unreachable { url, method, cause } => {
-            format!("no usable answer from {url} to {method}: {cause}. Check --signer-url")
+            format!("{method} request to {url} failed: {cause}. Check --signer-url")
         }
         ChainError::NotServed { url, .. } => {
             format!("{url} is not a JSON-RPC endpoint, or denies access. Check --signer-url")

@@ -224,7 +224,7 @@ impl Registry {
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
             self.out.note(format_args!(
-                "warning: cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; the figures assume that report",
+                "warning: cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; the figures assume this balance",
                 listed(ids)
             ));
         }

@@ -150,7 +150,7 @@ impl<T: Table + Ord> SledFile<T> {
         let rolled_back_from = witness.and_then(|last| went_back(last, found));
         if let Some(last) = rolled_back_from {
             tracing::warn!(file = %lineage.file, from = last.0, to = found.generation.0,
-                "the database went back to an earlier revision: the file was damaged or replaced by an older one");
+                "database rollback detected: the file was damaged or replaced by an older copy");
         }
         lock.write_witness(Witness::of(&head));
         let (mender, calls) = (lineage.file == DatabaseFile::Journal).then(Mender::new).unzip();

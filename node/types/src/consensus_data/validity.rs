@@ -22,7 +22,7 @@ pub enum AlanDataError {
     #[error("a voluntary exit has no consensus data")]
     Exit,
     /// No aggregate has this version; without a number in the reference.
-    #[error("unknown version of an aggregate")]
+    #[error("unknown aggregate version")]
     UnknownAggregateVersion,
 }
 

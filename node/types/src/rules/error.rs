@@ -50,7 +50,7 @@ pub enum RulesError {
         expected: &'static str,
     },
     /// The beacon node's chain is not the network's.
-    #[error("the beacon node says {key} = {got}, the network has {expected}: it serves another network")]
+    #[error("the beacon node is on another network: {key} = {got}, expected {expected}")]
     SpecMismatch {
         /// The key of the beacon node's configuration.
         key: &'static str,
@@ -60,7 +60,7 @@ pub enum RulesError {
         expected: String,
     },
     /// The beacon node was built with sizes of its own.
-    #[error("the beacon node says {key} = {got}, the preset {preset} has {expected}")]
+    #[error("beacon node preset mismatch: {key} = {got}, but preset {preset} has {expected}")]
     SpecPreset {
         /// The key of the beacon node's configuration.
         key: &'static str,

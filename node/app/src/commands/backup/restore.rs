@@ -76,9 +76,10 @@ pub fn run(args: &RestoreArgs, out: Output) -> anyhow::Result<()> {
     // Only the configuration says where the data belongs, so it is written first and taken back after a refusal.
     let new_config = done.written.first().cloned();
     let config = done.data(&archive, &args.node, out).map_err(|error| match new_config {
-        Some(path) if fs::remove_file(&path).is_ok() => {
-            error.context(format!("with the backup's configuration ({} is not written)", path.display()))
-        }
+        Some(path) if fs::remove_file(&path).is_ok() => error.context(format!(
+            "restore with the backup's configuration failed ({} was not written)",
+            path.display()
+        )),
         _ => error,
     })?;
     for (name, path) in config.iter().flat_map(saved_files) {

@@ -125,7 +125,7 @@ impl fmt::Display for Pinged {
                 (None, version) => {
                     let version = version.as_deref().unwrap_or_default();
                     let chain =
-                        if *is_chain_connected { "" } else { ", but its execution client does not answer" };
+                        if *is_chain_connected { "" } else { ", but its execution client is not responding" };
                     writeln!(f, "operator {id} at {url} is ready, version {version}{chain}")?;
                 }
             }

@@ -95,7 +95,7 @@ fn a_removal_skips_only_what_the_logs_confirm() {
     let direct = chain.url.clone();
     for behind in [1, 2] {
         chain.lagging(chain.block() - behind, &["eth_call"]);
-        chain.refused(remove, "contradicts itself");
+        chain.refused(remove, "inconsistent execution client data");
     }
     chain.url = direct;
     assert_eq!(chain.ok(remove)["not_registered"], 0);
@@ -109,7 +109,7 @@ fn a_registration_skips_only_what_the_logs_confirm() {
     chain.ok(REGISTER);
     chain.ok("validator remove --keyshares keys --signer-key-file owner");
     chain.lagging(chain.block() - 1, &["eth_call"]);
-    chain.refused(REGISTER, "contradicts itself");
+    chain.refused(REGISTER, "inconsistent execution client data");
 }
 
 /// Another transaction of the account replaces the first batch: before the second is signed, or too late to hold it back.

@@ -35,7 +35,7 @@ fn a_reload_changes_all_or_nothing() {
     let (first, second) = (node::start(), node::start());
     let place = place_with(&first, nowhere());
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap().replace(&first, &second);
     for bad in [
         config.replace(nowhere(), &node::start_execution(1)),
@@ -95,7 +95,7 @@ async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
 #[test]
 fn a_node_without_duties_is_drained_at_once() {
     for (beacon, words) in
-        [(nowhere().to_owned(), "beacon node is not ready"), (node::start(), "listening for other operators")]
+        [(nowhere().to_owned(), "beacon node is not ready"), (node::start(), "listening for P2P connections")]
     {
         let place = place(&beacon);
         let mut node = Node::start(&place);
@@ -111,7 +111,7 @@ fn a_node_without_duties_is_drained_at_once() {
 fn the_doctor_takes_neither_idleness_for_closed_ports_nor_a_silent_api_for_a_stop() {
     let place = place(&node::start());
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     let said = command(&place, &["doctor"]).stdout;
     assert!(said.contains("only once it has validators") && !said.contains("open and forward"), "{said}");
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
@@ -133,7 +133,7 @@ fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
     place.write("capstan.toml", &config.replace("\"data\"", &format!("\"{folder}\"")), 0o600);
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     let event = node.get("/v1/events?wait=60&limit=1");
     let saved = command(&place, &["backup", "--out", "saved.tar"]);
     assert!(saved.stdout.contains("journal, registry, history.json"), "{}", saved.stderr);
@@ -144,7 +144,7 @@ fn a_running_node_is_backed_up_and_starts_from_its_backup() {
     let restored = command(&place, &["restore", "saved.tar"]);
     assert_eq!(restored.code, 0, "{}", restored.stderr);
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     let first = |page: &str| {
         serde_json::from_str::<Value>(page).unwrap()["events"][0]["id"].as_str().unwrap().to_owned()
     };
@@ -172,7 +172,7 @@ fn imported(target: u64) -> Place {
 #[test]
 fn an_import_of_the_future_is_refused_at_the_first_start() {
     let (code, said) = ended(&imported(node::epoch_in(86_400)));
-    assert!(code == 2 && said.contains("is dated in the future, so its shares could not sign"), "{said}");
+    assert!(code == 2 && said.contains("is future-dated and would block signing"), "{said}");
 }
 
 #[test]
@@ -181,7 +181,7 @@ fn a_restored_node_starts_while_its_beacon_node_syncs_and_a_lost_history_fails_t
     assert_eq!(command(&place, &["backup", "--out", "saved.tar"]).code, 0);
     assert_eq!(command(&place, &["restore", "saved.tar"]).code, 0);
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     node.stop();
     std::fs::remove_file(place.path("data/history.redb")).unwrap();
     assert_eq!(command(&place, &["backup", "--out", "empty.tar"]).code, 3);

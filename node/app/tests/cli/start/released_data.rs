@@ -162,7 +162,7 @@ fn opens_whole_though_killed(commit: &str) {
         killed_at.push(files());
     }
     let mut node = start(&place, &beacon);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     for line in include_str!("../../../../api/tests/released/routes.txt").lines() {
         let path = line.strip_prefix("GET ").and_then(|rest| rest.split(' ').next());
         if let Some(path) = path.filter(|path| !path.ends_with("/stream")) {

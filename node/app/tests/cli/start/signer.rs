@@ -61,7 +61,7 @@ fn a_node_waits_for_its_signer_and_refuses_that_of_another_operator() {
     let alone = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
     place.write("capstan.toml", &alone.replace(KEY_FILE, &(public_key(&place) + SOCKET)), 0o644);
     let mut node = Node::start(&place);
-    node.until("listening for other operators");
+    node.until("listening for P2P connections");
     while node.status()["signer"].is_null() {}
     assert!(node.why_not_ready().contains("signer.sock is down"));
     assert!(node.get("/metrics").contains("capstan_signer_up 0"));

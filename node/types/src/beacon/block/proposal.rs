@@ -164,7 +164,7 @@ fn parsed<T: serde::de::DeserializeOwned>(json: &[u8]) -> Result<Box<T>, serde_j
 
 /// The fork has blocks of another kind than those a proposal can be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("proposals of {0} blocks are not supported")]
+#[error("{0} block proposals are not supported")]
 pub struct UnsupportedFork(pub BeaconFork);
 
 /// Why a beacon node's block could not be read.
@@ -174,7 +174,7 @@ pub enum BlockError {
     #[error(transparent)]
     Fork(#[from] UnsupportedFork),
     /// From Gloas on the payload is no part of a block.
-    #[error("there are no blinded blocks from Gloas on")]
+    #[error("blinded blocks do not exist in Gloas or later forks")]
     NeverBlinded,
     /// The bytes are not SSZ of this layout.
     #[error("the block is not valid SSZ: {0:?}")]
