@@ -9,6 +9,10 @@ use store::{DatabaseFile, FileId, Generation, HistoryDb, RegistryDb, RegistryTab
 use crate::errors::decide;
 use crate::lock_wait::when_free;
 
+pub(crate) const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`. Only if there is no copy or backup, and no other instance of \
+ this operator is running, move `registry` and `history.lock` away: every share is then reactivated at the current epoch. A machine in a \
+ standby group starts with an empty data directory instead";
+
 /// Says on standard error if opening migrated the database `file` in `folder`. Commands do not print the store's log.
 pub fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Path, out: impl Reporter + Copy) {
     if was_migrated {
@@ -49,13 +53,37 @@ fn is_history_lost(folder: &Path) -> anyhow::Result<bool> {
 
 /// Refuses to begin a history where one was lost: an empty one would erase the witness of the last commit, and be saved by the next backup.
 pub fn refuse_lost_history(folder: &Path, remedy: &str) -> anyhow::Result<()> {
-    if is_history_lost(folder)? {
-        return Err(decide(format!(
-            "the slashing protection database is missing from {}: {remedy}",
-            folder.display()
-        )));
+    if is_history_lost(folder)? { Err(lost_history(folder, remedy)) } else { Ok(()) }
+}
+
+fn lost_history(folder: &Path, remedy: &str) -> anyhow::Error {
+    decide(format!("the slashing protection database is missing from {}: {remedy}", folder.display()))
+}
+
+fn is_absent(path: &Path) -> bool {
+    path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound)
+}
+
+/// Moving the registry away too is how an operator decides for a new history.
+pub(crate) fn has_registry(folder: &Path) -> bool {
+    !is_absent(&folder.join(DatabaseFile::Registry.name()))
+}
+
+/// Whether an operator's start would miss the slashing protection database. Opens and locks nothing, so where only the registry could tell,
+/// the answer is a warning.
+///
+/// # Errors
+/// The lock file records commits to a database that is gone.
+pub fn look_for_history(folder: &Path) -> anyhow::Result<Option<&'static str>> {
+    if !has_registry(folder) || !is_absent(&folder.join("history.redb")) {
+        return Ok(None);
     }
-    Ok(())
+    if HistoryDb::witnessed(folder).is_some() {
+        return Err(lost_history(folder, LOST_HISTORY_REMEDY));
+    }
+    Ok(Some(
+        "the data directory has a registry but no history.redb; the node refuses to start if that registry has shares",
+    ))
 }
 
 /// What to say of a history that cannot be opened. A disk that is full or failing may work at the next start. Whatever else the engine fails

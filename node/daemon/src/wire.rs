@@ -307,10 +307,6 @@ async fn start_tasks(
     Ok(())
 }
 
-const LOST_HISTORY_REMEDY: &str = "put the newest copy of `history.redb` there, or run `capstan restore`. Only if there is no copy or backup, and no other instance of \
- this operator is running, move `registry` and `history.lock` away: every share is then reactivated at the current epoch. A machine in a \
- standby group starts with an empty data directory instead";
-
 /// The files that are open as long as the node runs. The registry opens its own.
 struct Databases {
     journal: JournalDb,
@@ -329,10 +325,8 @@ impl Databases {
         let open = move || {
             files::create_folder(&folder)?;
             // First the irreplaceable one: what is wrong with it is what an operator must hear.
-            // Moving the registry away too is how an operator decides for a new history.
-            let registry = folder.join(store::DatabaseFile::Registry.name()).symlink_metadata();
-            if signs && !registry.is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound) {
-                databases::refuse_lost_history(&folder, LOST_HISTORY_REMEDY)?;
+            if signs && databases::has_registry(&folder) {
+                databases::refuse_lost_history(&folder, databases::LOST_HISTORY_REMEDY)?;
             }
             let history = signs
                 .then(|| when_free(&folder, HistoryDb::open))

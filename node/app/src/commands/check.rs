@@ -11,6 +11,7 @@ use std::path::Path;
 use beacon::{BeaconNodes, ForkNotice};
 use crypto::rsa::OperatorPublicKey;
 use daemon::config::{Loaded, NodeConfig, Row};
+use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
 use daemon::keys::network_key;
 use daemon::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
@@ -91,6 +92,7 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
         Err(error) => checks.push(Finding::bad("network", Exit::of(error), format!("{error:#}"))),
     }
     let key = operator_public_key(config, out);
+    let signs = !matches!(key, Ok(None));
     if config.standby.is_on()
         && let (Ok(Some(key)), Ok(rules)) = (&key, &rules)
     {
@@ -111,6 +113,9 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
         checks.push(Finding::of("traces", receivers.map(|_| "the settings are valid".into())));
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
+    if signs && let Some(found) = look_for_history(&config.data_dir).transpose() {
+        checks.push(Finding::of("slashing protection", found.map(|why| format!("warning: {why}"))));
+    }
     checks.extend(ports(config));
     for (what, found) in reach(config).await {
         checks.push(Finding::good(what, found.unwrap_or_else(|why| format!("warning: {why}"))));

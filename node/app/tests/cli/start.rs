@@ -254,6 +254,25 @@ fn a_lost_history_is_begun_anew_only_when_the_registry_is_moved_away() {
 }
 
 #[test]
+fn the_checks_before_a_start_notice_a_lost_history() {
+    let place = place(nowhere());
+    signed(&place.path("data"), 7, &[20]);
+    drop(store::RegistryDb::open(&place.path("data")).unwrap());
+    let run = |command: &[&str]| place.run(&[command, &["--config", "capstan.toml"]].concat());
+    let check = || run(&["run", "--check"]);
+    assert!(!check().stdout.contains("history.redb"));
+
+    std::fs::remove_file(place.path("data/history.redb")).unwrap();
+    assert_eq!(check().code, 3);
+    for ended in [check(), run(&["doctor"])] {
+        assert!(ended.stdout.contains("slashing protection database is missing"), "{}", ended.stdout);
+    }
+    std::fs::remove_file(place.path("data/history.lock")).unwrap();
+    assert!(check().stdout.contains("warning: the data directory has a registry but no history.redb"));
+    assert!(!place.path("data/history.lock").exists(), "looking creates nothing");
+}
+
+#[test]
 fn two_nodes_never_share_a_folder() {
     let place = place(nowhere());
     let mut first = Node::start(&place);

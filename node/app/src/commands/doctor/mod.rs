@@ -19,6 +19,7 @@ use clap::Args;
 use daemon::config::NodeConfig;
 use daemon::control::Request;
 use daemon::control::client::Control;
+use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
 use daemon::setup::{execution_urls, operator_public_key, rules};
 use daemon::tasks::ceremonies;
@@ -86,6 +87,13 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             "the node will not start: fix the file, or remove the setting that names it",
         ),
     );
+    if !matches!(key, Ok(None)) {
+        let (what, advice) = ("slashing protection", "see BACKUP.md in the manual");
+        checks.extend(look_for_history(&config.data_dir).transpose().map(|found| match found {
+            Ok(why) => Grade::Warning.of(what, why, advice),
+            Err(error) => Grade::Failed.of(what, error, advice),
+        }));
+    }
     let key = key.ok().flatten();
 
     let node = Source::configured(&config)?;
