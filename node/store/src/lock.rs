@@ -66,6 +66,12 @@ impl FileLock {
         }
     }
 
+    /// Whether some process has the lock. Creates nothing.
+    pub(crate) fn is_held(folder: &Path, file: DatabaseFile) -> bool {
+        File::open(folder.join(format!("{file}.lock")))
+            .is_ok_and(|handle| matches!(handle.try_lock_shared(), Err(TryLockError::WouldBlock)))
+    }
+
     pub(crate) const fn file(&self) -> &File {
         &self.file
     }

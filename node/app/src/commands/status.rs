@@ -36,7 +36,7 @@ pub struct StatusArgs {
 /// # Errors
 /// No node can be asked.
 pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
-    let source = Source::open(&args.place, out).await?;
+    let source = Source::answering(&args.place).await?;
     let status = source.status().await?;
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();

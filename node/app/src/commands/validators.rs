@@ -58,7 +58,7 @@ pub struct ValidatorsArgs {
 /// # Errors
 /// No node can be asked, or it refuses the filters.
 pub async fn run(args: &ValidatorsArgs, out: Output) -> anyhow::Result<()> {
-    let source = Source::open(&args.place, out).await?;
+    let source = Source::answering(&args.place).await?;
     let query = [
         ("state", args.state.clone()),
         ("validator", args.validator.clone()),

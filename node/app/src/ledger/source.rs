@@ -9,7 +9,7 @@ use daemon::config::{Layers, NodeConfig, load};
 use daemon::databases::note_migration;
 use journal::{DutyLog, DutyRecord, LogError};
 use serde::de::DeserializeOwned;
-use store::{DatabaseFile, StoreError};
+use store::{DatabaseFile, JournalDb, StoreError};
 use types::Slot;
 
 use crate::exit::{decide, usage};
@@ -92,6 +92,24 @@ impl Source {
         }
     }
 
+    /// Finds the node for a question that no journal answers.
+    ///
+    /// # Errors
+    /// No node answers.
+    pub(crate) async fn answering(place: &PlaceArgs) -> anyhow::Result<Self> {
+        let (url, folder) = place.resolve()?;
+        let node = match url {
+            Some(url) => {
+                Self::node(&url).await.context("start the node, or select it with --api-url or --config")
+            }
+            None => Err(usage("this is only available from a running node: pass --api-url or --config")),
+        };
+        match folder.filter(|_| node.is_err() && place.api_url.is_none()) {
+            Some(folder) if JournalDb::is_in_use(&folder) => Err(in_use(&folder)),
+            _ => node,
+        }
+    }
+
     /// The node's API, whether it answers at the moment or not.
     pub(crate) fn running(place: &PlaceArgs) -> anyhow::Result<Self> {
         let (url, _) = place.resolve()?;
@@ -125,9 +143,7 @@ impl Source {
             Err(LogError::Store(error @ StoreError::Missing { .. })) => {
                 Err(usage(format!("no duty journal in {shown}: {error}")))
             }
-            Err(LogError::Store(StoreError::InUse { .. })) => Err(decide(format!(
-                "a node is running on {shown}: query its API (--api-url, or the api settings in --config), or stop the node"
-            ))),
+            Err(LogError::Store(StoreError::InUse { .. })) => Err(in_use(folder)),
             Err(error) => Err(error.into()),
         }
     }
@@ -183,11 +199,6 @@ impl Source {
     /// # Errors
     /// The node does not answer, or does not run.
     pub async fn validators(&self, query: &[(&str, Option<String>)]) -> anyhow::Result<api::Validators> {
-        if matches!(self, Self::Journal { .. }) {
-            return Err(usage(
-                "validator status is only available from a running node: start the node, or pass --api-url",
-            ));
-        }
         self.send(Method::GET, "/v1/validators", |request| request.query(query)).await
     }
 
@@ -196,11 +207,6 @@ impl Source {
     /// # Errors
     /// It does not answer, or this is a journal.
     pub async fn status(&self) -> anyhow::Result<api::Status> {
-        if matches!(self, Self::Journal { .. }) {
-            return Err(usage(
-                "status is only available from a running node: start the node, or pass --api-url",
-            ));
-        }
         self.ask("/v1/status").await
     }
 
@@ -221,6 +227,13 @@ impl Source {
         };
         Ok(client.send(method, path, complete).await?)
     }
+}
+
+fn in_use(folder: &Path) -> anyhow::Error {
+    decide(format!(
+        "a node is running on {}: query its API (--api-url, or the api settings in --config), or stop the node",
+        folder.display()
+    ))
 }
 
 fn local_url(config: &NodeConfig) -> String {

@@ -204,6 +204,26 @@ fn with_a_configuration_the_node_is_asked_and_the_journal_read_when_it_does_not_
 }
 
 #[test]
+fn a_stopped_node_has_no_status_and_its_journal_is_left_alone() {
+    let place = Place::new();
+    let (node, address) = start("127.0.0.1:0");
+    config(&place, address.port());
+    drop(node);
+    let codes = || {
+        ["status", "validators"].map(|command| {
+            let ended = place.run(&[command, "--config", "capstan.toml"]);
+            assert!(!ended.stderr.contains("journal"), "{}", ended.stderr);
+            ended.code
+        })
+    };
+    assert_eq!(codes(), [1, 1], "before the first start");
+    journal(&place.path("data"));
+    assert_eq!(codes(), [1, 1]);
+    let _unresponsive = DutyLog::open(&place.path("data")).unwrap();
+    assert_eq!(codes(), [3, 3]);
+}
+
+#[test]
 fn what_cannot_be_told_says_why() {
     let place = Place::new();
     journal(&place.path("data"));

@@ -137,6 +137,12 @@ impl<T: Table + Ord> SledFile<T> {
         Self::open(folder)
     }
 
+    /// Whether some process has the file in `folder` open. Neither opens nor migrates it.
+    #[must_use]
+    pub fn is_in_use(folder: &Path) -> bool {
+        FileLock::is_held(folder, T::LINEAGE.file)
+    }
+
     pub(crate) fn open_with(folder: &Path, lineage: &'static Lineage) -> Result<Self, StoreError> {
         create_folder(folder, lineage.file)?;
         let lock = FileLock::take(folder, lineage.file)?;
