@@ -177,7 +177,7 @@ pub async fn resign(args: &ResignArgs, out: Output) -> anyhow::Result<()> {
     };
     let initiator = reach.initiator(&operators, &committee, network, out).await?;
     let results = initiator.resign(&committee, messages, &signature).await;
-    super::finish(&initiator, &terms.out, results, &first, out).await
+    super::finish(super::Kind::Resign, &initiator, &terms.out, results, &first, out).await
 }
 
 /// Runs `capstan dkg reshare`.
@@ -199,5 +199,5 @@ pub async fn reshare(args: &ReshareArgs, out: Output) -> anyhow::Result<()> {
     };
     let initiator = reach.initiator(&operators, &new, network, out).await?;
     let results = initiator.reshare(messages, &signature).await;
-    super::finish(&initiator, &terms.out, results, &first, out).await
+    super::finish(super::Kind::Reshare, &initiator, &terms.out, results, &first, out).await
 }

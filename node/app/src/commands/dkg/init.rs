@@ -39,5 +39,5 @@ pub async fn run(args: &InitArgs, out: Output) -> anyhow::Result<()> {
     });
     let initiator = args.reach.initiator(&operators, &committee, network, out).await?;
     let results = initiator.init(&committee, terms.collect()).await;
-    super::finish(&initiator, &args.terms.out, results, &first, out).await
+    super::finish(super::Kind::Init, &initiator, &args.terms.out, results, &first, out).await
 }

@@ -80,8 +80,17 @@ pub struct MadeValidator {
     pub owner_nonce: u64,
 }
 
+/// Which ceremony was held.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Init,
+    Resign,
+    Reshare,
+}
+
 /// Writes the files of a ceremony, gives the operators theirs, and tells of them; or says what to do about its failure.
 async fn finish(
+    kind: Kind,
     initiator: &Initiator<'_>,
     parent: &Path,
     results: anyhow::Result<Results>,
@@ -105,14 +114,14 @@ async fn finish(
         _ => folder.join(KEYSHARES),
     };
     let validators = made.iter().map(item).collect();
-    if terms.is_partial() {
+    if terms.is_partial() && kind == Kind::Init {
         out.note(
             "note: these partial deposits do not activate a validator; sign the remaining deposit with `capstan dkg resign --partial \
              --amount ...`. Register the key shares from only one of the two ceremonies, and keep those shares",
         );
     }
     let done = Finished { folder, keyshares, owner: terms.owner, operators, validators };
-    out.result(&done, &done)
+    out.result(&done, format!("{done}\n{}", done.next_step(kind, terms.is_partial())))
 }
 
 impl fmt::Display for Finished {
@@ -120,15 +129,31 @@ impl fmt::Display for Finished {
         for validator in &self.validators {
             writeln!(f, "nonce {:>5}  {}", validator.owner_nonce, validator.public_key)?;
         }
-        let (count, folder, owner) = (self.validators.len(), self.folder.display(), self.owner);
+        let validators = plural(self.validators.len(), "validator");
         write!(
             f,
-            "{} in {folder}. Keep the proofs: resigning and resharing need them.\n\
-             Register {} as {owner}: capstan validator register --keyshares {} ...",
-            plural(count, "validator"),
-            by_count(count, "it", "them"),
-            self.keyshares.display()
+            "{validators} in {}. Keep the proofs: resigning and resharing need them.",
+            self.folder.display()
         )
+    }
+}
+
+impl Finished {
+    fn next_step(&self, kind: Kind, is_partial: bool) -> String {
+        let (them, owner) = (by_count(self.validators.len(), "it", "them"), self.owner);
+        let file = self.keyshares.display();
+        let register = format!("{them} as {owner}: capstan validator register --keyshares {file} ...");
+        match kind {
+            // Removing and registering again would skip the wait for the old operators.
+            Kind::Reshare => format!(
+                "If registered, move {them} to the new operators: capstan validator move --keyshares {file} ...\n\
+                 Otherwise register {register}"
+            ),
+            Kind::Resign if is_partial => {
+                "Deposit with this deposit_data.json. Register the key shares from only one of the two ceremonies.".to_owned()
+            }
+            Kind::Init | Kind::Resign => format!("Register {register}"),
+        }
     }
 }
 
@@ -137,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_validator_is_singular() {
+    fn the_next_step_fits_the_ceremony_and_the_number_of_validators() {
         let done = Finished {
             folder: "out".into(),
             keyshares: KEYSHARES.into(),
@@ -145,7 +170,9 @@ mod tests {
             operators: Vec::new(),
             validators: vec![MadeValidator { public_key: PublicKeyBytes([1; 48]), owner_nonce: 0 }],
         };
-        let text = done.to_string();
-        assert!(text.contains("1 validator in out.") && text.contains("Register it as"), "{text}");
+        assert!(done.to_string().contains("1 validator in out."), "{done}");
+        assert!(done.next_step(Kind::Init, true).starts_with("Register it as"));
+        assert!(done.next_step(Kind::Reshare, false).contains("validator move --keyshares keyshares.json"));
+        assert!(!done.next_step(Kind::Resign, true).contains("validator register"));
     }
 }
