@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use ::dkg::committee::Committee;
 use ::dkg::terms::{LEAST_STAKE, Terms, chain_of};
-use alloy_primitives::Address;
+use alloy_primitives::{Address, U256};
 use ceremony::client::{self, Entry, Operators, Trust};
 use ceremony::files;
 use ceremony::initiator::Initiator;
@@ -15,8 +15,8 @@ use common::address;
 use common::networks;
 use types::{ForkVersion, NetworkRules, OperatorId};
 
-use crate::chain::Registry;
 use crate::chain::history::History;
+use crate::chain::{Amount, Asset, Registry};
 use crate::exit::usage;
 use crate::output::Output;
 
@@ -67,8 +67,8 @@ pub struct TermsArgs {
     /// Use compounding (0x02) withdrawal credentials, for balances above 32 ETH
     #[arg(long)]
     pub compounding: bool,
-    /// Deposit amount per validator, in gwei: from 32 to 2048 ETH
-    #[arg(long, value_name = "GWEI", default_value_t = LEAST_STAKE)]
+    /// Deposit amount per validator, from 32 to 2048 ETH: in gwei, or with a unit, as in 64eth
+    #[arg(long, value_name = "GWEI", default_value_t = LEAST_STAKE, value_parser = gwei)]
     pub amount: u64,
     /// Sign one step of a two-step deposit: --amount may be as low as 1 ETH. Operators that run ssv-dkg refuse less than 32
     #[arg(long, requires = "amount")]
@@ -234,5 +234,32 @@ impl ReachArgs {
         let at_once = NonZeroUsize::new(self.at_once.into()).unwrap_or(NonZeroUsize::MIN);
         let given = self.protocol_version.as_deref();
         Initiator::new(operators, committee, given, at_once, network, Box::new(out)).await
+    }
+}
+
+/// A number without a unit is in gwei, as with `ssv-dkg`.
+fn gwei(text: &str) -> Result<u64, &'static str> {
+    const FORM: &str = "expected a whole number of gwei, or a number with a unit: 32eth";
+    if let Ok(gwei) = text.parse() {
+        return Ok(gwei);
+    }
+    let amount = text.parse::<Amount>().ok().filter(|amount| amount.asset.is_some()).ok_or(FORM)?;
+    let wei = amount.of(Asset::Eth).map_err(|_| FORM)?.units;
+    let (gwei, rest) = wei.div_rem(U256::from(1_000_000_000_u64));
+    u64::try_from(gwei).ok().filter(|_| rest.is_zero()).ok_or(FORM)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_deposit_is_in_gwei_unless_it_has_a_unit() {
+        for text in ["1500000000", "1.5eth", "1.5 ETH", "1500000000gwei"] {
+            assert_eq!(gwei(text), Ok(1_500_000_000), "{text}");
+        }
+        for text in ["1.5", "1ssv", "1wei", "0x10", "99999999999eth", ""] {
+            assert!(gwei(text).is_err(), "{text}");
+        }
     }
 }
