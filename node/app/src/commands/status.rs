@@ -176,7 +176,12 @@ impl fmt::Display for StatusText<'_> {
         }
         writeln!(f)?;
         peers.addresses.iter().try_for_each(|address| writeln!(f, "address     {address}"))?;
-        writeln!(f, "validators  {}", ValidatorsText(validators))?;
+        if self.0.is_observer {
+            let slashed = (validators.slashed > 0).then(|| format!(", {} SLASHED", validators.slashed));
+            writeln!(f, "validators  {} observed{}", validators.mine, slashed.unwrap_or_default())?;
+        } else {
+            writeln!(f, "validators  {}", ValidatorsText(validators))?;
+        }
         writeln!(
             f,
             "duties      {} submitted, {} failed, {} running",
@@ -328,6 +333,13 @@ mod tests {
         ] {
             assert!(text.contains(words), "{text}");
         }
+    }
+
+    #[test]
+    fn an_observer_is_not_said_to_lack_shares() {
+        let validators = ValidatorsStatus { mine: 32, ..ValidatorsStatus::default() };
+        let text = StatusText(&Status { is_observer: true, validators, ..Status::default() }).to_string();
+        assert!(text.contains("validators  32 observed\n"), "{text}");
     }
 
     #[test]

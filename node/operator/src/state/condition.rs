@@ -157,7 +157,7 @@ impl Cause {
 impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Active => f.write_str("the validator is active and its share can sign"),
+            Self::Active => f.write_str("the validator is active"),
             Self::Unusable(why) => why.fmt(f),
             Self::Liquidated => {
                 f.write_str("the cluster is liquidated; the owner must reactivate it with a deposit")
