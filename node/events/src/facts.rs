@@ -62,7 +62,7 @@ facts! {
     "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has lost quorum; repeated whenever the number of active operators changes."
     "quorum.restored" QuorumRestored(Quorum) "A committee has an operator to spare again."
     "fork.ahead" ForkAhead(Fork) "An Ethereum or SSV fork is scheduled; repeated if this node cannot follow it."
-    "node.not_ready" NodeNotReady(Readiness) "This node cannot perform its duties; also sent after every start."
+    "node.not_ready" NodeNotReady(Readiness) "This node cannot perform its duties; also sent at every restart."
     "node.ready" NodeReady(Readiness) "This node can perform its duties."
     "journal.outage" JournalOutage(Outage) "The journal is writable again after an outage. Events from the outage arrive late."
     "event.reverted" EventReverted(Revision) "An earlier event is no longer in the chain."

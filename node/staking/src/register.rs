@@ -295,7 +295,7 @@ async fn deposits(
                 "cluster {cluster}: depositing a further {deposit}, since its balance does not cover the remaining validators"
             ));
         } else if !deposit.units.is_zero() {
-            registry.out.note(format_args!("cluster {cluster}: depositing {deposit}"));
+            registry.out.note(format_args!("cluster {cluster}: adding {deposit} to its balance"));
         }
         let obstacle = obstacle.map(str::to_owned).or_else(|| funds.shortfall(deposit.units));
         obstacles.extend(obstacle.map(|why| format!("cluster {cluster}: {why}")));

@@ -84,7 +84,7 @@ impl fmt::Display for ValidatorStatus {
             .try_for_each(|index| write!(f, "\n  consolidating into index {index}"))?;
         self.exit_epoch.iter().try_for_each(|epoch| write!(f, "\n  exit epoch {epoch}"))?;
         if let Some(ExitRequest { block, owner, waits_because: Some(why) }) = &self.exit_request {
-            write!(f, "\n  exit requested by {owner} in block {block}, not on the beacon chain yet: {why}")?;
+            write!(f, "\n  exit requested by {owner} in block {block}, still pending: {why}")?;
         }
         self.queued_requests.iter().try_for_each(|request| {
             write!(f, "\n  {request} requested by the withdrawal address, not on the beacon chain yet")

@@ -184,7 +184,7 @@ pub(super) fn data_folder(path: &Path) -> anyhow::Result<String> {
             )));
         }
     }
-    Ok(if path.is_dir() { "there".into() } else { "absent; will be created at the first start".into() })
+    Ok(if path.is_dir() { "exists".into() } else { "absent; will be created at the first start".into() })
 }
 
 /// Host names, trusted peers and the router.

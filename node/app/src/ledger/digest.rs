@@ -184,7 +184,7 @@ impl Display for Digest {
         writeln!(f, "slots {} to {}, from {}", self.from_slot, self.to_slot, self.source)?;
         let Self { submitted, failed, running, not_selected, included, .. } = self;
         writeln!(f, "{}: {submitted} submitted, {failed} failed, {running} running", duties(self.scheduled))?;
-        writeln!(f, "{included} included in a block; {not_selected} more were not selected to aggregate")?;
+        writeln!(f, "{included} included in a block; {not_selected} not selected to aggregate")?;
         write_counts(f, "why duties failed", &self.reasons)?;
         if !self.common.is_empty() {
             writeln!(f, "\nwhat the failures have in common")?;

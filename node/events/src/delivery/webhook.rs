@@ -121,13 +121,13 @@ impl Webhook {
     async fn failure(&self, answer: Response) -> Failure {
         let status = answer.status();
         let wait = answer.headers().get(RETRY_AFTER).and_then(|value| retry_after(value.to_str().ok()?));
-        let said = format!("it answered {status}{}", self.reason(answer).await);
-        let pausing = |wait: Duration| format!("{said}; it asks for a pause of {} s", wait.as_secs());
+        let said = format!("HTTP status {status}{}", self.reason(answer).await);
+        let pausing =
+            |wait: Duration| format!("{said}; the receiver asks for a pause of {} s", wait.as_secs());
         match (status.as_u16(), wait) {
-            (300..400, _) => Failure::Faulty(
-                format!("it answered {status}, and redirects are not followed"),
-                Duration::ZERO,
-            ),
+            (300..400, _) => {
+                Failure::Faulty(format!("HTTP status {status}: redirects are not followed"), Duration::ZERO)
+            }
             (400 | 406 | 409 | 413 | 415 | 422, _) => Failure::Refused(said),
             (410, _) => Failure::Postponed(
                 format!("{said}; retrying once a day and on reload: correct its url, or remove the webhook"),

@@ -116,7 +116,7 @@ fn subscriber(status: &SubscriberStatus) -> String {
     let SubscriberStatus { name, delivered, backlog, dead_letters, left_out, problem } = status;
     let problem = problem.as_ref().map(|problem| format!("; last attempt: {problem}")).unwrap_or_default();
     format!(
-        "{name}: delivered {delivered}, backlog {backlog}, dead letters {dead_letters}, left out {left_out}{problem}"
+        "{name}: delivered {delivered}, backlog {backlog}, dead letters {dead_letters}, dropped {left_out}{problem}"
     )
 }
 
