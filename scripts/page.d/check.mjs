@@ -20,6 +20,15 @@ const FOLDER = fileURLToPath(new URL("../../target/page", import.meta.url));
 /** Looks again at once instead of after a slot. @param {Page} page */
 const lookAgain = (page) => page.evaluate(() => document.dispatchEvent(new Event("visibilitychange")));
 
+/** A look that is under way would swallow one request to look again. @param {Page} page @param {string} selector @param {RegExp} wanted */
+async function lookUntil(page, selector, wanted) {
+  for (let looks = 0; looks < 40 && !wanted.test((await page.locator(selector).textContent()) ?? ""); looks += 1) {
+    await lookAgain(page);
+    await page.waitForTimeout(250);
+  }
+  assert.match((await page.locator(selector).textContent()) ?? "", wanted);
+}
+
 /** The section that is filled last. */
 export const LAST = "#latency:not([hidden])";
 
@@ -116,6 +125,25 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
     dead = /^$/;
     await lookAgain(page);
     await attempt("and back when it is back", () => demandText(page, "h1", /Ready/));
+    await attempt("a cluster whose balance cannot be read is something to do", async () => {
+      const { clusters } = sample;
+      sample.clusters = clusters?.map((one) => ({ ...one, balance: null, runway_days: null, problem: "the execution client did not answer" }));
+      try {
+        await lookUntil(page, "#findings", /runway/);
+      } finally {
+        sample.clusters = clusters;
+      }
+    });
+    await attempt("an answer that is no status does not end the page", async () => {
+      const { status } = sample;
+      Object.assign(sample, { status: { message: "a gateway's own answer" } });
+      try {
+        await lookUntil(page, "h1", /does not answer/);
+      } finally {
+        sample.status = status;
+      }
+      await lookUntil(page, "#reasons", /Nothing to do/);
+    });
     await attempt("an epoch later the keyboard is where it was", async () => {
       const { slot } = sample.status;
       await page.locator(`#grid [data-slot="${slot}"]`).focus();

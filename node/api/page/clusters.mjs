@@ -48,8 +48,8 @@ export async function lookAtClusters() {
 }
 
 export function clusterFindings() {
-  const low = clusters.filter((one) => !one.liquidated && days(one) < LOW_DAYS).length;
-  return low ? [{ text: `${plural(low, "cluster has", "clusters have")} less than ${LOW_DAYS} days of runway`, place: "clusters" }] : [];
+  const low = clusters.filter((one) => levelOf(one) === "watch").length;
+  return low ? [{ text: `${plural(low, "cluster has", "clusters have")} a runway that is uncertain or under ${LOW_DAYS} days`, place: "clusters" }] : [];
 }
 
 byId("clusters-more").addEventListener("toggle", show);

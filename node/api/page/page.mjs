@@ -436,7 +436,10 @@ async function part(show, ...ids) {
 
 async function look() {
   try {
-    seen.status = await ask("status");
+    const said = await ask("status");
+    // a gateway may answer in the node's place
+    if (!said.operator) throw new Error();
+    seen.status = said;
     seen.silence = null;
     seen.answeredAt = Date.now();
   } catch (error) {

@@ -88,7 +88,8 @@ export function sum(slots) {
 function absent({ operators: all, taking_part }) {
   /** @param {Member} one */
   const share = (one) => (one.duties === 0 ? 1 : one.took_part / one.duties);
-  const byPresence = all.toSorted((a, b) => (a.last_slot ?? -1) - (b.last_slot ?? -1) || share(a) - share(b));
+  // who is nearly always heard may only be a moment late in the newest slot
+  const byPresence = all.toSorted((a, b) => +(share(a) > 0.8) - +(share(b) > 0.8) || (a.last_slot ?? -1) - (b.last_slot ?? -1) || share(a) - share(b));
   return byPresence.slice(0, Math.max(0, all.length - taking_part)).map((one) => one.operator);
 }
 

@@ -97,6 +97,13 @@ test("there is something to do about a weak operator even where the quorum is sa
   assert.deepEqual(words.findings({ status: STATUS, slots: [], committees: [committee(7, 1)] }).map((one) => one.place), ["operators"]);
 });
 
+test("who is seldom heard is the absent one, even if it was heard last", () => {
+  const one = committee(4, 0, { taking_part: 3 });
+  Object.assign(one.operators[1], { took_part: 9, last_slot: 98 });
+  Object.assign(one.operators[3], { took_part: 2 });
+  assert.deepEqual(words.judge(one).absent, [4]);
+});
+
 test("an operator is judged by what was heard of it", () => {
   const member = (changes) => words.memberWords({ duties: 200, took_part: 200, bad_signatures: 0, lateness_ms: 20, ...changes });
   assert.deepEqual(member({}), { level: "good", words: "100 %, +20 ms" });
