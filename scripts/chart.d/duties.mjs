@@ -107,7 +107,7 @@ async function claimAllSign(net, claim) {
     const votes = (await ledgerRows(net.layout, WITNESS, window)).filter(({ role }) => role === "attester");
     const whole = votes.filter(({ outcome, heard }) => outcome === "submitted" && PLAN.operators.every((operator) => heard?.post_signatures?.[operator] !== undefined));
     const isMet = votes.length > 0 && whole.length === votes.length;
-    if (isMet || from > first + 2 * SLOTS_PER_EPOCH) return net.report.check(claim, isMet, `${whole.length} of ${votes.length} votes in slots ${from} to ${window.to} have all four signatures`);
+    if (isMet || from > first + 2 * SLOTS_PER_EPOCH) return net.report.check(claim, isMet, `${whole.length} of ${votes.length} attestations in slots ${from} to ${window.to} have all four signatures`);
   }
 }
 
@@ -169,7 +169,7 @@ export async function checkDuties(world, dir) {
   const net = new Network({ layout: new PodsLayout({ dir, plan: PLAN }), program, report });
   const { node, group, remote, observer, signer } = await setUp(world, net);
   await Promise.all([node, group, remote, observer].map(({ container }) => ready(container)));
-  await claimAllSign(net, "two nodes and one with a signer are ready, and vote");
+  await claimAllSign(net, "two nodes and one with a signer are ready, and attest");
 
   // Together, as each waits for a new epoch.
   await Promise.all([
@@ -177,9 +177,9 @@ export async function checkDuties(world, dir) {
     report.attempt("the move", () => claimMove(world, node)),
     report.attempt("the group", () => claimGroup(world, group)),
   ]);
-  await claimAllSign(net, "after upgrade, restore and handover all vote again");
+  await claimAllSign(net, "after upgrade, restore and handover all attest again");
   const { submitted } = (await statusOf(observer.container)).duties;
-  report.check("the observer has seen their votes", submitted > 0, `${submitted} submitted`);
+  report.check("the observer has seen their attestations", submitted > 0, `${submitted} submitted`);
   claimNoSlashableVotes(net);
 }
 

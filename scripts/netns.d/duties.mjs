@@ -116,7 +116,7 @@ export function describeTally({ due, done, uncalled, reasons, rounds, decidedAt 
   const roles = [...due].filter(([, count]) => count > 0).map(([role, count]) => `${role} ${done.get(role) ?? 0}/${count}`);
   const parts = [
     `slots ${from} to ${to}: ${total(done)} of ${total(due)} duties submitted by each of their operators (${percent(ratio(total(done), total(due)))}): ${roles.join(", ")}`,
-    `votes and sync messages: last round ${[...rounds].sort(([a], [b]) => a - b).map(([round, count]) => `${round}: ${count}`).join(", ") || "-"}, decided p50 ${millis(percentile(decidedAt, 0.5))}, p99 ${millis(percentile(decidedAt, 0.99))} into the slot`,
+    `attestations and sync messages: last round ${[...rounds].sort(([a], [b]) => a - b).map(([round, count]) => `${round}: ${count}`).join(", ") || "-"}, decided p50 ${millis(percentile(decidedAt, 0.5))}, p99 ${millis(percentile(decidedAt, 0.99))} into the slot`,
   ];
   if (reasons.size > 0) parts.push(`not submitted: ${counts(reasons)}`);
   if (uncalled.length > 0) parts.push(`submitted and not assigned: ${uncalled.slice(0, 4).join(" ")}${uncalled.length > 4 ? " ..." : ""}`);
@@ -153,7 +153,7 @@ export function describeBlocks({ votes, sync, proposals }, { from, to }) {
   /** @param {{ due: number, included: number }} account */
   const part = ({ due, included }) => `${included} of ${due} (${percent(ratio(included, due))})`;
   return [
-    `slots ${from} to ${to}: votes ${part(votes)}, ${votes.apart.included} of ${votes.apart.due} in committees without an aggregator`,
+    `slots ${from} to ${to}: attestations ${part(votes)}, ${votes.apart.included} of ${votes.apart.due} in committees without an aggregator`,
     `sync messages ${part(sync)}, ${sync.noBlock} before an empty slot`,
     `proposals ${proposals.included} of ${proposals.due}`,
   ].join("; ");

@@ -112,9 +112,9 @@ async function runDuties(net, lengths) {
   await claimEnd(net);
 
   report.section("what is in blocks of the clusters' work");
-  claimBlocks(net, "20 to 100 ms, 2 % loss: 95 % of the votes, 95 % of the sync messages", usual);
-  net.note(`300 ms, where a vote of a slot without a block comes after its aggregate is made: ${describeBlocks(accountBlocks(evidence, slow), slow)}`);
-  claimBlocks(net, "after the partition: 95 % of the votes, 95 % of the sync messages", healed);
+  claimBlocks(net, "20 to 100 ms, 2 % loss: 95 % of the attestations, 95 % of the sync messages", usual);
+  net.note(`300 ms, where an attestation of a slot without a block comes after its aggregate is made: ${describeBlocks(accountBlocks(evidence, slow), slow)}`);
+  claimBlocks(net, "after the partition: 95 % of the attestations, 95 % of the sync messages", healed);
   net.note(`head slot ${await net.beacon.headSlot()}`);
 }
 

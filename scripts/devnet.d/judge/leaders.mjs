@@ -56,7 +56,7 @@ export function timesWithout(net, window, dead) {
 }
 
 export const INTERVALS = /** @type {const} */ ([
-  ["votes", "head event to votes"],
+  ["votes", "head event to attestations"],
   ["blocks", "slot start to block"],
 ]);
 

@@ -119,9 +119,9 @@ export function claimLedgers(net, window, selection, { operators = net.plan.oper
     );
     const inclusion = compareInclusion({ rows, included: net.evidence.included });
     net.report.check(
-      `operator ${operator}: the blocks that its ledger names for its votes are those that hold them`,
+      `operator ${operator}: the blocks that its ledger names for its attestations are those that hold them`,
       inclusion.submitted > 0 && ratio(inclusion.told, inclusion.submitted) >= TOLD_SHARE && inclusion.odd.length === 0,
-      `${inclusion.told} of ${inclusion.submitted} votes told of, ${inclusion.odd.length} otherwise in the chain${examples(inclusion.odd, ({ slot, validator, told, inChain }) => `${slot}/${validator} told ${told} is ${inChain}`)}`,
+      `${inclusion.told} of ${inclusion.submitted} attestations told of, ${inclusion.odd.length} otherwise in the chain${examples(inclusion.odd, ({ slot, validator, told, inChain }) => `${slot}/${validator} told ${told} is ${inChain}`)}`,
     );
   }
 }

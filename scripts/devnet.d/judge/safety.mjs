@@ -9,7 +9,7 @@ import { findSlashable } from "./slashing.mjs";
  */
 export function claimNoSlashableVotes(net, claim = "no slashable pair") {
   const { pairs, distinct } = findSlashable([...net.evidence.allVotes()]);
-  net.report.check(claim, distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} votes`);
+  net.report.check(claim, distinct > 0 && pairs.length === 0, `${pairs.length} among ${distinct} attestations`);
 }
 
 /**
@@ -25,6 +25,6 @@ export async function claimHistories(net) {
   net.report.check(
     "no operator's slashing protection database holds a double vote or a surround vote",
     pairs === 0 && votes.every((count) => count > 0),
-    `${pairs} pairs; ${operators.map((operator, at) => `operator ${operator}: ${histories[at].shares.length} shares, ${votes[at]} votes recorded`).join("; ")}`,
+    `${pairs} pairs; ${operators.map((operator, at) => `operator ${operator}: ${histories[at].shares.length} shares, ${votes[at]} attestations recorded`).join("; ")}`,
   );
 }

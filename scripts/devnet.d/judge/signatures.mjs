@@ -55,6 +55,6 @@ export function claimPairs(net, seen) {
    * @param {{ distinct: number, pairs: Pair<Given>[] }} found
    */
   const tell = (name, { distinct, pairs }) => `${distinct} ${name}, ${pairs.length} pairs${pairs.length > 0 ? ` (${shown(pairs)})` : ""}`;
-  net.report.check("no slashable pair among all attestations and blocks that any operator gave to a beacon node", votes.pairs.length + blocks.pairs.length === 0 && votes.distinct > 0 && blocks.distinct > 0, `${tell("votes", votes)}; ${tell("blocks", blocks)}`);
+  net.report.check("no slashable pair among all attestations and blocks that any operator gave to a beacon node", votes.pairs.length + blocks.pairs.length === 0 && votes.distinct > 0 && blocks.distinct > 0, `${tell("attestations", votes)}; ${tell("blocks", blocks)}`);
   net.report.check("the same search finds a planted double vote, surround vote and double block", findsPlanted, findsPlanted ? "all three" : "not all three");
 }

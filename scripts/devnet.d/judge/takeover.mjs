@@ -54,5 +54,5 @@ export const listed = (list) => (list.length === 0 ? "none" : `${list.length}: $
 export function claimTakeover(net, seen, { to, since, registeredIn }) {
   const { early, silent } = judgeTakeover({ seen, included: net.evidence.included, validators: moving(net.plan), operators: to.operators, since });
   net.report.check(`the new operators sign nothing before one whole epoch has passed since the registration`, early.length === 0, `registered in epoch ${registeredIn}; signed before epoch ${registeredIn + FIRST_EPOCH}, slot/validator: ${listed(early)}`);
-  net.report.check(`and for every validator within ${LAST_EPOCH} epochs after it`, silent.length === 0, `validators without a vote of theirs in a block by epoch ${registeredIn + LAST_EPOCH}: ${listed(silent)}`);
+  net.report.check(`and for every validator within ${LAST_EPOCH} epochs after it`, silent.length === 0, `validators without an attestation of theirs in a block by epoch ${registeredIn + LAST_EPOCH}: ${listed(silent)}`);
 }

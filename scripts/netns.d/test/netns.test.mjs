@@ -177,7 +177,7 @@ test("nobody acts only where something was due and nothing was submitted", () =>
 test("votes and sync messages are looked for in blocks, each by themselves", () => {
   const whole = accountBlocks(chain(), window);
   assert.ok(isIncluded(whole));
-  assert.equal(describeBlocks(whole, window), "slots 16 to 17: votes 2 of 2 (100.00 %), 0 of 0 in committees without an aggregator; sync messages 2 of 2 (100.00 %), 0 before an empty slot; proposals 1 of 1");
+  assert.equal(describeBlocks(whole, window), "slots 16 to 17: attestations 2 of 2 (100.00 %), 0 of 0 in committees without an aggregator; sync messages 2 of 2 (100.00 %), 0 before an empty slot; proposals 1 of 1");
   assert.ok(!isIncluded(accountBlocks(chain({ included: new Set(["16/0"]) }), window)));
   const without = new Map([[16, block("0x00000000")], [17, block("0x00000000")], [18, block("0x08000000")]]);
   assert.ok(!isIncluded(accountBlocks(chain({ blocks: without }), window)));

@@ -47,7 +47,7 @@ export function claimWindow({ net, faults, machines, samples }, name, window) {
   const inBlocks = possible.filter((duty) => evidence.included.has(dutyKey(duty))).length;
   const lost = [...new Set(missing.map(({ slot }) => slot))].sort((a, b) => a - b);
   report.check(
-    `${name}: the beacon node has ${inPercent(LEAST_SHARE)} of the votes that were possible`,
+    `${name}: the beacon node has ${inPercent(LEAST_SHARE)} of the attestations that were possible`,
     isEnough,
     `${possible.length - missing.length} of ${possible.length} (${percent(share)}), ${inBlocks} in blocks so far, ${due} due${lost.length > 0 ? `; missing in ${lost.length} slots${examples(lost)}` : ""}`,
   );
@@ -143,7 +143,7 @@ export async function claimJournals(net, day) {
   const window = { from: day.proofFrom, to: day.to };
   const due = net.evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && validator < OWN_VALIDATORS);
   for (const operator of operators) {
-    const claim = `${day.name}: the journal of operator ${operator} has the votes afterwards`;
+    const claim = `${day.name}: the journal of operator ${operator} has the attestations afterwards`;
     await net.report.attempt(claim, async () => {
       const range = ["--from-slot", String(window.from), "--to-slot", String(window.to), "--limit", String(2 * due.length)];
       /** @type {{ duties: DutyRow[] }} */

@@ -69,7 +69,7 @@ export async function runBadDays(net) {
   const { faults, days } = schedule;
   startScript(net.processes, "pacer", ["network/pacer.mjs", "--beacon", layout.beaconUrl, "--execution", layout.executionUrl]);
   report.note(`${days.map(({ name }) => name).join(", ")}: ${span(schedule)}, ${Math.round((schedule.to * net.slotMillis) / 60_000)} min`);
-  report.note(`delays in slots: ${DELAYS.notice} to be not ready, ${DELAYS.recovery} to vote and be ready again, ${DELAYS.search} more after a start or a step of the clock`);
+  report.note(`delays in slots: ${DELAYS.notice} to be not ready, ${DELAYS.recovery} to attest and be ready again, ${DELAYS.search} more after a start or a step of the clock`);
   const diskLibrary = await buildDiskLibrary(layout);
   const machines = net.plan.operators.map((operator) => new Machine(net, { operator, faults, diskLibrary }));
   /** @type {Seen} */

@@ -100,6 +100,6 @@ function claimDoppelganger(net, window, lines) {
     const mine = new Set(validatorsOf(net.plan, operator));
     const duties = net.evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && mine.has(validator));
     const { due, signed, share } = signedShare({ lines, duties, operator });
-    report.check(`and then signs: its signatures of ${percent(SIGNED_SHARE)} of its validators' votes are heard`, due > 0 && share >= SIGNED_SHARE, `${span(window)}: ${signed} of ${due} (${percent(share)})`);
+    report.check(`and then signs: its signatures of ${percent(SIGNED_SHARE)} of its validators' attestations are heard`, due > 0 && share >= SIGNED_SHARE, `${span(window)}: ${signed} of ${due} (${percent(share)})`);
   }
 }

@@ -142,7 +142,7 @@ async function besideOneAtWork(net) {
   const done = votes.filter(({ outcome }) => outcome === "submitted");
   const others = votes.filter(({ outcome }) => outcome !== "submitted").map(({ slot, outcome, reason }) => `${slot}: ${reason ?? outcome}`);
   const told = others.length === 0 ? "" : ` (${[...new Set(others)].join(", ")})`;
-  report.check("the one at work does all its votes meanwhile", votes.length > 0 && done.length === votes.length, `${done.length} of ${votes.length} in ${span(window)}${told}`);
+  report.check("the one at work does all its attestations meanwhile", votes.length > 0 && done.length === votes.length, `${done.length} of ${votes.length} in ${span(window)}${told}`);
 }
 
 /**
@@ -191,7 +191,7 @@ async function oneThatStoodStill(net) {
   await net.readLedgers(window, [COPIED]);
   const done = net.rows(COPIED, window).filter(({ role, outcome }) => role === "attester" && outcome === "submitted");
   const first = Math.min(...done.map(({ slot }) => slot)) - began;
-  report.check("alone it votes from the second slot after its start on", first <= FIRST_DUTIES, `from the ${first}. on`);
+  report.check("alone it attests from the second slot after its start on", first <= FIRST_DUTIES, `from the ${first}. on`);
   still.child.kill("SIGSTOP");
   const copy = new Copy(net, copyFolder(layout), "replacement");
   await net.reach(net.slot + STILL_SLOTS);

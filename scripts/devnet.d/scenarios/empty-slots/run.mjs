@@ -109,7 +109,7 @@ export async function runEmptySlots(net) {
   await claimEmpty(net, JUDGED, isMeantEmpty);
   claimFresh(net, looks.filter(({ slot }) => inWindow(JUDGED, slot)));
   const { justified } = await net.beacon.finality();
-  report.check(`the chain has justified epoch ${epochOf(JUDGED.from)}, which takes Capstan's votes`, justified >= epochOf(JUDGED.from), `epoch ${justified} in slot ${net.slot}`);
+  report.check(`the chain has justified epoch ${epochOf(JUDGED.from)}, which takes Capstan's attestations`, justified >= epochOf(JUDGED.from), `epoch ${justified} in slot ${net.slot}`);
   claimVotes(net, JUDGED, { share: LIMITS.votes, claim: `${inPercent(LIMITS.votes)} of Capstan's attestations are in blocks, those of empty slots too` });
   const ours = clusterValidators(plan);
   /** @type {(proposer: number | undefined, slot: number) => boolean} */
@@ -122,7 +122,7 @@ export async function runEmptySlots(net) {
   report.check(`all have it within ${READING_SLOTS} slots after that`, isInTime, `the blocks had come in slot ${deepIn ?? "-"}, all had it in slot ${knownIn ?? "-"}`);
   const voted = [...evidence.included.values()].filter(({ validator }) => validator === JOINER).map(({ slot }) => slot);
   const isInItsEpochs = voted.every((slot) => slot >= firstSlotOf(epochOf(registeredIn) + FIRST_EPOCH)) && voted.some((slot) => epochOf(slot) === firstEpoch);
-  report.check(`its vote of epoch ${firstEpoch} is in a block, and none from before a whole epoch had passed`, isInItsEpochs, `votes of slots: ${voted.join(" ") || "none"}`);
+  report.check(`its attestation of epoch ${firstEpoch} is in a block, and none from before a whole epoch had passed`, isInItsEpochs, `attestations of slots: ${voted.join(" ") || "none"}`);
   claimPairs(net, signaturesSeen(evidence));
   await net.readLedgers(JUDGED);
   noteLedgers(net, JUDGED);

@@ -94,7 +94,7 @@ function claimLatency(net, window) {
   });
   const limit = Math.max(...others.map(({ median }) => median)) * (1 + TOLERANCE.share) + TOLERANCE.micros;
   net.report.check(
-    "its votes are as fast as those of operators without subscribers",
+    "its attestations are as fast as those of operators without subscribers",
     own.count >= SLOTS_PER_EPOCH && own.median <= limit,
     `head event to publishing, median of ${own.count} slots: ${millis(own.median)} against ${others.map(({ median }) => millis(median)).join(" and ")}`,
   );

@@ -51,15 +51,15 @@ function claimHeads(net, window, claim) {
   const submitted = net.evidence.accepted("attester", window).size;
   const { isRight, known, right, wrong } = accountHeads({ window, blocks, votesOf: (attestation) => votesOfAttestation(attestation, committees) });
   net.report.check(
-    `${claim}: ${inPercent(LIMITS.votes)} of the votes in blocks name the chain's own block as their head`,
+    `${claim}: ${inPercent(LIMITS.votes)} of the attestations in blocks name the chain's own block as their head`,
     submitted > 0 && known >= MOST * submitted && ratio(right, known) >= LIMITS.votes,
-    `${right} of ${known} votes in blocks (${percent(ratio(right, known))}), ${submitted} submitted${wrong.length > 0 ? `; wrong ${wrong.slice(0, 6).join(" ")}` : ""}`,
+    `${right} of ${known} attestations in blocks (${percent(ratio(right, known))}), ${submitted} submitted${wrong.length > 0 ? `; wrong ${wrong.slice(0, 6).join(" ")}` : ""}`,
   );
   const compared = compareHeads({ rows: rowsOf(net, window), isRight });
   net.report.check(
-    `${claim}: the ledgers say of their votes' heads what the chain says`,
+    `${claim}: the ledgers say of their attestations' heads what the chain says`,
     compared.submitted > 0 && compared.told >= MOST * compared.submitted && compared.odd.length === 0,
-    `${compared.told} of ${compared.submitted} votes told of, ${compared.odd.length} otherwise${compared.odd.length > 0 ? `: ${compared.odd.slice(0, 6).join(" ")}` : ""}`,
+    `${compared.told} of ${compared.submitted} attestations told of, ${compared.odd.length} otherwise${compared.odd.length > 0 ? `: ${compared.odd.slice(0, 6).join(" ")}` : ""}`,
   );
 }
 
@@ -100,7 +100,7 @@ export const BEACON_FAULTS = [
       const { slotPart, share } = DEAD_NODE;
       const prompt = promptShare(rows, slotPart * net.slotMillis * 1000);
       net.report.check(
-        `${this.claim}: by the ledgers ${inPercent(share)} of the votes had their data within ${Math.round(slotPart * net.slotMillis)} ms of their start`,
+        `${this.claim}: by the ledgers ${inPercent(share)} of the attestations had their data within ${Math.round(slotPart * net.slotMillis)} ms of their start`,
         prompt.rows > 0 && prompt.share >= share,
         `${prompt.prompt} of ${prompt.rows} (${percent(prompt.share)})`,
       );

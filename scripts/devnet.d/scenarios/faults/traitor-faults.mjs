@@ -73,13 +73,13 @@ const lie = ({ does, conduct, heard, refused, named: leastNamed = NAMED_SHARE })
     const rows = rowsOf(net, window);
     const { due, named, share, wronged, submitted } = badSigners(rows, TRAITOR);
     net.report.check(
-      `${this.claim}: the ledgers name it in ${inPercent(leastNamed)} of the votes and sync messages of its clusters, and nobody else in any duty`,
+      `${this.claim}: the ledgers name it in ${inPercent(leastNamed)} of the attestations and sync messages of its clusters, and nobody else in any duty`,
       share >= leastNamed && wronged === 0,
       `named in ${named} of ${due} (${percent(share)}), ${submitted} of them submitted all the same; others named in ${wronged}`,
     );
     if (heard) {
       const came = heardShare(rows, TRAITOR, heard);
-      net.report.check(`${this.claim}: they really came`, came.share >= heard.share, `heard in ${came.heard} of ${came.rows} votes of its clusters (${percent(came.share)})`);
+      net.report.check(`${this.claim}: they really came`, came.share >= heard.share, `heard in ${came.heard} of ${came.rows} attestations of its clusters (${percent(came.share)})`);
     }
     if (refused) net.report.check(`${this.claim}: they really came, and are not passed on`, refusals.every((count) => count > 0), `${refused} at operators ${HEALTHY.join(" ")}: ${refusals.join(" ")}`);
     const isFlat = memory.every((megabytes, at) => megabytes <= calm[at] * (1 + GROWTH.share) + GROWTH.megabytes);

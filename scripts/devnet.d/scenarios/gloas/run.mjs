@@ -35,9 +35,9 @@ function claimPayloads(net, window, limits, prefix = "") {
   /** @param {Attestation} attestation */
   const votesOf = (attestation) => votesOfAttestation(attestation, evidence.committees);
   const votes = accountStatuses({ window, blocks, votesOf });
-  report.check(`${prefix}${percent(limits.statuses)} of the votes say of the payload what is so`, votes.known > 0 && ratio(votes.right, votes.known) >= limits.statuses, `${span(window)}: ${votes.right} of ${votes.known}${examples(votes.wrong)}`);
+  report.check(`${prefix}${percent(limits.statuses)} of the attestations say of the payload what is so`, votes.known > 0 && ratio(votes.right, votes.known) >= limits.statuses, `${span(window)}: ${votes.right} of ${votes.known}${examples(votes.wrong)}`);
   const seats = accountSeats({ window, blocks, seats: PTC_SIZE });
-  report.check(`${prefix}${percent(limits.seats)} of the votes on payloads are in the next block`, seats.due > 0 && ratio(seats.right, seats.due) >= limits.seats, `${span(window)}: ${seats.right} of ${seats.due} seats${examples(seats.missing)}`);
+  report.check(`${prefix}${percent(limits.seats)} of the payload attestations are in the next block`, seats.due > 0 && ratio(seats.right, seats.due) >= limits.seats, `${span(window)}: ${seats.right} of ${seats.due} seats${examples(seats.missing)}`);
 }
 
 /**

@@ -201,7 +201,7 @@ function claimEarly(net, window) {
   const votes = earliest(valueAt(net.evidence.traffic, SURVIVOR).items("attester", window));
   const roundEndMicros = (net.slotMillis / 3 + PUBLIC_TIMEOUTS.quick) * 1000;
   const late = led.filter((slot) => (votes.get(slot) ?? Number.POSITIVE_INFINITY) >= net.slotStartMicros(slot) + roundEndMicros);
-  net.report.check(`in the dead one's slots ${nameOf(SURVIVOR)} hands in its votes before round 1 would end`, led.length > 0 && late.length === 0, `${led.length - late.length} of ${led.length}${examples(late)}`);
+  net.report.check(`in the dead one's slots ${nameOf(SURVIVOR)} hands in its attestations before round 1 would end`, led.length > 0 && late.length === 0, `${led.length - late.length} of ${led.length}${examples(late)}`);
 }
 
 /**

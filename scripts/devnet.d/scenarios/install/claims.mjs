@@ -39,10 +39,10 @@ export async function claimAtWork(net, claim) {
     const rows = net.rows(1, window).filter(({ role }) => role === "attester");
     return rows.every(({ outcome }) => outcome !== "running") && rows;
   };
-  const votes = await waitFor("end of the votes", ended, { deadlineMillis: 2 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 1_000 });
+  const votes = await waitFor("end of the attestations", ended, { deadlineMillis: 2 * SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 1_000 });
   await net.restart(4);
   const submitted = votes.filter(({ outcome }) => outcome === "submitted").length;
-  net.report.check(claim, submitted > 0 && submitted === votes.length, `${submitted} of ${votes.length} votes that need its share`);
+  net.report.check(claim, submitted > 0 && submitted === votes.length, `${submitted} of ${votes.length} attestations that need its share`);
 }
 
 /**

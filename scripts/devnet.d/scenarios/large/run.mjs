@@ -207,5 +207,5 @@ export async function runLarge(net) {
   await claimReports(net, promised);
   const after = net.epoch + 1;
   await net.reach(windowOf(after).to + SLOTS_PER_EPOCH / 2);
-  claimVotes(net, windowOf(after), { validators: new Set(FUNDED.flatMap(({ indices }) => indices)), share: 1, claim: "the validators of the funded clusters vote on" });
+  claimVotes(net, windowOf(after), { validators: new Set(FUNDED.flatMap(({ indices }) => indices)), share: 1, claim: "the validators of the funded clusters attest on" });
 }

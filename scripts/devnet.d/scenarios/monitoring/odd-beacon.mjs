@@ -8,7 +8,7 @@ const SPEC = "/eth/v1/config/spec";
 
 /**
  * @param {string} real
- * @param {"tells of no duties" | "swallows votes and blocks"} fault
+ * @param {"tells of no duties" | "swallows attestations and blocks"} fault
  */
 export async function startOddBeacon(real, fault) {
   /** @type {{ data: object }} */
@@ -16,7 +16,7 @@ export async function startOddBeacon(real, fault) {
   const server = http.createServer((asked, answer) => {
     const { url = "", method, headers } = asked;
     if (url === SPEC) return void answer.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify({ data: { ...data, ...FORK } }));
-    if (fault === "swallows votes and blocks" && method === "POST" && /\/beacon\/(pool\/|(blinded_)?blocks)/.test(url)) return void asked.resume().on("end", () => answer.end());
+    if (fault === "swallows attestations and blocks" && method === "POST" && /\/beacon\/(pool\/|(blinded_)?blocks)/.test(url)) return void asked.resume().on("end", () => answer.end());
     if (fault === "tells of no duties" && url.includes("/duties/")) return void answer.writeHead(400).end();
     const passed = http.request(real, { path: url, method, headers }, (given) => given.pipe(answer.writeHead(given.statusCode ?? 502, given.headers)));
     answer.on("close", () => passed.destroy());

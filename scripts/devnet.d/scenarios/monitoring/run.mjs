@@ -205,9 +205,9 @@ class Run {
 
   async swallowed() {
     const { net } = this;
-    net.report.section("a quorum is back, with beacon nodes that pass no vote and no block on; a validator is slashed");
+    net.report.section("a quorum is back, with beacon nodes that pass no attestation and no block on; a validator is slashed");
     await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
-    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows votes and blocks") } });
+    for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows attestations and blocks") } });
     await slash(net, FUNDED.last);
     await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: 1 });
   }

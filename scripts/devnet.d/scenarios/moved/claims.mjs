@@ -39,7 +39,7 @@ export const stayingWith = (net, { operators }) => new Set(clustersOf(net.plan, 
  * @param {string} claim
  */
 function claimSteady(net, side, { from, to }, claim) {
-  claimVotes(net, windowOf(from, to), { share: STEADY_SHARE, validators: stayingWith(net, side), claim: `${claim}: ${inPercent(STEADY_SHARE)} of the votes of the ${side.name} operators' other validators are in blocks` });
+  claimVotes(net, windowOf(from, to), { share: STEADY_SHARE, validators: stayingWith(net, side), claim: `${claim}: ${inPercent(STEADY_SHARE)} of the attestations of the ${side.name} operators' other validators are in blocks` });
 }
 
 /**
@@ -58,7 +58,7 @@ function claimNotReady(net, { statuses }) {
  */
 export function judgeStartedWithoutClient(net, seen, { moved, cut }) {
   const signed = signedBy(seen, cut.side.operators, ({ micros }) => micros >= cut.from && micros <= cut.to);
-  net.report.check("who has not read the contract since its start signs no vote and no block", signed.length === 0, `slot/validator ${listed(signed)}`);
+  net.report.check("who has not read the contract since its start signs no attestation and no block", signed.length === 0, `slot/validator ${listed(signed)}`);
   claimNotReady(net, cut);
   claimTakeover(net, seen, moved);
   claimSteady(net, moved.to, { from: moved.registeredIn, to: moved.registeredIn + LAST_EPOCH }, "meanwhile");
@@ -82,7 +82,7 @@ const pauseOf = (net, cut) => {
  */
 function claimPause(net, seen, cut) {
   const signed = signedBy(seen, cut.side.operators, pauseOf(net, cut));
-  net.report.check("an epoch after the last block that the old operators can have read they sign no vote and no block", signed.length === 0, `slot/validator ${listed(signed)}`);
+  net.report.check("an epoch after the last block that the old operators can have read they sign no attestation and no block", signed.length === 0, `slot/validator ${listed(signed)}`);
 }
 
 /**
@@ -99,9 +99,9 @@ export function judgeLostClient(net, seen, { moved, cut }) {
   const rows = cut.side.operators.flatMap((operator) => [...valueAt(net.ledgers, operator).values()]).filter((row) => row.role === "attester" && isPaused(row));
   const lost = lostRows(rows, TOO_OLD);
   net.report.check(
-    "their ledgers name the registry as the reason of every vote that is missing",
+    "their ledgers name the registry as the reason of every attestation that is missing",
     lost.due > 0 && lost.submitted === 0 && lost.unexplained.length === 0,
-    `${lost.due} votes due, ${lost.submitted} submitted, ${[...lost.counts].map(([reason, count]) => `${count} ${reason}`).join(", ") || "none failed"}`,
+    `${lost.due} attestations due, ${lost.submitted} submitted, ${[...lost.counts].map(([reason, count]) => `${count} ${reason}`).join(", ") || "none failed"}`,
   );
   const answersIn = net.slotAt(cut.to / 1000);
   const first = Math.min(...signedBy(seen, cut.side.operators, ({ slot }) => slot > answersIn).map((key) => Number(key.split("/")[0])));
@@ -122,7 +122,7 @@ export function judgeTookBack(net, seen, { moved, backSince }) {
   const astray = signedBy(seen, moved.to.operators, isTheirs);
   net.report.check("the operators that had the validators for a moment sign nothing for them", astray.length === 0, `slot/validator ${listed(astray)}`);
   const { silent } = judgeTakeover({ seen, included: net.evidence.included, validators: moving(net.plan), operators: moved.from.operators, since: backSince });
-  net.report.check(`and those that have them again sign for every validator within ${LAST_EPOCH} epochs`, silent.length === 0, `validators without a vote of theirs in a block: ${listed(silent)}`);
+  net.report.check(`and those that have them again sign for every validator within ${LAST_EPOCH} epochs`, silent.length === 0, `validators without an attestation of theirs in a block: ${listed(silent)}`);
   claimSteady(net, moved.from, { from: moved.registeredIn, to: moved.registeredIn + LAST_EPOCH }, "meanwhile");
 }
 

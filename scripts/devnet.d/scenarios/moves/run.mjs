@@ -151,8 +151,8 @@ function claimHandover({ report, evidence }, { validators, from, to }, { seen, e
   // Signers that ask one beacon node make the same votes, so two at once would make no slashable pair here.
   report.check(`nobody signs for ${LEAST_SILENT_EPOCHS} whole epochs`, all.every(({ silent }) => silent.length >= LEAST_SILENT_EPOCHS), told("silent"));
   const strays = new Set(all.flatMap((one) => one.strays));
-  report.check("only the old signers vote before them, and only the new ones after", strays.size === 0, `others: ${[...strays].join(" ") || "none"}`);
-  report.check(`at most ${MOST_MISSED_EPOCHS} epochs in a row have no vote in a block`, all.every(({ missed }) => !missed.isOpen && missed.length <= MOST_MISSED_EPOCHS), told("missed"));
+  report.check("only the old signers attest before them, and only the new ones after", strays.size === 0, `others: ${[...strays].join(" ") || "none"}`);
+  report.check(`at most ${MOST_MISSED_EPOCHS} epochs in a row have no attestation in a block`, all.every(({ missed }) => !missed.isOpen && missed.length <= MOST_MISSED_EPOCHS), told("missed"));
 }
 
 /** @param {Network} net */

@@ -162,7 +162,7 @@ export async function runPool(net) {
   await claimReady(pool, "a second deposit is warned against", { ready: "no", causes: /already on the beacon chain/ });
   await untilSlot(net, (activeIn + 2) * SLOTS_PER_EPOCH);
   const live = await net.beacon.live(activeIn + 1, FOLLOWED);
-  report.check("the beacon node has their votes", live.length === FOLLOWED.length, `validators ${live.join(" ")} in epoch ${activeIn + 1}`);
+  report.check("the beacon node has their attestations", live.length === FOLLOWED.length, `validators ${live.join(" ")} in epoch ${activeIn + 1}`);
   /** @type {{ validators: { state: string }[] }} */
   const watched = await net.capstan.json("validators", "--validator", String(FOLLOWED[0]), "--api-url", net.layout.apiUrl(OBSERVER));
   report.check("the pool's observer shows the first as ready", watched.validators[0]?.state === "ready", JSON.stringify(watched.validators));

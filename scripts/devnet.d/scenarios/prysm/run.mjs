@@ -143,7 +143,7 @@ async function claimChain(net, last) {
   report.check("each of them pays the cluster's owner", due > 0 && right === due, `${right} of ${due}${examples(wrong, ({ slot, paid }) => `${slot} pays ${paid}`)}`);
   const { finalized } = await net.beacon.finality();
   if (last < FIRST_FINALITY) return report.note(`finality and slashable pairs are not judged: these take ${FIRST_FINALITY} epochs`);
-  report.check(`epoch ${last - 1} is final, which takes Capstan's votes`, finalized >= last - 1, `epoch ${finalized} in slot ${net.slot}`);
+  report.check(`epoch ${last - 1} is final, which takes Capstan's attestations`, finalized >= last - 1, `epoch ${finalized} in slot ${net.slot}`);
   claimPairs(net, signaturesSeen(evidence));
 }
 

@@ -39,7 +39,7 @@ async function votesOf({ net, operator }, window) {
   await net.readLedgers(window, [operator]);
   const rows = net.rows(operator, window).filter(({ role }) => role === "attester");
   const done = rows.filter(({ outcome }) => outcome === "submitted").length;
-  return { isAll: done > 0 && done === rows.length, text: `${span(window)}: ${done} of ${rows.length} votes` };
+  return { isAll: done > 0 && done === rows.length, text: `${span(window)}: ${done} of ${rows.length} attestations` };
 }
 
 /**
@@ -83,7 +83,7 @@ async function outage(machine, fault) {
   if (fault === "killed") machine.start();
   else net.processes.signal(name, "SIGCONT");
   const votes = await votesOf(machine, { from: net.slot + 1, to: net.slot + 2 });
-  net.report.check(`signer ${fault} (${kind}): the node says so, and votes again in the slot after its return`, !ready && !signer.is_up && votes.isAll, votes.text);
+  net.report.check(`signer ${fault} (${kind}): the node says so, and attests again in the slot after its return`, !ready && !signer.is_up && votes.isAll, votes.text);
 }
 
 /** @param {SignerMachine} machine */
@@ -109,7 +109,7 @@ async function loseHistory(machine) {
   machine.start();
   const votes = await votesOf(machine, { from: next, to: next + 1 });
   const refused = (await machine.status()).signer.refused - before.signer.refused;
-  net.report.check("a signer that lost its history refuses the votes of that epoch, and signs those of the next", refused > 0 && votes.isAll, `${refused} refused; ${votes.text}`);
+  net.report.check("a signer that lost its history refuses the attestations of that epoch, and signs those of the next", refused > 0 && votes.isAll, `${refused} refused; ${votes.text}`);
 }
 
 /** @param {SignerMachine} machine */
@@ -119,7 +119,7 @@ async function moveBack(machine) {
   await machine.moveBack();
   await net.restart(operator);
   const votes = await votesOf(machine, { from: net.slot + 2, to: net.slot + 3 });
-  net.report.check(`operator ${operator} (${machine.kind}) moves back and votes`, votes.isAll, votes.text);
+  net.report.check(`operator ${operator} (${machine.kind}) moves back and attests`, votes.isAll, votes.text);
 }
 
 /** @param {SignerMachine} machine */
@@ -158,7 +158,7 @@ async function claimNothingSlashable(net, machines) {
     await machine.stop();
     const { shares, slashable_pairs: found } = await net.capstan.showHistory({ dataDir: path.join(machine.dir, "signer-data") });
     const votes = shares.reduce((sum, share) => sum + share.votes, 0);
-    net.report.check(`none in the history of ${machine.name}`, votes > 0 && found === 0, `${found} among ${votes} votes`);
+    net.report.check(`none in the history of ${machine.name}`, votes > 0 && found === 0, `${found} among ${votes} attestations`);
   }
 }
 

@@ -123,9 +123,9 @@ export async function runTraces(net) {
     const [without, withReceiver, withDead] = [off, alive, dead].map((window) => headToVotes(net, window));
     const shown = (/** @type {typeof without} */ { p50, max, count }) => `median ${millis(p50)}, max ${millis(max)} of ${count}`;
     const ratio = (withDead.p50 ?? Number.NaN) / (without.p50 ?? Number.NaN);
-    report.note(`head event to votes with a receiver: ${shown(withReceiver)}`);
+    report.note(`head event to attestations with a receiver: ${shown(withReceiver)}`);
     const detail = `${ratio.toFixed(2)} times; ${shown(withDead)}, without traces ${shown(without)}; ${state.unanswered} requests unanswered`;
-    report.check(`with a dead receiver, head event to votes is at most ${LIMIT} times that without traces`, state.unanswered >= plan.operators.length && ratio <= LIMIT, detail);
+    report.check(`with a dead receiver, head event to attestations is at most ${LIMIT} times that without traces`, state.unanswered >= plan.operators.length && ratio <= LIMIT, detail);
 
     report.section("the receiver is back");
     await net.reach(net.slotAt(Date.now() + RETURN_MILLIS) + 1);

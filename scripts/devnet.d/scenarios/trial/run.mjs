@@ -109,7 +109,7 @@ async function withOptimisticNode(net) {
     const result = await trial.result(PATIENCE_MILLIS);
     claimNamed(net, result, { fault: "an optimistic beacon node", what: "guard", words: /optimistic/ });
     const lost = result.found.reasons.filter(({ role, reason }) => role === "attester" && ["head_unverified", "no_attestation_data"].includes(reason));
-    net.report.check("an optimistic beacon node: votes are not counted as done", lost.length > 0, lost.map(({ count, outcome, reason }) => `${count} ${outcome} for ${reason}`).join(", "));
+    net.report.check("an optimistic beacon node: attestations are not counted as done", lost.length > 0, lost.map(({ count, outcome, reason }) => `${count} ${outcome} for ${reason}`).join(", "));
   } finally {
     node.close();
   }

@@ -161,7 +161,7 @@ async function restoreOutdated(net) {
   await net.readLedgers(window, [CHANGED]);
   const votes = net.rows(CHANGED, window).filter(({ role, outcome }) => role === "attester" && outcome === "submitted");
   const first = Math.min(...votes.map(({ slot }) => slot));
-  report.check("in an empty directory the node attests again, but not in the epoch of the stop", votes.length > 0 && epochOf(first) > epochOf(stopped), `stopped in slot ${stopped}, votes from ${first}`);
+  report.check("in an empty directory the node attests again, but not in the epoch of the stop", votes.length > 0 && epochOf(first) > epochOf(stopped), `stopped in slot ${stopped}, attestations from ${first}`);
   claimNoSlashableVotes(net);
 }
 
