@@ -48,7 +48,7 @@ pub enum StandbyError {
     Lost,
     /// The group was founded on an older history than this one.
     #[error(
-        "this machine signed in slot {0} outside the standby group: stop every machine, \
+        "this machine ran outside the standby group and signed at slot {0}: stop all machines in the group, \
          then run `capstan standby dissolve` and `capstan standby init` here"
     )]
     SignedOutside(Slot),

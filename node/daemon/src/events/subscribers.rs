@@ -181,7 +181,7 @@ impl Entry {
         );
         let stream = self.stream.as_deref().unwrap_or("SSV_EVENTS").to_owned();
         let subject = self.subject.as_deref().unwrap_or("ssv.events").to_owned();
-        ensure!(is_name(&stream), "stream must be 1 to 64 ASCII letters, digits, - and _");
+        ensure!(is_name(&stream), "invalid stream name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(
             subject.split('.').all(is_name),
             "subject must be dot-separated words, without wildcards, such as ssv.events"

@@ -392,7 +392,7 @@ fn sign_votes(vault: &Vault, now: Slot, jobs: &[VoteJob]) -> Vec<(usize, Signed)
 fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
     let mut refusals = answers.iter().filter_map(|answer| answer.as_ref().err());
     if let Some(refused) = refusals.next() {
-        tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "signing failed");
+        tracing::warn!(what, count = refusals.count().saturating_add(1), %refused, "signature refused");
     }
 }
 
