@@ -58,6 +58,7 @@ export async function attempt(step, surroundings) {
   return {
     outcome: end === 0 ? "passed" : "failed",
     line: closing ?? lines.at(-1) ?? `it ended with ${end}`,
-    gaps: lines.flatMap((line) => /^NOT RUN: (.*)/.exec(line)?.[1] ?? []),
+    // A scenario gives each a line; `scripts/test` lists them in its last.
+    gaps: lines.filter((line) => /^(Passed in .*?; )?NOT RUN: /.test(line)).flatMap((line) => line.split(/(?:^|; )NOT RUN: /).slice(1)),
   };
 }

@@ -109,13 +109,13 @@ describe("scripts/everything", { concurrency: 4 }, () => {
       good("root", { lacks: "it takes root" }),
       good("tool", { setup: ["sh", "-c", "echo no Go; exit 1"] }),
       good("absent", { command: ["./no-such-program"] }),
-      { name: "most", shell: "echo '   NOT RUN: the upgrade'; echo fine" },
+      { name: "most", shell: "echo '   NOT RUN: the upgrade'; echo 'Passed in 1 min 2 s; NOT RUN: vectors; NOT RUN: old data'" },
     ]);
     const { code, text, last } = await p.run();
     assert.deepEqual([code, last, p.ran()], [1, "1 passed, 0 failed; 3 did not run: root, tool, absent; with checks left out: most", ["most"]]);
     assert.match(text, /^root +cannot run .*it takes root$/m);
     assert.match(text, /^tool +cannot run .*failed: no Go$/m);
-    assert.match(text, /^most left out: the upgrade$/m);
+    assert.match(text, /^most left out: the upgrade\nmost left out: vectors\nmost left out: old data$/m);
   });
 
   test("a step that is killed has no result; one that crashes has failed", async (t) => {

@@ -191,6 +191,7 @@ export async function runPackage(net, machine) {
   });
   await machine.shell(WIPE);
   if (EARLIER_PROGRAM) await upgradeEarlier(net, machine);
+  else net.report.note("NOT RUN: the package upgrade from an earlier program, which CAPSTAN_INSTALL_FROM names");
   await moveFromGo(net, machine);
   await upgradeAndMove(net, machine);
 }
