@@ -110,7 +110,7 @@ fn millis(key: &str, value: u64) -> anyhow::Result<Duration> {
 
 impl Entry {
     fn subscriber(&self, target: Target) -> anyhow::Result<Subscriber> {
-        ensure!(is_name(&self.name), "name must be 1 to 64 ASCII letters, digits, - and _");
+        ensure!(is_name(&self.name), "invalid name: use 1 to 64 ASCII letters, digits, '-' or '_'");
         ensure!(self.attempts != Some(0), "attempts must be at least 1");
         let filter = FilterText {
             types: self.types.join(","),
