@@ -71,11 +71,16 @@ impl<'a> Node<'a> {
 
     /// What this path answers.
     fn get(&self, path: &str) -> String {
+        self.response(path).split_once("\r\n\r\n").unwrap().1.to_owned()
+    }
+
+    /// With its status line and headers.
+    fn response(&self, path: &str) -> String {
         let mut connection = TcpStream::connect((self.place.address, 26000)).unwrap();
         connection.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).unwrap();
         let mut answer = String::new();
         connection.read_to_string(&mut answer).unwrap();
-        answer.split_once("\r\n\r\n").unwrap().1.to_owned()
+        answer
     }
 
     /// What `/v1/status` answers.

@@ -166,6 +166,7 @@ fn opens_whole_though_killed(commit: &str) {
     for line in include_str!("../../../../api/tests/released/routes.txt").lines() {
         let path = line.strip_prefix("GET ").and_then(|rest| rest.split(' ').next());
         if let Some(path) = path.filter(|path| !path.ends_with("/stream")) {
+            assert_ne!(node.response(path).split(' ').nth(1), Some("500"), "{path}");
             assert_ne!(
                 node.get(path),
                 node.get(&format!("{path}-unknown")).replace("-unknown", ""),
