@@ -144,6 +144,39 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
       }
       await lookUntil(page, "#reasons", /Nothing to do/);
     });
+    await attempt("after an outage, old answers do not say that there is nothing to do", async () => {
+      dead = /./;
+      await lookUntil(page, "h1", /does not answer/);
+      let release = () => {};
+      const released = new Promise((resolve) => (release = () => resolve(undefined)));
+      await page.route("**/v1/peers*", (route) => released.then(() => route.continue()));
+      dead = /^$/;
+      try {
+        await lookUntil(page, "h1", /Ready/);
+        assert.equal(await page.locator("#reasons").textContent(), "");
+      } finally {
+        release();
+      }
+      await lookUntil(page, "#reasons", /Nothing to do/);
+    });
+    await attempt("a node that hears only itself blames nobody else", async () => {
+      const { committees } = sample;
+      sample.committees = committees.map((one) => ({ ...one, taking_part: 1, operators: one.operators.map((member) => (member.own ? member : { ...member, took_part: 0, last_slot: null })) }));
+      try {
+        await lookUntil(page, "#committees-worst", /No quorum/);
+        for (const id of ["#operators-big", "#committees-worst .advice"]) assert.match((await page.locator(id).first().textContent()) ?? "", /this node's network/);
+      } finally {
+        sample.committees = committees;
+      }
+    });
+    await attempt("lost rewards are something to do, although every recorded duty was submitted", async () => {
+      Object.assign(sample.rewards?.epochs.at(-1)?.sums?.gwei ?? {}, { earned: 0 });
+      // rewards are not asked for every slot
+      sample.status.slot += 16;
+      await lookUntil(page, "#findings", /lost over 10 %/);
+      assert.equal(await page.locator("#reasons").textContent(), "");
+      await page.locator(`#grid [data-slot="${sample.status.slot}"]`).waitFor();
+    });
     await attempt("an epoch later the keyboard is where it was", async () => {
       const { slot } = sample.status;
       await page.locator(`#grid [data-slot="${slot}"]`).focus();
@@ -160,7 +193,7 @@ async function checkSample(browser, { name, sample, folder, attempt }) {
 
 /** Is it working, what did it earn and lose, who is the problem. @type {Record<string, Record<string, RegExp>>} */
 const ANSWERS = {
-  good: { state: /Ready.*Nothing to do/s, working: /100 % submitted/, rewards: /0\.1061 ETH earned.*Lost0\.000058 ETH/s, operators: /All 13 take part/ },
+  good: { state: /Ready.*Nothing to do/s, working: /100 % submitted.*of the duties recorded/s, rewards: /0\.1061 ETH earned.*Lost0\.000058 ETH/s, operators: /All 13 take part/ },
   trouble: {
     state: /Not ready.*no quorum/s,
     working: /91\.9 % submitted.*not decided118/s,

@@ -78,7 +78,7 @@ const validator = (id, changes = {}) => ({
   index: 1_200_000 + id,
   committee_id: hex(id % 60),
   state: "ready",
-  because: "the validator is active and its share can sign",
+  because: "the validator is active",
   ...changes,
 });
 

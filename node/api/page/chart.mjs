@@ -1,5 +1,5 @@
 // Two values an epoch as inline SVG: stacked bars, or lines. A sign or a dash tells them apart, not the colour alone.
-import { byId, fill, make } from "./elements.mjs";
+import { make, put } from "./elements.mjs";
 import { axisEnd } from "./trends.mjs";
 import { count } from "./words.mjs";
 /** @import { Column } from "./types.d.ts" */
@@ -46,5 +46,5 @@ export function chart(id, unit, columns, isLine) {
   const paths = lines.map((d, line) => svg("path", { d, class: `line${line}` }));
   const picture = svg("svg", { viewBox: "0 0 360 146", role: "img", "aria-label": `${unit}, by epoch; values follow` }, label(0, 11, unit, "start"), label(LEFT + WIDTH / 2, 142, "epoch"), ...axis, ...paths, ...marks);
   const values = make("details", {}, make("summary", {}, "Values"), make("ul", {}, ...texts.map((text) => make("li", {}, text))));
-  fill(byId(id), ...(known.length ? [picture, values] : ["Not known yet."]));
+  put(id, known.length ? [picture, values] : ["Not known yet."]);
 }

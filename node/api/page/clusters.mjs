@@ -1,6 +1,6 @@
 // The clusters and their money.
 import { ask } from "./answers.mjs";
-import { WORST, advice, aside, byId, fill, heading, item, para, say, showMore } from "./elements.mjs";
+import { WORST, advice, aside, byId, heading, item, para, put, say, showMore } from "./elements.mjs";
 import { operators, plural, short } from "./words.mjs";
 /** @import { Cluster } from "./types.d.ts" */
 
@@ -38,7 +38,7 @@ function show() {
   const worst = clusters.filter((one) => ["bad", "watch"].includes(levelOf(one)));
   const unread = clusters.filter((one) => levelOf(one) === "none").length;
   say("clusters-summary", clusters.length === 0 ? "None yet." : `${plural(clusters.length, "cluster")}, ${worst.length || "none"} in need of attention${unread ? `, ${unread} not known` : ""}.`);
-  fill(byId("clusters-worst"), ...worst.slice(0, WORST).map(block));
+  put("clusters-worst", worst.slice(0, WORST).map(block));
   showMore("clusters", clusters.length, () => clusters.map(block));
 }
 

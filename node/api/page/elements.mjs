@@ -55,11 +55,14 @@ export function fill(place, ...children) {
   });
 }
 
+/** @param {string} id @param {(Node | string)[]} children */
+export const put = (id, children) => fill(byId(id), ...children);
+
 /** @param {string} id @param {string} text */
-export const say = (id, text) => fill(byId(id), ...(text ? [text] : []));
+export const say = (id, text) => put(id, text ? [text] : []);
 
 /** A line of a definition list. @param {string} name @param {string[]} lines */
-export const row = (name, lines) => make("div", {}, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
+export const row = (name, lines, attributes = {}) => make("div", attributes, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
 
 /** A row of a table. @param {string[]} cells @param {string} [level] @param {string} [tag] */
 export const tableRow = (cells, level = "none", tag = "td") => make("tr", { "data-level": level }, ...cells.map((cell) => make(tag, {}, cell)));
@@ -68,7 +71,7 @@ export const tableRow = (cells, level = "none", tag = "td") => make("tr", { "dat
 export function answer(id, level, headline, rows) {
   byId(id).dataset.level = level;
   say(`${id}-big`, headline);
-  fill(byId(`${id}-table`), ...rows);
+  put(`${id}-table`, rows);
 }
 
 /** Whether the list of a section is open. @param {string} section */
@@ -79,5 +82,5 @@ export function showMore(section, length, blocks) {
   byId(`${section}-more`).hidden = length === 0;
   if (!isOpen(section)) return;
   const rest = length > SHOWN ? [make("li", {}, `and ${count(length - SHOWN)} more: see /v1/${section}`)] : [];
-  fill(byId(`${section}-all`), ...blocks().slice(0, SHOWN), ...rest);
+  put(`${section}-all`, [...blocks().slice(0, SHOWN), ...rest]);
 }

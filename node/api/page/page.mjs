@@ -3,7 +3,7 @@ import { Refusal, ask } from "./answers.mjs";
 import { chart } from "./chart.mjs";
 import { clusterFindings, lookAtClusters } from "./clusters.mjs";
 import { stories } from "./duty.mjs";
-import { SHOWN, WORST, advice, answer, aside, byId, fill, heading, isOpen, item, make, para, row, say, showMore, tableRow } from "./elements.mjs";
+import { SHOWN, WORST, advice, answer, aside, byId, fill, heading, isOpen, item, make, para, put, row, say, showMore, tableRow } from "./elements.mjs";
 import * as trends from "./trends.mjs";
 import * as words from "./words.mjs";
 /** @import { Column, Duty, Fact, Judged, Peer, Reason, Rewards, Slot, Status, Validator } from "./types.d.ts" */
@@ -64,14 +64,14 @@ const HELP = "Check systemctl status capstan and journalctl -u capstan, then you
 
 function showState() {
   const { status, silence, isWhole } = seen;
-  const found = status && silence === null ? words.findings({ status, slots: gridSlots(), committees: seen.committees.map((one) => one.committee) }).concat(clusterFindings()) : [];
+  const found = status && silence === null ? words.findings({ status, slots: gridSlots(), committees: seen.committees.map((one) => one.committee) }).concat(trends.rewardFindings(seen.rewards), clusterFindings()) : [];
   const { level, headline, reasons } = judgeState(status, silence, isWhole && found.length === 0);
   byId("state").dataset.level = level;
   document.body.classList.toggle("old", silence !== null);
   say("headline", headline);
-  fill(byId("reasons"), ...reasons.map((reason) => make("li", {}, reason)));
+  put("reasons", reasons.map((reason) => make("li", {}, reason)));
   byId("attention").hidden = found.length === 0;
-  fill(byId("findings"), ...found.map(({ text, place }) => make("li", {}, place ? make("a", { href: `#${place}` }, text) : text)));
+  put("findings", found.map(({ text, place }) => make("li", {}, place ? make("a", { href: `#${place}` }, text) : text)));
   const operator = status?.operator.id == null ? "" : ` – operator ${status.operator.id}`;
   document.title = `${headline}${operator} – Capstan`;
 }
@@ -181,7 +181,7 @@ function showFailures(all, failures) {
     const title = heading(`${count(times)} × ${plain(reason)}`);
     return item("watch", title, para(meaning), advice(remedy), make("p", { class: "slots" }, slots.length === 1 ? "Slot " : "Slots ", ...buttons, ...more));
   });
-  fill(byId("failures"), ...blocks);
+  put("failures", blocks);
 }
 
 const SIGNS = { submitted: "✓", running: "…", idle: "" };
@@ -261,7 +261,7 @@ async function showSlot() {
   const blocks = told.slice(0, SHOWN).map(({ title, meaning, rows }) =>
     item("watch", make("h4", {}, sentence(title)), para(meaning), make("dl", {}, ...rows.map(([name, lines]) => row(name, lines)))),
   );
-  fill(byId("stories"), ...blocks);
+  put("stories", blocks);
 }
 
 /** @param {number} slot */
@@ -290,16 +290,15 @@ async function lookAtRewards({ slot }) {
 /** @param {{ operator: number, own: boolean }} one */
 const nameOf = ({ operator, own }) => `${operator}${own ? " (you)" : ""}`;
 
-/** @param {Judged} judged */
-function committeeBlock({ committee, level, words: said, absent }) {
+/** @param {Judged} judged @param {boolean} isAlone */
+function committeeBlock({ committee, level, words: said, absent }, isAlone) {
   const members = committee.operators.map((one) => {
     const { level: of, words: how } = words.memberWords(one);
     return item(of, make("span", {}, `Operator ${nameOf(one)}`), make("span", {}, how));
   });
-  const who = absent.length > 0 && level !== "good" ? [advice(`Contact ${words.operators(absent)}.`)] : [];
-  const title = heading(sentence(said));
+  const who = absent.length > 0 && level !== "good" ? [advice(isAlone ? `${words.ALONE}.` : `Contact ${words.operators(absent)}.`)] : [];
   const of = aside(`${plural(committee.validators, "validator")}, committee ${words.short(committee.committee_id)}`);
-  return item(level, title, ...who, of, make("ul", { class: "members" }, ...members));
+  return item(level, heading(sentence(said)), ...who, of, make("ul", { class: "members" }, ...members));
 }
 
 async function lookAtCommittees() {
@@ -322,8 +321,10 @@ function showCommittees() {
   const idle = all.filter((one) => one.level === "none").length;
   const call = gone.length > 0 ? ` Missing: ${words.list(gone)}.` : "";
   say("committees-summary", all.length === 0 ? "None yet." : `${plural(all.length, "committee")}, ${worst.length || "none"} at risk${idle ? `, ${idle} not known` : ""}.${call}`);
-  fill(byId("committees-worst"), ...all.slice(0, WORST).map(committeeBlock));
-  showMore("committees", all.length, () => all.map(committeeBlock));
+  /** @param {Judged} one */
+  const block = (one) => committeeBlock(one, words.isAlone(ranked));
+  put("committees-worst", all.slice(0, WORST).map(block));
+  showMore("committees", all.length, () => all.map(block));
 }
 
 // --- Peers
@@ -348,7 +349,7 @@ async function lookAtPeers() {
 function showPeers() {
   const bad = peers.filter((peer) => words.peerFault(peer));
   say("peers-summary", `${words.peerSummary(peers)}${bad.length > 0 ? ` ${plural(bad.length, "bad one")}.` : ""}`);
-  fill(byId("peers-bad"), ...bad.slice(0, WORST).map(peerBlock));
+  put("peers-bad", bad.slice(0, WORST).map(peerBlock));
   showMore("peers", peers.length, () => [...bad, ...peers.filter((peer) => !bad.includes(peer))].map(peerBlock));
 }
 
@@ -385,7 +386,7 @@ async function showValidators() {
   if (state !== question.state || validator !== question.validator || after !== question.after) return;
   question.next = next;
   say("found", total === 0 ? "None found." : total > validators.length ? `${count(validators.length)} of ${count(total)}` : "");
-  fill(byId("validators-list"), ...validators.map(validatorBlock));
+  put("validators-list", validators.map(validatorBlock));
   byId("first").hidden = after === null;
   byId("next").hidden = next === null;
 }
@@ -402,14 +403,10 @@ function askOtherwise(change) {
 function showFacts(status) {
   const all = words.facts(status);
   /** @param {Fact} fact */
-  const line = ({ name, text, level }) => {
-    const element = row(name, [text]);
-    element.dataset.level = level;
-    return element;
-  };
-  fill(byId("facts"), ...all.filter((fact) => !fact.isDetail).map(line));
+  const line = ({ name, text, level }) => row(name, [text], { "data-level": level });
+  put("facts", all.filter((fact) => !fact.isDetail).map(line));
   const details = all.filter((fact) => fact.isDetail);
-  fill(byId("facts-all"), ...details.map(line));
+  put("facts-all", details.map(line));
   byId("facts-more").hidden = details.length === 0;
 }
 
@@ -449,7 +446,11 @@ async function look() {
   showAge();
   showState();
   const { status } = seen;
-  if (!status || seen.silence !== null || document.hidden) return;
+  if (!status || seen.silence !== null || document.hidden) {
+    // the other sections grow old meanwhile
+    seen.isWhole = false;
+    return;
+  }
   if (status.slot > 0) seen.first ??= { slot: status.slot, at: seen.answeredAt };
   const parts = await Promise.all([
     part(() => showFacts(status), "chain"),
@@ -493,19 +494,22 @@ async function follow() {
   }
 }
 
+/** @template {keyof HTMLElementEventMap} T @param {string} id @param {T} type @param {(event: HTMLElementEventMap[T]) => void} act */
+const on = (id, type, act) => byId(id).addEventListener(type, act);
+
 for (const title of document.querySelectorAll("h2")) title.after(make("p", { class: "trouble", id: `${title.parentElement?.id}-trouble` }));
 document.addEventListener("visibilitychange", () => wake());
 document.addEventListener("click", ({ target }) => {
   const slot = target instanceof Element && target.closest("[data-slot]")?.getAttribute("data-slot");
   if (slot) void choose(Number(slot));
 });
-byId("grid").addEventListener("keydown", moveInGrid);
-byId("grid").addEventListener("focusin", ({ target }) => {
+on("grid", "keydown", moveInGrid);
+on("grid", "focusin", ({ target }) => {
   if (target instanceof HTMLElement && target.dataset.slot) chosen.focus = Number(target.dataset.slot);
 });
-byId("committees-more").addEventListener("toggle", showCommittees);
-byId("peers-more").addEventListener("toggle", showPeers);
-byId("validators-more").addEventListener("toggle", () => askOtherwise({}));
+on("committees-more", "toggle", showCommittees);
+on("peers-more", "toggle", showPeers);
+on("validators-more", "toggle", () => askOtherwise({}));
 // by state or by name: who looks for one validator wants it whatever its state is
 const byState = /** @type {HTMLSelectElement} */ (byId("by-state"));
 const byName = /** @type {HTMLInputElement} */ (byId("by-name"));
@@ -517,7 +521,7 @@ byName.addEventListener("change", () => {
   byState.value = "";
   askOtherwise({ state: "", validator: byName.value.trim() });
 });
-byId("first").addEventListener("click", () => askOtherwise({}));
-byId("next").addEventListener("click", () => askOtherwise({ after: question.next }));
+on("first", "click", () => askOtherwise({}));
+on("next", "click", () => askOtherwise({ after: question.next }));
 setInterval(showAge, 1000);
 void follow();

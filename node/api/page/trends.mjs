@@ -1,6 +1,6 @@
 // What the charts and the rewards say, as numbers and words. Everything here is pure.
 import { count, plain, plural, span, sum } from "./words.mjs";
-/** @import { Column, Rewards, Slot } from "./types.d.ts" */
+/** @import { Column, Finding, Rewards, Slot } from "./types.d.ts" */
 
 /** Epochs of the charts. The node reads every record of the slots that are asked for, so one with many validators is asked for the eight epochs that it has in memory. */
 export const EPOCHS = 16;
@@ -40,6 +40,13 @@ export function rewardColumn({ epoch, sums }) {
   const { earned, ideal } = sums.gwei;
   const lost = earned >= ideal ? 0 : earned > 0 ? 100 - (100 * earned) / ideal : 100;
   return { epoch, values: [100 - lost, lost], text: `${eth(earned)} earned, ${eth(ideal - earned)} lost` };
+}
+
+/** An outage of this node leaves no failed duties, only a loss. @param {Rewards | null} rewards @returns {Finding[]} */
+export function rewardFindings(rewards) {
+  const newest = rewards?.epochs.findLast(({ sums }) => sums?.gwei);
+  const gwei = newest?.sums?.gwei;
+  return gwei && gwei.earned < 0.9 * gwei.ideal ? [{ text: `Epoch ${newest.epoch} lost over 10 % of its possible rewards`, place: "income" }] : [];
 }
 
 /** A sum of which parts may be unknown. @param {(number | null)[]} amounts in gwei @param {number} unknown how many blocks it lacks */

@@ -191,7 +191,7 @@ export interface Answers {
 export type Level = "bad" | "watch" | "good" | "none";
 export type Judged = { committee: Committee, level: Level, words: string, absent: number[] };
 /** One operator over all committees. It is `missing` in so many, of which `blocking` have no quorum; `late` is its worst median in milliseconds, or -1; `lost` is in gwei. */
-export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, late: number, lost: number };
+export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isHeard?: boolean, late: number, lost: number };
 /** An epoch of a chart; without `values` it is not known. */
 export type Column = { epoch: number, values?: [number, number], text?: string };
 /** `isDetail`: only for who looks closer. */

@@ -42,19 +42,15 @@ export const slotMillis = (slots, millis) => (slots < 4 ? 12_000 : Math.min(12_0
 
 // --- Slots
 
+/** The worst first. @type {("failed" | "running" | "submitted")[]} */
+const STATES = ["failed", "running", "submitted"];
+
 /** @param {Slot | undefined} slot @returns {"failed" | "running" | "submitted" | "idle"} */
-export function slotState(slot) {
-  if (slot?.failed) return "failed";
-  if (slot?.running) return "running";
-  return slot?.submitted ? "submitted" : "idle";
-}
+export const slotState = (slot) => STATES.find((state) => slot?.[state]) ?? "idle";
 
 /** @param {Slot | undefined} slot */
 export function slotWords(slot) {
-  const parts = [];
-  if (slot?.failed) parts.push(`${count(slot.failed)} failed`);
-  if (slot?.running) parts.push(`${count(slot.running)} running`);
-  if (slot?.submitted) parts.push(`${count(slot.submitted)} submitted`);
+  const parts = STATES.flatMap((state) => (slot?.[state] ? `${count(slot[state])} ${state}` : []));
   return parts.join(", ") || "no duty recorded";
 }
 
@@ -74,11 +70,7 @@ export function failures(slots) {
 /** @param {Slot[]} slots */
 export function sum(slots) {
   const total = { submitted: 0, failed: 0, running: 0 };
-  for (const slot of slots) {
-    total.submitted += slot.submitted;
-    total.failed += slot.failed;
-    total.running += slot.running;
-  }
+  for (const slot of slots) for (const state of STATES) total[state] += slot[state];
   return total;
 }
 
@@ -147,6 +139,7 @@ export function rankOperators(judged, lost = {}) {
       const level = isGone ? "bad" : memberWords(member).level;
       if (worstFirst({ level }, one) < 0) one.level = level;
       if (isGone) one.missing += 1;
+      else if (member.took_part) one.isHeard = true;
       if (isGone && ofCommittee === "bad") one.blocking += 1;
       one.duties += member.duties;
       one.took_part += member.took_part;
@@ -162,11 +155,16 @@ export function rankOperators(judged, lost = {}) {
 export const operatorFault = ({ level, missing, bad_signatures, late }) =>
   level === "none" ? "not known" : level === "good" ? "ok" : missing ? "missing" : bad_signatures ? "bad signatures" : late > LATE_MS ? "late" : "unreliable";
 
+/** Whether the node hears only itself: then the fault is hardly everybody else's. An observer has no own operator. @param {Operator[]} ranked */
+export const isAlone = (ranked) => ranked.some((one) => one.own) && ranked.every((one) => one.own === !!one.isHeard);
+
+export const ALONE = "Check this node's network";
+
 /** Who is the problem. @param {Operator[]} ranked @returns {{ level: Level, text: string }} */
 export function operatorWords(ranked) {
   const weak = ranked.filter(isWeak);
   const known = ranked.filter(({ level }) => level !== "none").length;
-  if (weak.length) return { level: weak[0].level, text: weak.length > 2 ? `${weak.length} of ${ranked.length} have problems` : `Check ${operators(weak.map((one) => one.operator))}` };
+  if (weak.length) return { level: weak[0].level, text: isAlone(ranked) ? ALONE : weak.length > 2 ? `${weak.length} of ${ranked.length} have problems` : `Check ${operators(weak.map((one) => one.operator))}` };
   if (known === 0) return { level: "none", text: "Not known" };
   return known < ranked.length ? { level: "none", text: `${known} ok, ${ranked.length - known} not known` } : { level: "good", text: `All ${known} take part` };
 }
@@ -209,13 +207,20 @@ export function statesInUse(byState) {
 
 // --- The chain, the clock and the guards
 
+/** @param {string} name @param {string} text @param {Level} [level] @returns {Fact} */
+const fact = (name, text, level = "none") => ({ name, text, level });
+/** Shown only on request. @param {string} name @param {string} text @returns {Fact} */
+const detail = (name, text) => ({ ...fact(name, text), isDetail: true });
+/** A detail unless it is wrong. @param {string} name @param {string} text @param {boolean} isWrong */
+const checked = (name, text, isWrong) => (isWrong ? fact(name, text, "watch") : detail(name, text));
+
 /** @param {Status} status @returns {Fact} */
 function registryFact({ registry = {}, safety }) {
   const age = safety?.registry?.seconds;
   const { block, blocks_behind: behind = 0 } = registry;
-  if (block == null) return { name: "Registry", text: "not read yet", level: "none" };
+  if (block == null) return fact("Registry", "not read yet");
   const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
-  return safety?.registry?.is_too_old ? { name: "Registry", text: `${text}: stale, nothing is signed`, level: "bad" } : { name: "Registry", text, level: "good" };
+  return safety?.registry?.is_too_old ? fact("Registry", `${text}: stale, nothing is signed`, "bad") : fact("Registry", text, "good");
 }
 
 /** @param {NonNullable<Status["registry"]>} registry @returns {Fact[]} */
@@ -226,27 +231,27 @@ function completenessFacts({ completeness, digest, block }) {
     const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot, checkpoint } = completeness;
     const soFar = proven == null ? "not verified yet" : `verified up to block ${count(proven)}`;
     if (checkpoint?.finding === "unread") {
-      all.push({ name: "Event history", text: `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`, level: "none" });
+      all.push(fact("Event history", `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`));
     } else {
-      all.push({ name: "Event history", text: isProven ? "verified complete" : `${soFar}; the rest follows within hours`, level: isProven ? "good" : "none" });
+      all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; the rest follows within hours`, isProven ? "good" : "none"));
     }
     if (checkpoint) {
       const isWrong = checkpoint.finding.startsWith("other");
       const verdict = isWrong ? ": wrong, not used" : checkpoint.finding === "same" ? ": confirmed" : "";
-      all.push({ name: "Checkpoint", text: `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, level: isWrong ? "watch" : "none", isDetail: !isWrong });
+      all.push(checked("Checkpoint", `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, isWrong));
     }
     if (holes > 0) {
       const text = `omitted the logs of ${plural(holes, "block")} (recovered): check its log index`;
-      all.push({ name: "Execution client", text, level: "watch" });
+      all.push(fact("Execution client", text, "watch"));
     }
-    if (repaired > 0) all.push({ name: "Repaired", text: `${plural(repaired, "gap")} in the registry`, level: "none", isDetail: true });
+    if (repaired > 0) all.push(detail("Repaired", `${plural(repaired, "gap")} in the registry`));
     if (snapshot) {
       const isWrong = snapshot.finding.startsWith("other");
       const text = `of block ${count(snapshot.block)}: ${isWrong ? "wrong" : plain(snapshot.finding)}`;
-      all.push({ name: "Snapshot", text, level: isWrong ? "watch" : "none", isDetail: !isWrong });
+      all.push(checked("Snapshot", text, isWrong));
     }
   }
-  if (digest) all.push({ name: "Digest", text: digest, level: "none", isDetail: true });
+  if (digest) all.push(detail("Digest", digest));
   return all;
 }
 
@@ -256,12 +261,12 @@ function beaconFact({ beacon = {}, slot, ready }) {
   const name = "Beacon node";
   const of = node ? ` (${node})` : "";
   // another one may serve
-  if (syncing) return { name, text: `syncing${head == null ? "" : `, head at slot ${head}`}${of}`, level: ready ? "watch" : "bad" };
-  if (optimistic) return { name, text: `optimistic: head not verified by the execution client${of}`, level: ready ? "watch" : "bad" };
-  if (head == null) return { name, text: `no head seen yet${of}`, level: "none" };
+  if (syncing) return fact(name, `syncing${head == null ? "" : `, head at slot ${head}`}${of}`, ready ? "watch" : "bad");
+  if (optimistic) return fact(name, `optimistic: head not verified by the execution client${of}`, ready ? "watch" : "bad");
+  if (head == null) return fact(name, `no head seen yet${of}`);
   const behind = slot - head;
   // the block of the slot that has just begun is not there yet, and now and then one is missed
-  return { name, text: `head at slot ${head}${behind > 1 ? `, ${plural(behind, "slot")} behind` : ""}${of}`, level: behind > 3 ? "watch" : "good" };
+  return fact(name, `head at slot ${head}${behind > 1 ? `, ${plural(behind, "slot")} behind` : ""}${of}`, behind > 3 ? "watch" : "good");
 }
 
 /** Beyond this the ledger notes it. */
@@ -271,33 +276,29 @@ const CLOCK_MS = 100;
 function clockFact({ safety }) {
   const ahead = safety?.clock?.ahead_millis;
   const name = "Clock";
-  if (ahead == null) return { name, text: "not compared yet", level: "none" };
+  if (ahead == null) return fact(name, "not compared yet");
   const text = ahead === 0 ? "in sync" : `${count(Math.abs(ahead))} ms ${ahead > 0 ? "ahead of" : "behind"} the beacon nodes`;
   const isOff = safety?.clock?.is_off;
   const level = isOff ? "bad" : Math.abs(ahead) > CLOCK_MS ? "watch" : "good";
-  return { name, text: level === "good" ? text : `${text}: check that chrony or systemd-timesyncd runs on both`, level };
+  return fact(name, level === "good" ? text : `${text}: check that chrony or systemd-timesyncd runs on both`, level);
 }
 
 /** @param {NonNullable<Status["safety"]>} safety @returns {Fact[]} */
 function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0 }) {
   /** @type {Fact[]} */
-  const all = differences.map(({ operator, theirs, slot, count: times }) => ({
-    name: "MEV registrations",
-    text: `operator ${operator} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`,
-    level: "watch",
-  }));
+  const all = differences.map(({ operator, theirs, slot, count: times }) => fact("MEV registrations", `operator ${operator} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`, "watch"));
   if (doppelganger?.under_observation) {
     const text = `${plural(doppelganger.under_observation, "validator")} waiting, ${count(doppelganger.alive)} seen live`;
-    all.push({ name: "Doppelganger check", text, level: "watch" });
+    all.push(fact("Doppelganger check", text, "watch"));
   }
-  if (blocks > 0) all.push({ name: "Fee recipient", text: `${plural(blocks, "block")} did not pay the owner's address`, level: "watch" });
+  if (blocks > 0) all.push(fact("Fee recipient", `${plural(blocks, "block")} did not pay the owner's address`, "watch"));
   return all;
 }
 
 /** @param {string} name @param {Record<string, number>} [counts] @returns {Fact[]} */
 function countFacts(name, counts = {}) {
   const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
-  return all.length === 0 ? [] : [{ name, text: all.map(([what, number]) => `${plain(what)} ${count(number)}`).join(", "), level: "none", isDetail: true }];
+  return all.length === 0 ? [] : [detail(name, all.map(([what, number]) => `${plain(what)} ${count(number)}`).join(", "))];
 }
 
 /** @param {Status} status @returns {Fact[]} the worst first */
@@ -305,22 +306,20 @@ export function facts(status) {
   const { forks = [], safety = {}, registry = {}, duties, standby } = status;
   /** @type {Fact[]} */
   const all = [
-    ...forks.map((fork) => /** @type {Fact} */ ({ name: "Fork", text: fork.detail, level: fork.is_urgent ? "bad" : "watch" })),
+    ...forks.map((fork) => fact("Fork", fork.detail, fork.is_urgent ? "bad" : "watch")),
     registryFact(status),
     ...completenessFacts(registry),
     beaconFact(status),
     clockFact(status),
     ...guardFacts(safety),
   ];
-  if (standby) all.push({ name: "Failover", text: `${standby.name} is ${standby.is_active ? "active" : "on standby"}`, level: "none" });
+  if (standby) all.push(fact("Failover", `${standby.name} is ${standby.is_active ? "active" : "on standby"}`));
   if (duties) {
     const text = `${plural(duties.scheduled, "duty", "duties")}, ${count(duties.submitted)} submitted, ${count(duties.failed)} failed`;
-    all.push({ name: "Since start", text, level: "none", isDetail: true });
+    all.push(detail("Since start", text));
   }
   all.push(...countFacts("Messages rejected", status.refused), ...countFacts("Dropped at limits", status.dropped));
-  /** @param {Fact} fact */
-  const rank = (fact) => (fact.level === "bad" ? 0 : fact.level === "watch" ? 1 : 2);
-  return all.sort((a, b) => rank(a) - rank(b));
+  return [...all.filter(isWeak).sort(worstFirst), ...all.filter((one) => !isWeak(one))];
 }
 
 // --- The answer at a glance
@@ -338,7 +337,7 @@ export function findings({ status, slots, committees }) {
   if (lost > 0 && status.ready) all.push({ text: `${plural(lost, "committee has", "committees have")} no quorum`, place: "committees" });
   if (near > 0) all.push({ text: `${plural(near, "committee is", "committees are")} one operator away from losing quorum`, place: "committees" });
   if (!lost && !near && rankOperators(judged).some(isWeak)) all.push({ text: "An operator is missing, late or faulty", place: "operators" });
-  for (const fact of facts(status)) if (fact.level === "watch") all.push({ text: `${fact.name}: ${fact.text}`, place: "chain" });
+  for (const { name, text, level } of facts(status)) if (level === "watch") all.push({ text: `${name}: ${text}`, place: "chain" });
   // a note may begin with the name of a state
   const notes = (status.notes ?? []).map((note) => sentence(short(note.replace(/^[a-z_]+(?=:)/, plain))));
   return [...all, ...notes.map((text) => ({ text }))];

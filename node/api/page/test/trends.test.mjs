@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import * as trends from "../trends.mjs";
 import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardWords } from "../trends.mjs";
 
 const sums = (gwei, unknown = 0) => ({ known: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
@@ -56,4 +57,11 @@ test("what was earned and lost is told with its causes, and with what is not kno
       ["MEV and fees missed", "not known"],
     ],
   });
+});
+
+test("a loss of over a tenth in the newest known epoch is a finding", () => {
+  const found = (...earned) => trends.rewardFindings({ epochs: earned.map((one, at) => epoch(at, one === null ? null : sums({ earned: one, ideal: 100 }))) });
+  assert.deepEqual(found(100, 89, null), [{ text: "Epoch 1 lost over 10 % of its possible rewards", place: "income" }]);
+  assert.equal(found(-50).length, 1);
+  assert.deepEqual([found(90), found(0, 100), found(null), found(), trends.rewardFindings(null)], [[], [], [], [], []]);
 });

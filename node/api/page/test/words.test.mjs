@@ -93,6 +93,22 @@ test("who is the problem is named, and operators without duties are not called f
   assert.deepEqual(said(withLast({ duties: 0, took_part: 0 })), ["none", "3 ok, 1 not known"]);
 });
 
+test("a node that hears only itself is told to check its own network", () => {
+  const said = (...committees) => words.operatorWords(ranked(committees)).text;
+  const hearing = (changes, own = true) => {
+    const one = committee(4, 0, { taking_part: 1 });
+    for (const other of one.operators.slice(1)) Object.assign(other, changes);
+    one.operators[0].own = own;
+    return one;
+  };
+  const silent = { took_part: 0, last_slot: null };
+  assert.equal(said(hearing(silent)), "Check this node's network");
+  assert.equal(said(hearing({ took_part: 7, last_slot: 80 })), "Check this node's network", "cut off a moment ago");
+  assert.equal(said(hearing(silent, false)), "3 of 4 have problems", "an observer");
+  assert.equal(said(hearing(silent), committee(4, 0)), "3 of 4 have problems", "they are heard in another committee");
+  assert.equal(said(committee(4, 3)), "3 of 4 have problems", "the one that is heard is another");
+});
+
 test("there is something to do about a weak operator even where the quorum is safe", () => {
   assert.deepEqual(words.findings({ status: STATUS, slots: [], committees: [committee(7, 1)] }).map((one) => one.place), ["operators"]);
 });
