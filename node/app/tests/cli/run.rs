@@ -156,7 +156,7 @@ fn a_configuration_that_cannot_be_used_tells_every_problem_at_once() {
     for problem in [
         "did you mean api.port?",
         "a number from 1 to 65535",
-        "beacon.urls is needed",
+        "beacon.urls is required",
         "CAPSTAN__EXECUTION__URLS",
     ] {
         assert!(ended.stderr.contains(problem), "{problem} in {}", ended.stderr);

@@ -15,10 +15,10 @@ fn half_a_standby_section_is_refused_with_what_it_lacks() {
     let tls = format!("name = \"a\"\n{}", plain.replace("http:", "https:"));
     for (section, said) in [
         (String::new(), "standby.etcd_urls is not set"),
-        ("name = \"a\"".to_owned(), "needs standby.etcd_urls"),
-        (plain.clone(), "needs standby.name"),
-        (format!("{plain}ca_file = \"ca.pem\""), "needs https addresses"),
-        (format!("{tls}cert_file = \"own.pem\""), "needs standby.key_file"),
+        ("name = \"a\"".to_owned(), "requires standby.etcd_urls"),
+        (plain.clone(), "requires standby.name"),
+        (format!("{plain}ca_file = \"ca.pem\""), "requires https addresses"),
+        (format!("{tls}cert_file = \"own.pem\""), "requires standby.key_file"),
         (format!("{tls}ca_file = \"network.toml\""), "holds no PEM certificate"),
         (tls.replace("//", "//user:secret@"), "must not contain a user or password"),
         (tls, "has no slashing protection database"),

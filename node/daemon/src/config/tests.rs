@@ -106,7 +106,7 @@ fn the_protections_are_switched_by_true_and_false() {
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));
     assert!(age("registry_max_age_s = 0").unwrap_err().to_string().contains("safety.registry_max_age_s"));
     let told = safety("doppelganger = 2", vec![]).unwrap_err().to_string();
-    assert!(told.contains("safety.doppelganger") && told.contains("it can be true or false"), "{told}");
+    assert!(told.contains("safety.doppelganger") && told.contains("expected true or false"), "{told}");
 }
 
 #[test]
@@ -164,10 +164,10 @@ fn what_is_needed_is_named_with_every_way_to_set_it() {
     assert!(text.contains(
         "beacon.urls is required: set it in the config file, or with CAPSTAN__BEACON__URLS, --beacon-url"
     ));
-    assert!(text.contains("operator.key_file is needed"));
+    assert!(text.contains("operator.key_file is required"));
     let folder = tempfile::tempdir().unwrap();
     let empty = FILE.replace("[\"http://127.0.0.1:8545\"]", "[]");
-    assert!(problems(&layers(folder.path(), &empty)).contains("execution.urls is needed"));
+    assert!(problems(&layers(folder.path(), &empty)).contains("execution.urls is required"));
 }
 
 #[test]
@@ -187,7 +187,7 @@ fn relations_between_values_are_checked() {
     assert!(twice.contains("is 2, but beacon.urls has only 1"), "one node agrees with itself: {twice}");
     assert!(check("[operator]", "agreement = 0\n[operator]").contains("it must be a number from 1 to 16"));
     assert!(check("[p2p]", "[log]\nlevel = \"beacon=loud\"\n[p2p]").contains("log.level"));
-    assert!(check("[p2p]", "[log]\nformat = \"xml\"\n[p2p]").contains("it can be text or json"));
+    assert!(check("[p2p]", "[log]\nformat = \"xml\"\n[p2p]").contains("expected text or json"));
     assert!(check("\"http://127.0.0.1:8545\"", "\"ftp://x\"").contains("execution.urls"));
     assert!(check("tcp_port = 14001", "listen = \"localhost\"").contains("it must be an IP address"));
 }
@@ -199,7 +199,7 @@ fn key_ceremonies_are_off_and_need_a_certificate_and_a_port() {
     assert!(!section("").unwrap().config.dkg.enabled);
     let told = section("enabled = true\nport = 14001").unwrap_err().to_string();
     assert!(told.contains("dkg.tls_cert_file and dkg.tls_key_file"), "{told}");
-    assert!(told.contains("dkg.port") && told.contains("so is p2p.tcp_port"), "{told}");
+    assert!(told.contains("dkg.port") && told.contains("as p2p.tcp_port"), "{told}");
     let files = "enabled = true\ntls_cert_file = \"tls.crt\"\ntls_key_file = \"tls.key\"";
     assert_eq!(section(files).unwrap().config.dkg.tls_key_file, Some(folder.path().join("tls.key")));
 }
@@ -404,7 +404,7 @@ fn an_observer_needs_no_operator_key_and_takes_none() {
     let expected =
         operator::Selection::Observed { owners: [].into(), operators: [id(7), id(9)].into(), clusters };
     assert_eq!(loaded.unwrap().config.observer.selection(), expected);
-    assert!(with(&[("OBSERVER__OWNERS", "")]).unwrap_err().contains("operator.key_file is needed"));
+    assert!(with(&[("OBSERVER__OWNERS", "")]).unwrap_err().contains("operator.key_file is required"));
     assert!(
         with(&[("OBSERVER__CLUSTERS", &format!("{owner}:1,2,3,4"))]).unwrap_err().contains("0xOWNER:1-2-3-4")
     );
@@ -452,7 +452,7 @@ fn sources_of_checkpoints_must_be_enough_and_show_no_secret() {
         ("sources = [\"me:secret@a.example\"]", "[0] cannot be used"),
         ("sources = [\"one\"]\ndigest = \"0x07\"", "is not a digest"),
         ("digest = \"https://a.example/secret\"", "must not be a URL"),
-        (&digest, "needs checkpoint.sources"),
+        (&digest, "requires checkpoint.sources"),
     ] {
         let said = problems(&with(lines));
         assert!(said.contains(words) && !said.contains("secret"), "{lines}: {said}");

@@ -246,7 +246,7 @@ mod tests {
         for (from, to, expected) in [
             ("allow_private", "#", "add allow_private = [\"127.0.0.1\"]"),
             ("\"bus\"", "\"receiver\"", "duplicate subscriber name"),
-            ("\"bus\"", "\"a/b\"", "name must be"),
+            ("\"bus\"", "\"a/b\"", "invalid name"),
             ("secret_file", "secret = \"hunter2\" #", "unknown field `secret`"),
             ("\"webhook.secret\"", "\"file\"", "openssl rand"),
             ("nats://", "nats://me:hunter2@", "put secrets in files"),

@@ -36,18 +36,18 @@ fn what_cannot_work_with_a_signer_is_refused_with_its_remedy() {
     let web3signer = |url: String| format!("{KEY_FILE}[signer]\nweb3signer_url = \"{url}\"\n");
     for (lines, said) in [
         (format!("{KEY_FILE}{public}{SOCKET}"), "can decrypt every share"),
-        (SOCKET.to_owned(), "needs operator.public_key"),
-        (public.clone(), "needs signer.address or signer.socket"),
+        (SOCKET.to_owned(), "requires operator.public_key"),
+        (public.clone(), "requires signer.address or signer.socket"),
         (format!("public_key = \"0x12\"\n{SOCKET}"), "copy the public key"),
         (format!("{public}{SOCKET}[dkg]\nenabled = true\n"), "capstan dkg operator"),
         (format!("{public}{SOCKET}[observer]\noperators = [\"1\"]\n"), "an observer has no operator"),
         (format!("{address}socket = \"signer.sock\"\n"), "keep one"),
-        (address, "needs signer.ca_file"),
+        (address, "requires signer.ca_file"),
         (tls.replace("ca.pem", "node.key"), "signer.ca_file"),
         (tls.replace("node.key", "signer.key"), "certificate for the given key"),
         (tls, "must be HOST:PORT"),
         (web3signer(nowhere().replace("//", "//user:secret@")), "without user"),
-        (web3signer(nowhere().replace("http:", "https:")), "needs signer.cert_file"),
+        (web3signer(nowhere().replace("http:", "https:")), "requires signer.cert_file"),
     ] {
         place.write("capstan.toml", &alone.replace(KEY_FILE, &lines), 0o644);
         let (code, error) = ended(&place);

@@ -55,7 +55,7 @@ fn a_builder_that_could_not_be_asked_is_refused_without_its_values() {
         ("[{ url = 'https://a.example', min_bid = 1 }]", "unknown key"),
         ("['https://a.example', { url = 'https://a.example' }]", "[1] cannot be used: duplicate builder"),
         (&format!("{nine:?}"), "at most 8"),
-        ("['https://a.example']\nbuilder = false", "needs proposals.builder = true"),
+        ("['https://a.example']\nbuilder = false", "requires proposals.builder = true"),
     ] {
         let error = with(&format!("builders = {list}")).unwrap_err().to_string();
         assert!(error.contains(told) && !error.contains("hidden"), "{error}");

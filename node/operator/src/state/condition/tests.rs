@@ -151,7 +151,7 @@ fn a_validator_under_observation_is_not_said_to_sign() {
     statuses.add(&[known(1, ValidatorStatus::ActiveOngoing)]);
     let one = survey(&directory(), &statuses, &HashSet::new())[0];
     let because = |observed| Assigned { observed, ..one }.because();
-    assert!(because(None).contains("can sign"));
+    assert_eq!(because(None), "the validator is active");
     assert!(
         because(Some(false)).contains("signs no attestations") && !because(Some(false)).contains("elsewhere")
     );
