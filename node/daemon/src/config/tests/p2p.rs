@@ -41,7 +41,11 @@ fn what_cannot_work_is_named() {
         ("external_address_ipv6 = '::1'", "external_address_ipv6", "requires p2p.listen_ipv6"),
         ("listen = '::'\nupnp = true", "upnp", "an IPv4 address in p2p.listen"),
         ("external_udp_port = 1", "external_udp_port", "requires p2p.external_address"),
-        ("trusted_peers = ['10.0.0.1:13001']", "trusted_peers", "[0] cannot be used: write it as /ip4/"),
+        (
+            "trusted_peers = ['10.0.0.1:13001']",
+            "trusted_peers",
+            "[0] cannot be used: expected a multiaddress",
+        ),
         ("trusted_peers = ['enr:-abc']", "trusted_peers", "belongs in p2p.bootnodes"),
         (&many, "trusted_peers", "at most 64"),
     ] {
