@@ -101,7 +101,8 @@ export async function runFinality(net) {
   await finalize(net);
   await claimFinal(net, RESTARTED);
   const { status } = await fetch(`${net.layout.beaconUrl}/eth/v1/beacon/headers/${lost.slot}`);
-  const told = (await ofLostBlock()).filter((event) => event.final).map(({ type, data }) => data.reason ?? type).join();
-  net.report.check("a block that was lost before a restart is final only as missed", status === 404 && told === "not_canonical", `slot ${lost.slot}: the beacon node answers ${status}, the log says ${told}`);
+  const told = (await ofLostBlock()).filter((event) => event.final).map(({ type, data }) => `${type} (${data.reason})`).sort().join(", ");
+  const missed = "duty.missed (not_canonical), proposal.missed (not_canonical)";
+  net.report.check("a block that was lost before a restart is final only as missed", status === 404 && told === missed, `slot ${lost.slot}: the beacon node answers ${status}, the log says ${told}`);
   await claimSchemas(net);
 }
