@@ -8,6 +8,7 @@ import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
 import { ALL_DUTIES, validatorsOf } from "../../lib/plans.mjs";
 import { examples, inPercent } from "../../lib/report.mjs";
+import { waitFor } from "../../lib/wait.mjs";
 import { inWindow, slotsOf, windowOf } from "../../lib/window.mjs";
 /** @import { Plan, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
@@ -54,7 +55,6 @@ export async function runClients(net) {
   claimSelected(net, window, await selectedIn(net, window));
 
   report.section("each operator alone");
-  const digests = new Set();
   for (const [id, { beacon, execution }] of Object.entries(CLIENTS.habits)) {
     const operator = Number(id);
     const who = `operator ${operator} (${beacon}, ${execution})`;
@@ -62,11 +62,24 @@ export async function runClients(net) {
     const status = await net.status(operator);
     const validators = validatorsOf(net.plan, operator).length;
     report.check(`${who} is ready with all its validators`, status?.ready === true && status.validators.ready === validators, status ? `${status.validators.ready} of ${validators}${examples(status.not_ready_because)}` : "no answer");
-    digests.add(status?.registry.digest ?? null);
   }
-  report.check("all have read the same registry", digests.size === 1 && !digests.has(null), [...digests].join(" "));
+  await claimOneRegistry(net);
   noteLedgers(net, window);
   noteRefusals(net);
+}
+
+/**
+ * A digest covers its block's number, so the operators are asked until all stand at one block.
+ * @param {Network} net
+ */
+async function claimOneRegistry(net) {
+  const atOneBlock = async () => {
+    const registries = await Promise.all(net.plan.operators.map(async (operator) => (await net.status(operator))?.registry));
+    return registries.every((one) => one?.digest && one.block === registries[0]?.block) && registries;
+  };
+  const registries = await waitFor("block that all operators stand at", atOneBlock, { deadlineMillis: SLOTS_PER_EPOCH * net.slotMillis, everyMillis: 100 });
+  const digests = new Set(registries.map((one) => one?.digest));
+  net.report.check("all have read the same registry", digests.size === 1, `block ${registries[0]?.block}: ${[...digests].join(" ")}`);
 }
 
 /**
