@@ -6,14 +6,18 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::OnceCell;
+use tokio::time::Instant;
 
 /// Questions remembered: the beacon committees and subcommittees of two slots.
 const KEPT: usize = 136;
 
 type Cell<V, E> = Arc<OnceCell<Result<V, E>>>;
 
+/// Questions, oldest first, each with the time at which it was first asked.
+type Kept<K, V, E> = VecDeque<(K, Instant, Cell<V, E>)>;
+
 /// Answers by question.
-pub(crate) struct SingleFlight<K, V, E>(Mutex<VecDeque<(K, Cell<V, E>)>>);
+pub(crate) struct SingleFlight<K, V, E>(Mutex<Kept<K, V, E>>);
 
 impl<K, V, E> Default for SingleFlight<K, V, E> {
     fn default() -> Self {
@@ -27,28 +31,42 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     /// # Errors
     /// That of `ask`, shared by all who waited for it.
     pub(crate) async fn get(&self, question: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
-        let cell = self.cell(question);
+        self.get_since(question, None, ask).await
+    }
+
+    /// As [`Self::get`], but an answer that was asked for before `since` is outdated.
+    ///
+    /// # Errors
+    /// That of `ask`, shared by all who waited for it.
+    pub(crate) async fn get_since(
+        &self,
+        question: K,
+        since: Option<Instant>,
+        ask: impl Future<Output = Result<V, E>>,
+    ) -> Result<V, E> {
+        let cell = self.cell(question, since);
         let answer = cell.get_or_init(|| ask).await.clone();
         if answer.is_err() {
-            self.lock().retain(|(_, other)| !Arc::ptr_eq(other, &cell));
+            self.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
         }
         answer
     }
 
-    fn cell(&self, question: K) -> Cell<V, E> {
+    fn cell(&self, question: K, since: Option<Instant>) -> Cell<V, E> {
         let mut kept = self.lock();
-        if let Some((_, cell)) = kept.iter().find(|(known, _)| *known == question) {
+        let newest = kept.iter().rfind(|(known, ..)| *known == question);
+        if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
             return Arc::clone(cell);
         }
         if kept.len() >= KEPT {
             kept.pop_front();
         }
         let cell = Cell::default();
-        kept.push_back((question, Arc::clone(&cell)));
+        kept.push_back((question, Instant::now(), Arc::clone(&cell)));
         cell
     }
 
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(K, Cell<V, E>)>> {
+    fn lock(&self) -> MutexGuard<'_, Kept<K, V, E>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

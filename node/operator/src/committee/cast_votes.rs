@@ -26,6 +26,8 @@ pub(crate) struct CastVote {
     pub attestation: Option<AttestationData>,
     /// The head of attestations and sync committee messages.
     pub head: Root,
+    /// When the beacon nodes had them. An aggregate that was asked for earlier may lack them.
+    pub ended: Option<Instant>,
 }
 
 /// The last votes of one committee.
@@ -43,10 +45,13 @@ impl CastVotes {
         for task in &request.tasks {
             match task.object {
                 SigningObject::Attestation(data) => {
-                    cast = Some(CastVote { attestation: Some(data), head: data.beacon_block_root });
+                    cast =
+                        Some(CastVote { attestation: Some(data), head: data.beacon_block_root, ended: None });
                     break;
                 }
-                SigningObject::SyncMessage(head) => cast = Some(CastVote { attestation: None, head }),
+                SigningObject::SyncMessage(head) => {
+                    cast = Some(CastVote { attestation: None, head, ended: None });
+                }
             }
         }
         let Some(cast) = cast else { return };
@@ -69,6 +74,9 @@ impl CastVotes {
 
     /// The beacon nodes have the votes of this slot, or will not get any.
     pub(crate) fn end(&self, slot: Slot) {
+        if let Some(cast) = self.lock().get_mut(&slot) {
+            cast.ended.get_or_insert_with(Instant::now);
+        }
         self.under_way.send_if_modified(|slots| slots.remove(&slot).is_some());
     }
 

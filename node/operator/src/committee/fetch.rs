@@ -11,7 +11,7 @@ use std::time::Duration;
 use beacon::{BlockRequest, ProducedBlock};
 use duty::runner::{Aggregate, Fetch, Fetched};
 use futures::future::join_all;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyContribution, AttestationData};
 use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash};
@@ -136,34 +136,38 @@ pub(crate) async fn aggregates(
     note: &Note<'_>,
 ) -> Option<Fetched> {
     let decided = match cast {
-        Some(CastVote { attestation: Some(data), head }) => Some((data, head)),
-        Some(CastVote { attestation: None, head }) if committees.is_empty() => {
+        Some(CastVote { attestation: Some(data), head, .. }) => Some((data, head)),
+        Some(CastVote { attestation: None, head, .. }) if committees.is_empty() => {
             Some((AttestationData::default(), head))
         }
         Some(_) | None => None,
     };
-    let wanted = (committees, subcommittees);
+    let (wanted, since) = ((committees, subcommittees), cast.and_then(|cast| cast.ended));
     if let Some((data, head)) = decided
-        && let Some(found) = aggregates_of(context, slot, wanted, (&data, head), note).await
+        && let Some(found) = aggregates_of(context, slot, wanted, (&data, head), since, note).await
     {
         return Some(found);
     }
     // The committee may have decided on a head that nobody else knows: then the others' votes are aggregated.
     let data = context.views.data(slot, None, note).await?;
-    aggregates_of(context, slot, wanted, (&data, data.beacon_block_root), note).await
+    aggregates_of(context, slot, wanted, (&data, data.beacon_block_root), None, note).await
 }
 
-/// The aggregates of one vote, as far as the beacon node has them.
+/// The aggregates of one vote, as far as the beacon node has them. What other committees asked for before `since` is asked for again.
 async fn aggregates_of(
     context: &Context,
     slot: Slot,
     (committees, subcommittees): (&[CommitteeIndex], &[u64]),
     (data, head): (&AttestationData, Root),
+    since: Option<Instant>,
     note: &Note<'_>,
 ) -> Option<Fetched> {
-    let aggregates = join_all(committees.iter().map(|committee| aggregate(context, data, *committee, note)));
+    let aggregates =
+        join_all(committees.iter().map(|committee| aggregate(context, data, *committee, since, note)));
     let contributions = join_all(
-        subcommittees.iter().map(|subcommittee| contribution(context, (slot, head), *subcommittee, note)),
+        subcommittees
+            .iter()
+            .map(|subcommittee| contribution(context, (slot, head), *subcommittee, since, note)),
     );
     let (aggregates, contributions) = tokio::join!(aggregates, contributions);
     let aggregates: Vec<_> = aggregates.into_iter().flatten().collect();
@@ -176,6 +180,7 @@ async fn aggregate(
     context: &Context,
     data: &AttestationData,
     committee: CommitteeIndex,
+    since: Option<Instant>,
     note: &Note<'_>,
 ) -> Option<(CommitteeIndex, Aggregate)> {
     let rules = context.clock.rules();
@@ -187,7 +192,7 @@ async fn aggregate(
     };
     let root = AttestationData { index, ..*data }.tree_hash_root();
     let ask = context.beacon.aggregate(data.slot, fork, root, committee);
-    match context.given_aggregates.get((root, committee), ask).await {
+    match context.given_aggregates.get_since((root, committee), since, ask).await {
         Ok(beacon::Aggregate::Phase0(aggregate)) => Some((committee, Aggregate::Phase0(aggregate))),
         Ok(beacon::Aggregate::Electra(aggregate)) => Some((committee, Aggregate::Electra(aggregate))),
         Err(error) => {
@@ -202,11 +207,12 @@ async fn contribution(
     context: &Context,
     (slot, head): (Slot, Root),
     subcommittee: u64,
+    since: Option<Instant>,
     note: &Note<'_>,
 ) -> Option<AnyContribution> {
     let question = (slot, head, subcommittee);
     let ask = context.beacon.contribution(slot, subcommittee, head);
-    match context.given_contributions.get(question, ask).await {
+    match context.given_contributions.get_since(question, since, ask).await {
         Ok(contribution) => Some(contribution),
         Err(error) => {
             note(&error.to_string());

@@ -2,7 +2,7 @@
 
 use test_support::until;
 use types::TreeHash;
-use types::beacon::AttestationData;
+use types::beacon::{AnyContribution, AttestationData};
 
 use super::promise::run;
 use super::*;
@@ -43,4 +43,36 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
         asked[1].contains("aggregate_attestation") && asked[1].contains(&data.tree_hash_root().to_string())
     );
     assert_eq!(CastVotes::default().of(slot), None);
+}
+
+/// What another committee was given before these votes were submitted cannot contain them.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_answer_from_before_the_own_votes_is_not_shared() {
+    let node = beacon_node(public(50)).await;
+    let mut world = World::beside(&node.url, Watch::default()).await;
+    world.context.beacon.chain().await.unwrap();
+    let (context, slot, head) = (Arc::clone(&world.context), world.slot, world.vote().block_root);
+    let given = async |subcommittee| {
+        let contribution = AnyContribution::Minimal(ssz::Decode::from_ssz_bytes(&[0; 145]).unwrap());
+        context
+            .given_contributions
+            .get((slot, head, subcommittee), async { Ok(contribution) })
+            .await
+            .unwrap();
+    };
+    given(1).await;
+    run(&mut world).await;
+    world.committee.interpreter.cast_votes().end(slot);
+    given(2).await;
+
+    let cast = world.committee.interpreter.cast_votes().of(slot);
+    let found = aggregates(&context, slot, (&[], &[1, 2]), cast, &|_| ()).await;
+    let Some(duty::runner::Fetched::Aggregates { contributions, .. }) = found else { panic!("{found:?}") };
+    assert_eq!(contributions.len(), 1, "the later answer is shared, and the node itself has none");
+    let asked = node.seen("/").into_iter().filter(|seen| seen.path.ends_with("sync_committee_contribution"));
+    let asked: Vec<_> = asked.map(|seen| seen.query).collect();
+    assert!(
+        !asked.is_empty() && asked.iter().all(|query| query.contains("subcommittee_index=1")),
+        "{asked:?}"
+    );
 }
