@@ -52,7 +52,7 @@ pub struct DutyArgs {
 #[command(after_long_help = "\
 Summarizes the duties in a slot range (by default the last 64 slots) and lists the latest ones. The
 totals cover all duties in the range that match --validator and --role; --failed and --warned
-filter only the list.
+filter only the list. With --config or --data-dir, reads the journal of a stopped node.
 
 Examples:
   capstan duties

@@ -23,13 +23,13 @@ const USUAL: &str = "http://127.0.0.1:16000";
 /// Which node.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PlaceArgs {
-    /// Configuration of the node: queries the node's API, or reads its journal if the node is stopped
+    /// Configuration of the node, for its API address and data directory
     #[arg(long, value_name = "FILE", help_heading = "Node selection")]
     pub config: Option<PathBuf>,
     /// API URL of a running node [default: http://127.0.0.1:16000]
     #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with = "data_dir")]
     pub api_url: Option<String>,
-    /// Data directory of a stopped node
+    /// Data directory of a stopped node; only `duty`, `duties` and `events` can read it
     #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
