@@ -26,7 +26,7 @@ pub(crate) struct CastVote {
     pub attestation: Option<AttestationData>,
     /// The head of attestations and sync committee messages.
     pub head: Root,
-    /// When the beacon nodes had them. An aggregate that was asked for earlier may lack them.
+    /// When the beacon nodes had them, or the duty failed. An aggregate that was asked for earlier may lack them.
     pub ended: Option<Instant>,
 }
 
