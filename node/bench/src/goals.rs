@@ -20,11 +20,11 @@ pub const FLOOD_DROPPED: Goal = goal("flood messages dropped unvalidated", AtMos
 /// `registry`: the replay of 45,000 registrations.
 pub const REGISTRY_RATE: Goal = goal("rate against raw BLS verification", AtLeast(0.7), "", 2);
 /// `checkpoint`: without the wait for the next epoch.
-pub const CHECKPOINT_START: Goal = goal("empty folder to first vote", AtMost(120.0), " s", 0);
+pub const CHECKPOINT_START: Goal = goal("empty directory to first attestation", AtMost(120.0), " s", 0);
 /// `checkpoint`: at one block.
 pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading", AtMost(0.0), "", 0);
 /// `signer`: the worst of all sizes and both transports.
-pub const SIGNER_DELAY: Goal = goal("extra time for a committee's vote", Below(2.0), " ms", 1);
+pub const SIGNER_DELAY: Goal = goal("extra time for a committee's attestations", Below(2.0), " ms", 1);
 /// `committee`: one node.
 pub const PROCESSOR_100: Goal = goal("processor time a slot, 100 validators", AtMost(60.0), " ms", 0);
 /// `committee`: a fifth of the Go node's 729 ms.
@@ -34,11 +34,12 @@ pub const MEMORY_1000: Goal = goal("memory, 1,000 validators", AtMost(80.0), " M
 /// `committee`: a third less than the Go node's 399 KiB.
 pub const SENT_1000: Goal = goal("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
 /// `committee`: the median of all nodes and slots.
-pub const VOTE_DELAY_1000: Goal = goal("head event to votes, 1,000 validators", AtMost(60.0), " ms", 0);
+pub const VOTE_DELAY_1000: Goal =
+    goal("head event to attestations, 1,000 validators", AtMost(60.0), " ms", 0);
 /// `committee`: it grows by less than the number of votes in a slot.
 pub const PROCESSOR_GROWTH: Goal = goal("processor time, 3,000 validators against 1,000", Below(3.0), "", 2);
 /// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it out.
-pub const VOTES_MISSING: Goal = goal("votes missing", AtMost(0.0), "", 0);
+pub const VOTES_MISSING: Goal = goal("attestations missing", AtMost(0.0), "", 0);
 /// `burst`: summed over the three nodes.
 pub const BURST_MISSING: Goal = goal("registrations and exits not submitted", AtMost(0.0), "", 0);
 /// `burst`: summed over the three nodes.
@@ -55,11 +56,12 @@ pub const RELAY_PROCESSOR: Goal = goal("a relayed message against its RSA checks
 pub const RELAY_SENT: Goal = goal("sent against forwarding to the whole mesh", AtMost(2.0 / 3.0), "", 2);
 /// `wide relay`: over all votes of operator 1.
 pub const RELAY_DELAY_MEDIAN: Goal =
-    goal("head event to votes, loud against quiet, median", AtMost(1.25), "", 2);
+    goal("head event to attestations, loud against quiet, median", AtMost(1.25), "", 2);
 /// `wide relay`: with one committee, nearly the slowest slot of each kind.
-pub const RELAY_DELAY_P99: Goal = goal("head event to votes, loud against quiet, p99", AtMost(1.25), "", 2);
+pub const RELAY_DELAY_P99: Goal =
+    goal("head event to attestations, loud against quiet, p99", AtMost(1.25), "", 2);
 /// `wide relay`: those that operator 1 did not submit in their slot.
-pub const RELAY_VOTES_MISSING: Goal = goal("votes missing while relaying", AtMost(0.0), "", 0);
+pub const RELAY_VOTES_MISSING: Goal = goal("attestations missing while relaying", AtMost(0.0), "", 0);
 /// `wide relay`: all are valid, and one that is dropped or refused costs little.
 pub const RELAY_NOT_ACCEPTED: Goal = goal("strangers' messages not accepted", AtMost(0.0), "", 0);
 /// `wide relay`: bytes must be saved on duplicates alone.
@@ -81,19 +83,20 @@ pub const COMMITTEES_PROCESSOR: Goal =
 /// `wide committees`: calls of `fsync` and `fdatasync`.
 pub const COMMITTEES_SYNCS: Goal = goal("disk syncs a slot, 300 committees", AtMost(12.0), "", 1);
 /// `wide committees`: requests that bring votes to the beacon node.
-pub const COMMITTEES_REQUESTS: Goal = goal("vote requests a slot, 300 committees", AtMost(4.0), "", 1);
+pub const COMMITTEES_REQUESTS: Goal = goal("attestation requests a slot, 300 committees", AtMost(4.0), "", 1);
 /// `wide committees`: those that operator 1 did not submit in their slot.
-pub const COMMITTEES_VOTES_MISSING: Goal = goal("votes missing, 300 committees", AtMost(0.0), "", 0);
+pub const COMMITTEES_VOTES_MISSING: Goal = goal("attestations missing, 300 committees", AtMost(0.0), "", 0);
 /// `wide large`: likewise, of 3,000 validators.
-pub const LARGE_VOTES_MISSING: Goal = goal("votes missing, committees of 4 to 13", AtMost(0.0), "", 0);
+pub const LARGE_VOTES_MISSING: Goal = goal("attestations missing, committees of 4 to 13", AtMost(0.0), "", 0);
 /// `wide scale`: the growth of a loud slot's processor time over that of its messages.
 pub const SCALE_PROCESSOR: Goal = goal("growth of processor time against that of gossip", AtMost(1.0), "", 2);
 /// `wide scale`: the growth of the peak over that of the registry.
 pub const SCALE_MEMORY: Goal = goal("growth of memory against that of the registry", AtMost(1.0), "", 2);
 /// `wide scale`: the median at the large size. Its slots are too few for a 99th percentile.
-pub const SCALE_DELAY: Goal = goal("head event to votes at scale, loud against quiet", AtMost(1.25), "", 2);
+pub const SCALE_DELAY: Goal =
+    goal("head event to attestations at scale, loud against quiet", AtMost(1.25), "", 2);
 /// `wide scale`: at both sizes.
-pub const SCALE_VOTES_MISSING: Goal = goal("votes missing at scale", AtMost(0.0), "", 0);
+pub const SCALE_VOTES_MISSING: Goal = goal("attestations missing at scale", AtMost(0.0), "", 0);
 /// `wide scale`: at both sizes; a message that is dropped costs little.
 pub const SCALE_MISSED: Goal = goal("messages that a peer never had at scale", AtMost(0.0), "", 0);
 /// `aged start`: medians, until the node is ready.

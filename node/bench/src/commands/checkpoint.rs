@@ -169,7 +169,7 @@ async fn measure(
     let wait = to_the_epoch.min(voted.saturating_sub(ready));
     writeln!(
         out,
-        "its first vote came after {:.0} s, of which it waited {:.0} s for the next epoch",
+        "its first attestation came after {:.0} s, of which it waited {:.0} s for the next epoch",
         voted.as_secs_f64(),
         wait.as_secs_f64()
     )?;

@@ -173,7 +173,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let (chain, key) = (Arc::new(MainNetwork::new()?.rules), Arc::new(OperatorPrivateKey::generate()?));
     writeln!(
         out,
-        "medians of {ROUNDS} rounds, taken in turns\nvalidators  votes   in the node   unix socket    mutual TLS"
+        "medians of {ROUNDS} rounds, taken in turns\nvalidators attestations   in the node   unix socket    mutual TLS"
     )?;
     let mut worst = f64::MIN;
     for (validators, votes) in SIZES {
@@ -195,7 +195,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let [local, unix, tls] = times.map(|times| Figure::of(times).median);
         writeln!(
             out,
-            "{validators:>10} {votes:>6} {local:>10.2} ms {:>+10.2} ms {:>+10.2} ms",
+            "{validators:>10} {votes:>12} {local:>10.2} ms {:>+10.2} ms {:>+10.2} ms",
             unix - local,
             tls - local
         )?;

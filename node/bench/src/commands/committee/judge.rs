@@ -63,12 +63,12 @@ mod tests {
             (3_000, measured([438.0, 0.0, 0.0, 0.0], 2)),
         ];
         let expected = [
-            "votes missing: 2",
+            "attestations missing: 2",
             "processor time a slot, 100 validators: 61 ms",
             "processor time a slot, 1,000 validators: 146 ms",
             "memory, 1,000 validators: 81 MiB",
             "sent a slot, 1,000 validators: 267 KiB",
-            "head event to votes, 1,000 validators: 62 ms",
+            "head event to attestations, 1,000 validators: 62 ms",
             "processor time, 3,000 validators against 1,000: 3.00",
         ];
         assert_eq!(missed(&sizes).0, expected);

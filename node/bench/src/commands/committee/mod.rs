@@ -61,16 +61,16 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     writeln!(
         out,
         "each of four nodes, mean of {} slots: median (least..greatest) of the nodes\n\n\
-         {:>10} {:>6} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12}",
+         {:>10} {:>12} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12}",
         options.slots,
         "validators",
-        "votes",
+        "attestations",
         "processor ms",
         "cryptography",
         "memory MiB",
         "sent KiB",
-        "head to votes ms",
-        "not voted"
+        "head to submit ms",
+        "missing"
     )?;
     let runtime = tokio::runtime::Runtime::new()?;
     let (mut ratios, mut sizes) = (Vec::new(), Vec::new());
@@ -82,7 +82,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let show = |figure: Figure| format!("{figure:.0}");
         writeln!(
             out,
-            "{size:>10} {votes:>6} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12}",
+            "{size:>10} {votes:>12} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12}",
             show(measured.processor),
             show(measured.memory),
             show(measured.sent),

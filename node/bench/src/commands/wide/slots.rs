@@ -59,14 +59,14 @@ impl<'a> Watch<'a> {
         let last = sample_before(stage, FIRST_SLOT).await?;
         writeln!(
             out,
-            "\n{:>6} {:>12} {:>10} {:>8} {:>9} {:>7} {:>16} {:>15} {:>10} {:>8} {:>6}",
+            "\n{:>6} {:>12} {:>10} {:>8} {:>9} {:>12} {:>17} {:>15} {:>10} {:>8} {:>6}",
             "slot",
             "processor ms",
             "memory MiB",
             "peak MiB",
             "sent KiB",
-            "votes",
-            "head to votes ms",
+            "attestations",
+            "head to submit ms",
             "beacon requests",
             "beacon KiB",
             "steal ms",
@@ -103,7 +103,7 @@ impl<'a> Watch<'a> {
         };
         writeln!(
             out,
-            "{:>6} {:>12.0} {:>10.0} {:>8.0} {:>9.0} {:>7} {:>16} {:>15} {:>10} {:>8} {:>6}{}",
+            "{:>6} {:>12.0} {:>10.0} {:>8.0} {:>9.0} {:>12} {:>17} {:>15} {:>10} {:>8} {:>6}{}",
             slot.0 - FIRST_SLOT.0 + 1,
             row.processor,
             row.memory,
@@ -156,7 +156,7 @@ impl Slots {
     pub fn summarise(&self, name: &str, out: &mut impl Write) -> Result<()> {
         writeln!(
             out,
-            "{name}: {:.0} ms of processor time and {:.0} KiB sent a slot; head to votes {:.0} ms, p99 {:.0} ms; at most {:.0} MiB",
+            "{name}: {:.0} ms of processor time and {:.0} KiB sent a slot; head to attestations {:.0} ms, p99 {:.0} ms; at most {:.0} MiB",
             self.mean(|row| row.processor),
             self.mean(|row| row.sent) / 1_024.0,
             self.delay(50),
