@@ -54,7 +54,7 @@ impl Overview {
 
     fn unknown_duties(&self) -> Option<&'static str> {
         let epoch = self.clock.epoch();
-        let active = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let active = self.statuses.attesters(&self.directory.load(), epoch);
         if active.is_empty() {
             None
         } else if !self.duty_cache.has_a_vote_for_each(epoch, &active) {

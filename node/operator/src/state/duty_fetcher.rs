@@ -353,8 +353,9 @@ impl DutyFetcher {
 
     async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let attesters = self.statuses.attesters(&self.directory.load(), epoch);
         let is_known = self.duty_cache.has_epoch(epoch, &asked);
-        if asked.is_empty() || (is_known && self.duty_cache.has_a_vote_for_each(epoch, &asked)) {
+        if asked.is_empty() || (is_known && self.duty_cache.has_a_vote_for_each(epoch, &attesters)) {
             return Ok(());
         }
         if is_known {

@@ -157,4 +157,10 @@ impl ValidatorStatuses {
             own.filter_map(|own| known.get(&own.public_key)).filter(|validator| takes_part(validator));
         active.map(|validator| validator.index).collect()
     }
+
+    /// Our own validators that must have an attester duty in `epoch`. One that exits may still be known as exiting in its exit epoch: it is looked
+    /// up when that epoch begins, and the head is then in the one before.
+    pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+        self.own(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
+    }
 }

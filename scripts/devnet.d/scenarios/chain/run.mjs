@@ -33,6 +33,22 @@ function readSettledLedgers(net) {
   };
 }
 
+/**
+ * Asks these operators in every slot from now on whether they are ready.
+ * @param {Network} net
+ * @param {number[]} operators
+ */
+function watchReadiness(net, operators) {
+  /** @type {{ operator: number, slot: number, reasons: string[] }[]} */
+  const samples = [];
+  const before = net.onSlot;
+  net.onSlot = async (slot) => {
+    await before?.(slot);
+    for (const operator of operators) samples.push({ operator, slot, reasons: (await net.status(operator))?.not_ready_because ?? ["no answer"] });
+  };
+  return samples;
+}
+
 /** @param {Network} net */
 export async function runChain(net) {
   const { report } = net;
@@ -42,6 +58,7 @@ export async function runChain(net) {
   readSettledLedgers(net);
   await net.reach(firstSlotOf(EXIT.epoch), 0.1);
   const exit = await requestExit(net, EXIT.validator);
+  const samples = watchReadiness(net, exit.operators);
   await net.reachEndOf(EPOCHS.last);
   exit.stop();
   await net.reachEndOf(EPOCHS.last + EPOCHS.settling);
@@ -71,6 +88,8 @@ export async function runChain(net) {
 
   report.section("the exit that was requested on the contract");
   claimExit(net, exit);
+  const notReady = samples.filter(({ reasons }) => reasons.length > 0).map(({ operator, slot, reasons }) => `; operator ${operator} in slot ${slot}: ${reasons.join(", ")}`);
+  report.check("its operators stay ready", samples.length > 0 && notReady.length === 0, `${notReady.length} of ${samples.length} samples not ready${notReady.slice(0, 4).join("")}`);
 }
 
 /** Of the duties that are said to be withheld, those that the listener must have heard others sign; it joins when the first slots pass. */

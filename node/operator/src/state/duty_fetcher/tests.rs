@@ -147,6 +147,40 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
 }
 
 #[tokio::test]
+async fn an_exiting_validator_needs_no_attester_duty_from_its_exit_epoch_on() {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let own = secret(50).public_key().to_bytes();
+    let node = beacon_node(own).await;
+    let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(12));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    let duties = DutyFetcher {
+        clock: Arc::new(SlotClock::new(chain())),
+        beacon,
+        directory: Arc::new(ArcSwap::from_pointee(directory(own))),
+        statuses: ValidatorStatuses::default(),
+        duty_cache: Arc::default(),
+        registry_view: Arc::default(),
+        bell: Arc::default(),
+    };
+    let (last, exit_epoch) = (Epoch(10), Epoch(11));
+    duties.statuses.add(&[beacon::Validator {
+        public_key: own,
+        index: ValidatorIndex(7),
+        status: beacon::ValidatorStatus::ActiveExiting,
+        activation_epoch: Epoch(0),
+        exit_epoch,
+    }]);
+    // The beacon node has no duty in either epoch, which is wrong in the first alone.
+    for (epoch, attesters, questions) in [(last, 1, 2), (exit_epoch, 0, 1)] {
+        let before = node.seen(ATTESTERS).len();
+        duties.attester_page(epoch).await.unwrap();
+        duties.attester_page(epoch).await.unwrap();
+        assert_eq!(node.seen(ATTESTERS).len() - before, questions, "epoch {epoch}");
+        assert_eq!(duties.statuses.attesters(&duties.directory.load(), epoch).len(), attesters);
+    }
+}
+
+#[tokio::test]
 async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let own = secret(50).public_key().to_bytes();
