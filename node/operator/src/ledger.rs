@@ -263,6 +263,13 @@ impl Ledger {
         inner.slots.get(&slot)?.iter().find(is_vote).map(|entry| inner.full_record(entry))
     }
 
+    /// Whether the operator took part in any round of this duty's consensus; its record has only one round.
+    pub(crate) fn has_heard(&self, record: &DutyRecord, operator: OperatorId) -> bool {
+        let inner = self.lock();
+        let noted = message_times::keys_of(record).find_map(|key| inner.message_times.get(&key));
+        noted.is_some_and(|noted| noted.times.has_heard(operator))
+    }
+
     /// Blocks that this operator was to propose, and that failed, since the node started.
     pub(crate) fn failed_proposals(&self) -> u64 {
         self.lock().failed_proposals

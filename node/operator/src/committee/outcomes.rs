@@ -58,9 +58,8 @@ impl Context {
 
     /// Whose fault it is.
     fn failure(&self, reason: FailureReason, vote: Option<DutyRecord>) -> Failure {
-        let Some(DutyRecord { operators, leader, heard, micros, .. }) = vote else {
-            return Failure::own(reason);
-        };
+        let Some(vote) = vote else { return Failure::own(reason) };
+        let DutyRecord { operators, leader, heard, micros, .. } = &vote;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
         let is_of_the_head =
             matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
@@ -78,10 +77,14 @@ impl Context {
         }
         let has_spoken = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            None => heard.any_of(*operator),
+            // A round begins just when a late vote is judged, so the others' round changes may still be on their way.
+            None => heard.any_of(*operator) || self.ledger.has_heard(&vote, *operator),
         };
-        let missing =
-            operators.into_iter().filter(|operator| is_other(operator) && !has_spoken(operator)).collect();
+        let missing = operators
+            .iter()
+            .copied()
+            .filter(|operator| is_other(operator) && !has_spoken(operator))
+            .collect();
         Failure { reason, is_own: false, missing, tolerated_leaders: None }
     }
 }

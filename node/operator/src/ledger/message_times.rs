@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use journal::{DutyRecord, DutyRole, Heard, MAX_OPERATORS, RoundSpan, Times};
 use types::{
-    DomainType, MessageId, MsgType, PartialSignatureType, QbftMessageType, Round, RunnerRole,
+    DomainType, MessageId, MsgType, OperatorId, PartialSignatureType, QbftMessageType, Round, RunnerRole,
     SignedSsvMessage, Slot,
 };
 
@@ -99,6 +99,15 @@ impl MessageTimes {
             Step::PreSignature => &mut self.pre_signatures,
             Step::PostSignature => &mut self.post_signatures,
         })
+    }
+
+    /// Whether the operator has sent a consensus message in any round.
+    pub(crate) fn has_heard(&self, operator: OperatorId) -> bool {
+        let mut steps = self
+            .rounds
+            .values()
+            .flat_map(|round| [&round.proposals, &round.prepares, &round.commits, &round.round_changes]);
+        steps.any(|times| times.contains_key(&operator))
     }
 
     /// Writes into a record what belongs to it.

@@ -140,7 +140,8 @@ async function deadOperators(net) {
   const since = Date.now();
   await Promise.all(DEAD.map((operator) => net.stopOperator(operator, "SIGKILL")));
   const because = [new RegExp(`^committee ${committee} .* has no quorum: no messages from operators ${DEAD.join(", ")} since slot `)];
-  await claimStatus(net, { operator: ALONE, claim: "not ready, and names the committee and the silent operators", expected: { isReady: false, because }, slots: SILENCE, since });
+  const notes = [new RegExp(`^other operators hold up duties: .* contact operators ${DEAD.join(", ")}$`)];
+  await claimStatus(net, { operator: ALONE, claim: "not ready, and names the committee and the silent operators", expected: { isReady: false, because, notes }, slots: SILENCE, since });
   await claimStatus(net, { operator: LIQUIDATED, claim: "ready, as its committee with them has no duties", expected: well(LIQUIDATED), slots: SILENCE + SOON, since, isKnown: true });
   await comeBack(net, DEAD);
 }

@@ -47,6 +47,26 @@ async fn a_vote_that_lacks_the_others_signatures_names_them() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one() {
+    let mut world = World::new().await;
+    let (prepare, begin) = (world.assignment(), world.begin());
+    world.committee.open(prepare).await;
+    world.committee.open(begin).await;
+    world.open_answer().await;
+    let view = world.view().await;
+    world.committee.open(view).await;
+    let mut dead: Vec<_> = members().into_iter().filter(|one| *one != world.own).collect();
+    let (prepared, id) = (world.prepare_of(dead.remove(0)), world.id());
+    world.committee.open(prepared).await;
+    world.committee.open(CommitteeEvent::Timeout { id, round: Round::FIRST }).await;
+    // As under a dead leader: without a proposal, the record tells of the last round that was entered.
+    let duty = (VALIDATOR, BeaconRole::Attester);
+    world.context.ledger.note_one(world.slot, duty, |record| record.round = None);
+    let results = results(&mut world).await;
+    assert_eq!((results.failed_elsewhere, results.missing), (1, dead));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn an_overloaded_node_does_not_blame_the_others() {
     let mut world = World::new().await;
     world.context.guards.set_lag(Lag { millis: 100, is_strained: true, is_starved: false });
