@@ -91,6 +91,19 @@ fn directory(own: PublicKeyBytes) -> Directory {
     directory
 }
 
+/// A fetcher for this validator that knows nothing yet.
+fn fetcher_of(own: PublicKeyBytes, beacon: BeaconNodes) -> DutyFetcher {
+    DutyFetcher {
+        clock: Arc::new(SlotClock::new(chain())),
+        beacon,
+        directory: Arc::new(ArcSwap::from_pointee(directory(own))),
+        statuses: ValidatorStatuses::default(),
+        duty_cache: Arc::default(),
+        registry_view: Arc::default(),
+        bell: Arc::default(),
+    }
+}
+
 #[tokio::test]
 async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
@@ -153,15 +166,7 @@ async fn an_exiting_validator_needs_no_attester_duty_from_its_exit_epoch_on() {
     let node = beacon_node(own).await;
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(12));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
-    let duties = DutyFetcher {
-        clock: Arc::new(SlotClock::new(chain())),
-        beacon,
-        directory: Arc::new(ArcSwap::from_pointee(directory(own))),
-        statuses: ValidatorStatuses::default(),
-        duty_cache: Arc::default(),
-        registry_view: Arc::default(),
-        bell: Arc::default(),
-    };
+    let duties = fetcher_of(own, beacon);
     let (last, exit_epoch) = (Epoch(10), Epoch(11));
     duties.statuses.add(&[beacon::Validator {
         public_key: own,
@@ -246,15 +251,7 @@ async fn a_seat_that_is_refused_for_good_is_announced_once_in_an_epoch() {
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(120));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
     beacon.uninformed().wait_for(|count| *count == 1).await.unwrap();
-    let fetcher = DutyFetcher {
-        clock: Arc::new(SlotClock::new(chain())),
-        beacon,
-        directory: Arc::new(ArcSwap::from_pointee(directory(own))),
-        statuses: ValidatorStatuses::default(),
-        duty_cache: Arc::default(),
-        registry_view: Arc::default(),
-        bell: Arc::default(),
-    };
+    let fetcher = fetcher_of(own, beacon);
     let (epoch, index) = (fetcher.clock.epoch(), ValidatorIndex(7));
     let seat = SyncDuty { public_key: own, validator_index: index, seats: vec![3] };
     let period = fetcher.clock.rules().network.sync_period_of(epoch);
