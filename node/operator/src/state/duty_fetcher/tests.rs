@@ -230,7 +230,8 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
         (node.seen(SUBSCRIPTIONS).len(), node.seen(SEATS).len(), beacon.uninformed());
     uninformed.borrow_and_update();
     node.set_down(true);
-    until("it is missed", async || !beacon.status().is_ready()).await;
+    // Any failed call makes it unready, but only a failed probe is taken for a restart.
+    until("it is missed", async || beacon.status().nodes[0].syncing.is_none()).await;
     node.set_down(false);
     uninformed.changed().await.unwrap();
     bell.notify_one();
