@@ -1,11 +1,13 @@
 //! What consensus will be about, from the own beacon nodes: blocks, aggregates and contributions.
 //!
 //! * A block is asked for after the configured delay, and after a failure again in the first half of the slot: one that comes later is decided too late.
-//!   The best of all beacon nodes is taken, at the times of [`BlockTimes`].
+//!   The best of all beacon nodes is taken, at the times of [`BlockTimes`]. No attempt begins once the committee has decided: a beacon
+//!   node that has the block of a slot refuses to build another, and would be taken for broken. One that is under way goes on, for its offers.
 //! * Aggregates are asked for at two thirds of the slot: then the votes are there. They are of the data that the committee voted for, and if it
 //!   has not decided yet, of what the own beacon node gives. Votes of the committee that are still under way are waited for. A contribution is of
 //!   the head of the same data. What cannot be had is left out.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use beacon::{BlockRequest, ProducedBlock};
@@ -40,11 +42,12 @@ pub(crate) async fn fetch(
     (scope, fee_recipient): (Scope, Option<Address>),
     question: Fetch,
     cast_votes: &CastVotes,
+    is_decided: &AtomicBool,
     note: &Note<'_>,
 ) -> Option<Fetched> {
     match question {
         Fetch::Block { slot, randao_reveal } => {
-            block(context, (scope, fee_recipient), (slot, randao_reveal), note).await
+            block(context, (scope, fee_recipient), (slot, randao_reveal), is_decided, note).await
         }
         Fetch::Aggregates { slot, committees, subcommittees } => {
             let clock = &context.clock;
@@ -63,17 +66,20 @@ pub(crate) async fn fetch(
     }
 }
 
-async fn block(
+/// The best block of the own beacon nodes; `None` if none came in time, or before the decision.
+pub(crate) async fn block(
     context: &Context,
     (scope, fee_recipient): (Scope, Option<Address>),
     (slot, randao): (Slot, SignatureBytes),
+    is_decided: &AtomicBool,
     note: &Note<'_>,
 ) -> Option<Fetched> {
     let (clock, settings) = (&context.clock, &context.proposals);
     let (start, rules) = (clock.start_of(slot), clock.rules());
     let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
     clock.sleep_until(start.saturating_add(times.delay)).await;
-    while unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
+    let is_wanted = || !is_decided.load(Ordering::Relaxed);
+    while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
         let asked = unix_millis().saturating_sub(start);
         let request = BlockRequest {
             graffiti: settings.graffiti,
@@ -94,9 +100,13 @@ async fn block(
                     None => Fetched::Block(block),
                 });
             }
-            Err(error) => {
+            Err(error) if is_wanted() => {
                 note(&error.to_string());
                 tracing::warn!(%slot, %error, "no block yet");
+            }
+            Err(error) => {
+                tracing::debug!(%slot, %error, "block request failed after the decision");
+                break;
             }
         }
         tokio::time::sleep(RETRY).await;

@@ -5,6 +5,7 @@
 //! messages while its beacon node is slow.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use duty::runner::{Fetch, Fetched, ShareRequest};
@@ -132,8 +133,11 @@ impl Interpreter {
                 self.submit(run, submission);
             }
             Effect::Disagrees { operator, slot } => self.name_difference(run, operator, slot.root),
-            Effect::Reached(Milestone::Decided { round }) if id.role() == RunnerRole::Committee => {
-                self.note_decision(run, round);
+            Effect::Reached(Milestone::Decided { round }) => {
+                run.is_decided.store(true, Ordering::Relaxed);
+                if id.role() == RunnerRole::Committee {
+                    self.note_decision(run, round);
+                }
             }
             Effect::Reached(_) | Effect::BadPartialSignature { .. } | Effect::Ended(_) => {}
         }
@@ -255,7 +259,7 @@ impl Interpreter {
 
     fn fetch(&self, run: &Run, question: Fetch) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
-        let cast_votes = Arc::clone(&self.cast_votes);
+        let (cast_votes, is_decided) = (Arc::clone(&self.cast_votes), Arc::clone(&run.is_decided));
         let own = run
             .signers
             .values()
@@ -264,7 +268,8 @@ impl Interpreter {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
             let fee_recipient = own.as_ref().map(|own| own.fee_recipient);
             let fetched =
-                fetch(&context, id.role(), (scope, fee_recipient), question, &cast_votes, &note).await;
+                fetch(&context, id.role(), (scope, fee_recipient), question, &cast_votes, &is_decided, &note)
+                    .await;
             let pays_another = own.is_some_and(|own| match &fetched {
                 Some(Fetched::Block(block)) => context.guards.note_block(&own, block, None),
                 Some(Fetched::SelfBuilt(block, payload)) => {

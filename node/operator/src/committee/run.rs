@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use beacon::NodeId;
 use duty::{CommitteeKeys, Effect, End, FailureReason, Input, Milestone, Stage, Step, Warning};
@@ -85,6 +86,8 @@ pub(crate) struct Run {
     pub skipped: Round,
     /// When the round timer runs out, in Unix milliseconds.
     pub round_ends: u64,
+    /// Its consensus has decided. Shared with the task that asks for its block.
+    pub is_decided: Arc<AtomicBool>,
     machine: Machine,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late, that the cause is this node's.
@@ -111,6 +114,7 @@ impl Run {
             is_signing: false,
             skipped: Round::NONE,
             round_ends: 0,
+            is_decided: Arc::default(),
             machine,
             timer: None,
             told: (false, false, false),

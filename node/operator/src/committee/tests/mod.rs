@@ -1,10 +1,11 @@
 //! One committee's task with everything around it real but the beacon node: a vault, a network, keys. The test stands where the
-//! mailbox is, so nothing here waits for time.
+//! mailbox is, so only requests for blocks wait for time.
 
 mod aggregated;
 mod bounds;
 mod gas_limit;
 mod heard;
+mod late_block;
 mod leaving;
 mod observed;
 mod old_registry;

@@ -1,0 +1,88 @@
+//! Once a block is decided, no other is asked for: a beacon node that has the block of a slot refuses to build another.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use duty::Milestone;
+use duty::runner::Fetch;
+use test_support::beacon_node::{Answer, FakeNode, Seen};
+use types::SignatureBytes;
+
+use super::*;
+use crate::committee::fetch::block;
+use crate::state::duty_fetcher::tests::beacon_node;
+
+const BLOCKS: &str = "/eth/v3/validator/blocks/";
+const RANDAO: SignatureBytes = SignatureBytes([1; 96]);
+/// How many slots are tried: on a busy machine one may pass before its requests are made.
+const SLOTS: usize = 20;
+
+/// A world with a scheduled duty, whose beacon node builds no block.
+async fn refusing() -> (World, FakeNode) {
+    let node = beacon_node(public(50)).await;
+    node.on(BLOCKS, Answer::Json(500, "{}".to_owned()));
+    let mut world = World::beside(&node.url, Watch::default()).await;
+    world.context.beacon.chain().await.unwrap();
+    let prepare = world.assignment();
+    world.committee.open(prepare).await;
+    (world, node)
+}
+
+/// The others have a shorter delay than this operator.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
+    let (mut world, node) = refusing().await;
+    let (id, slot) = (world.id(), world.context.clock.slot().saturating_add(2));
+    let domain = world.context.clock.rules().network.domain_at(slot);
+    let Committee { interpreter, runs, .. } = &mut world.committee;
+    let run = runs.get_mut(&id).unwrap();
+    // The interpreter knows a duty's role by its name alone.
+    run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
+    interpreter.carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO })).await;
+    interpreter.carry_out(run, Effect::Reached(Milestone::Decided { round: Round(1) })).await;
+
+    assert!(matches!(world.open_answer().await, Input::Fetched(None)));
+    assert_eq!(node.seen(BLOCKS).len(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_request_is_repeated_until_the_decision() {
+    let (world, _node) = refusing().await;
+    let scope = world.committee.runs[&world.id()].scope;
+    let (failures, is_decided) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let note = |_: &str| {
+        let so_far = failures.fetch_add(1, Ordering::Relaxed) + 1;
+        is_decided.store(so_far >= 2, Ordering::Relaxed);
+    };
+    for _ in 0..SLOTS {
+        let slot = world.context.clock.slot().next();
+        assert!(block(&world.context, (scope, None), (slot, RANDAO), &is_decided, &note).await.is_none());
+        if is_decided.load(Ordering::Relaxed) {
+            break;
+        }
+        failures.store(0, Ordering::Relaxed);
+    }
+    assert_eq!(failures.load(Ordering::Relaxed), 2);
+}
+
+/// The block was published while the request was on its way.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refusal_after_the_decision_is_not_recorded() {
+    let (world, node) = refusing().await;
+    let scope = world.committee.runs[&world.id()].scope;
+    let is_decided = Arc::new(AtomicBool::new(false));
+    let decides = Arc::clone(&is_decided);
+    let refuse = move |_: &Seen| {
+        decides.store(true, Ordering::Relaxed);
+        Answer::Json(500, "{}".to_owned())
+    };
+    node.on(BLOCKS, Answer::By(Arc::new(refuse)));
+    let note = |said: &str| assert!(!is_decided.load(Ordering::Relaxed), "recorded: {said}");
+    for _ in 0..SLOTS {
+        let slot = world.context.clock.slot().next();
+        assert!(block(&world.context, (scope, None), (slot, RANDAO), &is_decided, &note).await.is_none());
+        if is_decided.load(Ordering::Relaxed) {
+            return;
+        }
+    }
+    panic!("no block was asked for");
+}
