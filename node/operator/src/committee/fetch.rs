@@ -2,7 +2,8 @@
 //!
 //! * A block is asked for after the configured delay, and after a failure again in the first half of the slot: one that comes later is decided too late.
 //!   The best of all beacon nodes is taken, at the times of [`BlockTimes`]. No attempt begins once the committee has decided: a beacon
-//!   node that has the block of a slot refuses to build another, and would be taken for broken. One that is under way goes on, for its offers.
+//!   node that has the block of a slot refuses to build another, and would be taken for broken. An attempt that has begun goes on, so that its
+//!   offers are recorded.
 //! * Aggregates are asked for at two thirds of the slot: then the votes are there. They are of the data that the committee voted for, and if it
 //!   has not decided yet, of what the own beacon node gives. Votes of the committee that are still under way are waited for. A contribution is of
 //!   the head of the same data. What cannot be had is left out.
@@ -66,7 +67,7 @@ pub(crate) async fn fetch(
     }
 }
 
-/// The best block of the own beacon nodes; `None` if none came in time, or before the decision.
+/// The best block of the own beacon nodes; `None` if none came in time, or the committee decided first.
 pub(crate) async fn block(
     context: &Context,
     (scope, fee_recipient): (Scope, Option<Address>),

@@ -35,7 +35,7 @@ async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
     let domain = world.context.clock.rules().network.domain_at(slot);
     let Committee { interpreter, runs, .. } = &mut world.committee;
     let run = runs.get_mut(&id).unwrap();
-    // The interpreter knows a duty's role by its name alone.
+    // This makes the vote a proposal: the interpreter reads the role from the message id.
     run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
     interpreter.carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO })).await;
     interpreter.carry_out(run, Effect::Reached(Milestone::Decided { round: Round(1) })).await;
