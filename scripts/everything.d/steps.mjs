@@ -100,8 +100,10 @@ export async function allSteps(dir) {
     { name: "netns", command: ["scripts/netns", "--dir", folderOf("netns")], needs: needsNamespaces, cleanUp: (pid) => new Namespaces(pid).remove() },
     { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
     { name: "properties", command: ["scripts/properties"] },
+    { name: "fuzz", command: ["scripts/fuzz"] },
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
+    { name: "defects", command: ["scripts/simulate", "--defects"] },
     ...benchmarks().map((name) => ({ name: `bench-${name}`, group: "bench", command: ["scripts/bench", name] })),
   ];
   return steps.map((step) => ({ ...step, env: FULL_COUNTS }));

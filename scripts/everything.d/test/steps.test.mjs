@@ -30,6 +30,10 @@ test("the simulator runs as for its published results", () => {
   assert.ok(read("node/simulator/RESULTS.md").includes(`\`${command}\``), command);
 });
 
+test("what is too slow for CI runs here", () => {
+  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/simulate --defects", "scripts/properties"]) assert.ok(commands.includes(command), command);
+});
+
 test("no two steps have one name", () => {
   assert.equal(new Set(steps.map(({ name }) => name)).size, steps.length);
 });
