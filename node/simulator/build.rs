@@ -54,8 +54,11 @@ fn main() -> Result<()> {
         fs::write(&target, text)?;
         modules += &format!("#[path = {target:?}]\npub mod {name};\n");
     }
-    if edited != edits::PROBES.len() + edits::DEFECTS.len() {
+    if edited != edits::PROBES.len() + edits::DEFECTS.len() + edits::GO_SWITCHES.len() {
         return Err("node/simulator/src/edits.rs names a file that no longer exists".into());
+    }
+    if edits::GO_HABITS.iter().any(|(name, _)| edits::DEFECTS.iter().all(|defect| defect.name != *name)) {
+        return Err("GO_HABITS in node/simulator/src/edits.rs names a defect that no longer exists".into());
     }
     Ok(fs::write(out.join("product.rs"), modules)?)
 }
@@ -85,21 +88,27 @@ fn as_module(text: &str, root: &str, imports: &str) -> String {
     format!("{text}\nuse crate::{{doubles::std, doubles::std::Constructors as _, {imports}}};\n")
 }
 
-/// Puts in the probes and defects of one file, and returns their number.
+/// Puts in the probes, defects and switches of one file, and returns their number.
 fn edit(file: &Path, text: &mut String) -> Result<usize> {
     let probes = edits::PROBES
         .iter()
         .map(|probe| (probe.file, probe.after, format!("{} crate::probes::{};", probe.after, probe.call)));
     let defects = edits::DEFECTS.iter().enumerate().map(|(number, defect)| {
-        let edits::Defect { file, sound, broken, .. } = defect;
+        let edits::Defect { name, file, sound, broken, .. } = defect;
+        let habit = edits::GO_HABITS.iter().find(|(defect, _)| defect == name);
+        let habit = habit.map(|(_, is_host)| format!(" || crate::probes::{is_host}()")).unwrap_or_default();
         (
             *file,
             *sound,
-            format!("(if crate::probes::is_injected({number}) {{ {broken} }} else {{ {sound} }})"),
+            format!("(if crate::probes::is_injected({number}){habit} {{ {broken} }} else {{ {sound} }})"),
         )
     });
+    let switches = edits::GO_SWITCHES.iter().map(|edits::Switch { file, capstan, go }| {
+        (*file, *capstan, format!("(if crate::probes::is_go() {{ {go} }} else {{ {capstan} }})"))
+    });
     let mut count = 0;
-    for (name, old, new) in probes.chain(defects).filter(|(name, ..)| Path::new(name) == file) {
+    for (name, old, new) in probes.chain(defects).chain(switches).filter(|(name, ..)| Path::new(name) == file)
+    {
         let code = text.split("\nmod tests {").next().unwrap_or_default();
         if code.matches(old).count() != 1 {
             return Err(

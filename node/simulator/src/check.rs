@@ -17,7 +17,7 @@ use crate::injection::Injection;
 use crate::invariants::Invariant;
 use crate::scenario::{Change, Choice, Kind, Scenario};
 use crate::search::{Search, seeds_with};
-use crate::{executor, fixture, history, theory};
+use crate::{executor, fixture, history, injection, theory};
 
 const SEEDS: u64 = 1_500;
 /// Each injected defect must be found within so many seeds.
@@ -86,7 +86,7 @@ const NEEDS: [(&str, &[&str]); 31] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 20] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 19] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -105,7 +105,6 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a slow leader keeps its round if the next one is dead", &leaders::slow_leader),
         ("a leader that is back leads again", &leaders::leads_again),
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
-        ("every injected defect is found", &|| defects(search)),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
     let tests: Vec<_> = tests.into_iter().filter(|(name, _)| name.contains(only)).collect();
@@ -252,8 +251,7 @@ pub fn defects(search: Search) -> Result<()> {
     }
     let mut missed = Vec::new();
     println!("| Defect | Rule | First seed | Invariant |\n|---|---|---|---|");
-    let single = DEFECTS
-        .iter()
+    let single = injection::defects()
         .filter(|defect| !defect.is_masked)
         .map(|defect| (std::slice::from_ref(&defect.name), defect.rule, None));
     let combined = COMBINATIONS.into_iter().map(|(names, rule, invariant)| (names, rule, Some(invariant)));

@@ -1,4 +1,5 @@
-//! What `build.rs` adds to the product's sources: probes, which only report, and defects, which are off unless a run names one.
+//! What `build.rs` adds to the product's sources: probes, which only report; defects, which are off unless a run names one; and switches,
+//! which make a host behave like the Go node.
 
 /// A call into [`crate::probes`].
 pub struct Probe {
@@ -9,7 +10,7 @@ pub struct Probe {
     pub call: &'static str,
 }
 
-/// An expression of the product, and a wrong one that the simulator must notice.
+/// An expression of the product, and a wrong one that the simulator must notice. Neighbours of one name are injected together.
 pub struct Defect {
     pub name: &'static str,
     /// The kind of rule that it breaks.
@@ -21,6 +22,37 @@ pub struct Defect {
     /// Another safeguard makes it harmless, so the check injects it only in a combination that turns that safeguard off.
     pub is_masked: bool,
 }
+
+/// An expression of the product, and what a host with a Go node has in its place.
+pub struct Switch {
+    /// Relative to `node/`.
+    pub file: &'static str,
+    pub capstan: &'static str,
+    pub go: &'static str,
+}
+
+/// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block.
+pub const GO_SWITCHES: &[Switch] = &[
+    Switch {
+        file: "operator/src/committee/interpret.rs",
+        capstan: "self.context.clock.rules().round_end(id.slot, id.role(), round)",
+        go: "self.context.clock.rules().round_end(id.slot, id.role(), round).map(crate::probes::go_round)",
+    },
+    Switch {
+        file: "duty/src/runner/accept.rs",
+        capstan: "self.shows_consensus(&message)",
+        go: "self.plan.role() != RunnerRole::Proposer && self.shows_consensus(&message)",
+    },
+];
+
+/// What else it does differently: defects that are always on at the hosts of which a function of [`crate::probes`] is true.
+pub const GO_HABITS: &[(&str, &str)] = &[
+    ("early-messages-dropped", "is_old_go"),
+    ("slot-begun-by-a-fast-clock", "is_go"),
+    ("last-round-times-out", "is_go"),
+    ("first-round-left-by-the-timer", "is_go"),
+    ("wrong-payee-proposed", "is_go"),
+];
 
 pub const PROBES: &[Probe] = &[
     Probe {
@@ -543,6 +575,86 @@ pub const DEFECTS: &[Defect] = &[
         file: "registry/src/state/word.rs",
         sound: "rival.removed.is_none() && rival.owner != owner",
         broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "early-messages-dropped",
+        rule: "blocks",
+        file: "operator/src/intake/validate.rs",
+        sound: "examined.judge(&lock(seen))",
+        broken: "examined.judge(&lock(seen)).and_then(|it| crate::probes::unless_early(it, inbound, context.rules))",
+        is_masked: false,
+    },
+    Defect {
+        name: "slot-begun-by-a-fast-clock",
+        rule: "blocks",
+        file: "operator/src/schedule.rs",
+        sound: "self.context.guards.clock().lead_millis()",
+        broken: "0",
+        is_masked: false,
+    },
+    Defect {
+        name: "last-round-times-out",
+        rule: "blocks",
+        file: "operator/src/committee.rs",
+        sound: "!is_last",
+        broken: "true",
+        is_masked: false,
+    },
+    Defect {
+        name: "first-round-left-by-the-timer",
+        rule: "blocks",
+        file: "operator/src/committee.rs",
+        sound: "BlockWatch::new(&self.context, run.scope, run.id.message_id.validator_key())",
+        broken: "None",
+        is_masked: false,
+    },
+    Defect {
+        name: "old-parent-signed",
+        rule: "blocks",
+        file: "operator/src/committee/block_check.rs",
+        sound: "self.guards.heads.judge(parent, slot)",
+        broken: "Parent::Plausible",
+        is_masked: false,
+    },
+    Defect {
+        name: "old-parent-signed",
+        rule: "blocks",
+        file: "operator/src/committee/block_watch.rs",
+        sound: "context.has_stalled_at(claims.parent, &self.committee.members, votes)",
+        broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "wrong-payee-proposed",
+        rule: "blocks",
+        file: "operator/src/committee/block_check.rs",
+        sound: "!owed_to.contains(payee)",
+        broken: "false",
+        is_masked: false,
+    },
+    Defect {
+        name: "wrong-payee-proposed",
+        rule: "blocks",
+        file: "operator/src/schedule/reminders.rs",
+        sound: "self.beacon.remind_proposers(recipients).await",
+        broken: "Ok(())",
+        is_masked: false,
+    },
+    Defect {
+        name: "stranger-in-a-bid-signed",
+        rule: "blocks",
+        file: "operator/src/committee/block_watch.rs",
+        sound: "claims.stranger(&context.owed_to(&self.validator, slot))",
+        broken: "None",
+        is_masked: false,
+    },
+    Defect {
+        name: "preferences-sent-once",
+        rule: "blocks",
+        file: "operator/src/committee/submit.rs",
+        sound: "context.preferences.hold(message.sign(signature))",
+        broken: "()",
         is_masked: false,
     },
 ];

@@ -7,8 +7,10 @@ use std::panic::{self, AssertUnwindSafe};
 use futures::FutureExt;
 
 use crate::executor::{self, host, now};
-use crate::injection::{INJECTION, Injection};
-use crate::invariants::{Invariant, VIOLATION, Violation, ledger, liveness, readiness, require, violate};
+use crate::injection::{CLIENTS, INJECTION, Injection};
+use crate::invariants::{
+    Invariant, VIOLATION, Violation, blocks, ledger, liveness, readiness, require, violate,
+};
 use crate::keys;
 use crate::report::Totals;
 use crate::scenario::{Choice, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
@@ -48,6 +50,9 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
     INJECTION.set(injection);
     WORLD.set(Some(World::new(scenario)));
     let hosts = world::with(|world| world.machines.len());
+    CLIENTS.set(world::with(|world| {
+        world.machines.iter().map(|it| scenario.setup(it.operator).client).collect()
+    }));
     let (slots, mut events) = (scenario.slots(), 0);
     IS_RUNNING.set(true);
     let _recorded = panic::catch_unwind(AssertUnwindSafe(|| {
@@ -70,6 +75,7 @@ pub fn run(scenario: &Scenario, injection: Injection) -> History {
         world::with(|world| {
             check_nodes(world);
             liveness::check(world);
+            blocks::check(world);
         });
     }));
     IS_RUNNING.set(false);

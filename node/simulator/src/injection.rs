@@ -1,13 +1,21 @@
 //! What a test of the simulator breaks on purpose in a history.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 
-use crate::edits::DEFECTS;
+use crate::edits::{DEFECTS, Defect};
 use crate::invariants::Invariant;
+use crate::scenario::Client;
 
 thread_local! {
     /// That of this thread's history.
     pub static INJECTION: Cell<Injection> = const { Cell::new(Injection::NONE) };
+    /// The software of its hosts. The product asks for it while the world is borrowed.
+    pub static CLIENTS: RefCell<Vec<Client>> = const { RefCell::new(Vec::new()) };
+}
+
+/// Each once, in the order of [`DEFECTS`].
+pub fn defects() -> impl Iterator<Item = &'static Defect> {
+    DEFECTS.chunk_by(|one, other| one.name == other.name).filter_map(<[_]>::first)
 }
 
 #[derive(Clone, Copy)]
@@ -22,8 +30,12 @@ impl Injection {
     pub const NONE: Self = Self { defects: 0, only: None };
 
     pub fn of(names: &[&str]) -> Self {
-        let place = |name: &&str| DEFECTS.iter().position(|it| it.name == *name).expect("a defect's name");
-        Self { defects: names.iter().map(place).fold(0, |bits, place| bits | 1 << place), only: None }
+        assert!(
+            names.iter().all(|name| DEFECTS.iter().any(|it| it.name == *name)),
+            "a defect of {names:?} is gone"
+        );
+        let places = DEFECTS.iter().enumerate().filter(|(_, defect)| names.contains(&defect.name));
+        Self { defects: places.fold(0, |bits, (place, _)| bits | 1 << place), only: None }
     }
 
     pub const fn checking_only(self, invariant: Invariant) -> Self {

@@ -27,6 +27,8 @@ pub struct Key {
     /// `None` for the whole key.
     pub holder: Option<Holder>,
     pub public: PublicKey,
+    /// Compressed once: every ideal signature has them.
+    bytes: PublicKeyBytes,
     secret: SecretKey,
 }
 
@@ -35,7 +37,11 @@ static KEYS: LazyLock<BTreeMap<(u64, Option<Holder>), Key>> = LazyLock::new(|| {
     let mut keys = BTreeMap::new();
     for validator in 0..VALIDATORS {
         let mut keep = |holder, secret: SecretKey| {
-            keys.insert((validator, holder), Key { validator, holder, public: secret.public_key(), secret });
+            let public = secret.public_key();
+            keys.insert(
+                (validator, holder),
+                Key { validator, holder, bytes: public.to_bytes(), public, secret },
+            );
         };
         let whole = SecretKey::from_scalar(crypto::field::Scalar::random(&mut rng)).expect("not zero");
         for committee in SIZES.map(Committee::first).into_iter().chain([Committee::SECOND]) {
@@ -66,8 +72,8 @@ impl Key {
         BY_BYTES.get(bytes).copied()
     }
 
-    pub fn bytes(&self) -> PublicKeyBytes {
-        self.public.to_bytes()
+    pub const fn bytes(&self) -> PublicKeyBytes {
+        self.bytes
     }
 
     pub fn sign(&self, root: Root) -> SignatureBytes {

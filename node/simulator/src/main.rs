@@ -38,7 +38,6 @@ use clap::builder::PossibleValuesParser;
 use clap::{ArgGroup, Parser};
 use tracing_subscriber::fmt::format::Writer;
 
-use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::scenario::Scenario;
 use crate::search::{Search, seeds_with};
@@ -56,7 +55,7 @@ struct Arguments {
     /// Print the scenario of a seed, as a fixture has it
     #[arg(long, group = "mode", value_name = "SEED")]
     scenario: Option<u64>,
-    /// Inject each defect in turn, and print the first seed that finds it
+    /// Inject each defect in turn, and print the first seed that finds it; fails if one is not found
     #[arg(long, group = "mode")]
     defects: bool,
     /// Run the bounded set of CI
@@ -67,7 +66,7 @@ struct Arguments {
     only: Option<String>,
     /// Run the seeds or the file with this defect; may be repeated
     #[arg(long, value_name = "DEFECT", conflicts_with_all = ["scenario", "defects", "check"])]
-    #[arg(value_parser = PossibleValuesParser::new(DEFECTS.iter().map(|defect| defect.name)))]
+    #[arg(value_parser = PossibleValuesParser::new(injection::defects().map(|defect| defect.name)))]
     inject: Vec<String>,
     /// Run only the seeds whose scenario has this word, such as Standby; may be repeated
     #[arg(long, value_name = "WORD", conflicts_with_all = ["replay", "scenario", "defects", "check"])]

@@ -2,21 +2,49 @@
 
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::preset::ByPreset::Minimal;
+use types::rules::RoundEnd;
 use types::{
     BeaconDomainType, ChainRules, MessageId, QbftMessage, Root, RunnerRole, SignedSsvMessage, SsvMessage,
     TreeHash,
 };
+use validation::{Candidate, Inbound, Refusal};
 
-use crate::injection::INJECTION;
+use crate::executor::host;
+use crate::injection::{CLIENTS, INJECTION};
+use crate::invariants::possible::{GO_ROUND_MS, OLD_GO_MARGIN_MS};
 use crate::invariants::slashing::Slashable;
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
 use crate::product::vault::{Message, Object};
+use crate::scenario::Client;
 use crate::world::gossip::consensus_step;
 use crate::world::{self, World};
 
 pub fn is_injected(defect: usize) -> bool {
     INJECTION.get().has(defect)
+}
+
+pub fn is_go() -> bool {
+    CLIENTS.with_borrow(|clients| clients[host()] != Client::Capstan)
+}
+
+pub fn is_old_go() -> bool {
+    CLIENTS.with_borrow(|clients| clients[host()] == Client::OldGo)
+}
+
+pub const fn go_round(end: RoundEnd) -> RoundEnd {
+    if matches!(end, RoundEnd::SinceRoundEntry(_)) { RoundEnd::SinceRoundEntry(GO_ROUND_MS) } else { end }
+}
+
+/// The narrow margin for early messages, which held before Gloas.
+pub fn unless_early(
+    message: Candidate,
+    inbound: &Inbound<'_>,
+    rules: &ChainRules,
+) -> Result<Candidate, Refusal> {
+    let slot = message.slot();
+    let is_early = inbound.received_at_millis + OLD_GO_MARGIN_MS < rules.slot_start_millis(slot);
+    if is_early && !rules.forks_at(slot).beacon.is_gloas() { Err(Refusal::EarlySlot) } else { Ok(message) }
 }
 
 fn if_honest(check: impl FnOnce(&mut World)) {

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+use crate::invariants::blocks::{self, Fate};
 use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
-use crate::scenario::{Choice, Committee, Kind, SLOT_MS, SLOTS_PER_EPOCH};
+use crate::invariants::possible::Owed;
+use crate::scenario::{Choice, Client, Committee, Kind, SLOT_MS, SLOTS_PER_EPOCH};
 use crate::theory;
 use crate::world::World;
 
@@ -22,6 +24,8 @@ pub struct Totals {
     pub submitted: BTreeMap<Kind, u64>,
     /// Histories by the exemptions that they needed. One history may need several.
     pub exemptions: BTreeMap<Exemption, u64>,
+    /// Proposals by what a live quorum could have made of them, and what became of them.
+    pub blocks: BTreeMap<(Owed, Fate), u64>,
     events: u64,
     slots: u64,
     /// Duties that had to complete.
@@ -31,6 +35,9 @@ pub struct Totals {
     real_cryptography: u64,
     real_database: u64,
     bad_days: u64,
+    block_days: u64,
+    /// Histories with an honest Go node.
+    with_go: u64,
     /// Histories that lived through 100 epochs or more.
     long: u64,
     standby: u64,
@@ -83,6 +90,12 @@ impl Totals {
             real_cryptography: scenario.has(Choice::RealCryptography).into(),
             real_database: scenario.has(Choice::RealDatabase).into(),
             bad_days: scenario.has(Choice::EveryEpoch).into(),
+            block_days: (!scenario.has_uniform_timing()).into(),
+            with_go: scenario
+                .setups
+                .iter()
+                .any(|it| it.client != Client::Capstan && scenario.conduct(it.operator).is_none())
+                .into(),
             long: (scenario.slots() >= 100 * SLOTS_PER_EPOCH).into(),
             standby: scenario.has(Choice::Standby).into(),
             takeovers: world.etcd.takeovers,
@@ -91,7 +104,9 @@ impl Totals {
             ..Self::default()
         };
         add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
-        if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) {
+        add_all(&mut totals.blocks, blocks::fates(world).map(|(_, owed, fate)| ((owed, fate), 1)));
+        if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) && scenario.has_uniform_timing()
+        {
             totals.note_first_attestation(world);
         }
         totals
@@ -124,12 +139,15 @@ impl Totals {
         self.real_cryptography += other.real_cryptography;
         self.real_database += other.real_database;
         self.bad_days += other.bad_days;
+        self.block_days += other.block_days;
+        self.with_go += other.with_go;
         self.long += other.long;
         self.standby += other.standby;
         self.takeovers += other.takeovers;
         self.remote_signer += other.remote_signer;
         add_all(&mut self.submitted, other.submitted);
         add_all(&mut self.exemptions, other.exemptions);
+        add_all(&mut self.blocks, other.blocks);
         add_all(&mut self.sizes, other.sizes);
         add_all(&mut self.by_latency, other.by_latency);
         add_all(&mut self.by_loss, other.by_loss);
@@ -156,6 +174,39 @@ impl Totals {
             exemption::ceiling(self.histories),
             self.exemptions
         );
+        self.print_blocks();
+    }
+
+    fn print_blocks(&self) {
+        let count = |is_meant: &dyn Fn(Owed, Fate) -> bool| -> u64 {
+            self.blocks
+                .iter()
+                .filter(|((owed, fate), _)| is_meant(*owed, *fate))
+                .map(|(_, count)| count)
+                .sum()
+        };
+        let possible = count(&|owed, _| owed == Owed::Paid);
+        let paid = count(&|owed, fate| (owed, fate) == (Owed::Paid, Fate::Paid));
+        println!("{} days of blocks, {} with Go nodes", self.block_days, self.with_go);
+        println!(
+            "{paid} of {possible} possible blocks were made and paid ({:.2} %), among {} proposals",
+            100.0 * paid as f64 / possible.max(1) as f64,
+            count(&|_, _| true)
+        );
+        let fates: BTreeSet<_> = self.blocks.keys().map(|(_, fate)| *fate).collect();
+        let heads: String = fates.iter().map(|fate| format!(" `{fate:?}` |")).collect();
+        println!("\n| A live quorum was sure of | Proposals |{heads}\n|{}", "---|".repeat(fates.len() + 2));
+        for (row, name) in
+            [(Owed::Paid, "a block that pays the owner"), (Owed::Made, "a block"), (Owed::Nothing, "nothing")]
+        {
+            let cell = |fate: &Fate| format!(" {} |", self.blocks.get(&(row, *fate)).unwrap_or(&0));
+            println!(
+                "| {name} | {} |{}",
+                count(&|owed, _| owed == row),
+                fates.iter().map(cell).collect::<String>()
+            );
+        }
+        println!();
     }
 
     /// Fails if more histories needed an exemption than the ceiling allows.

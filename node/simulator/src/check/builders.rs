@@ -35,6 +35,9 @@ fn scenario(gloas: Activation, size: u64, settings: Vec<Settings>, incidents: Ve
         incidents,
         registry: Vec::new(),
         settings,
+        setups: Vec::new(),
+        reorg: None,
+        new_recipient: None,
     }
 }
 

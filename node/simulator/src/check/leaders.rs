@@ -40,6 +40,9 @@ fn scenario(size: u64, gloas: Activation) -> Scenario {
         incidents: Vec::new(),
         registry: Vec::new(),
         settings: Vec::new(),
+        setups: Vec::new(),
+        reorg: None,
+        new_recipient: None,
     }
 }
 

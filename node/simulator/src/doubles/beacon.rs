@@ -1,5 +1,7 @@
 //! The current host's wall clock, and its beacon node: [`crate::world::chain`] behind delays and failures.
 
+use std::time::Duration;
+
 pub use ::beacon::*;
 use tokio::sync::{mpsc, watch};
 use types::beacon::gloas::payload_attestation::{PayloadAttestationData, PayloadAttestationMessage};
@@ -11,7 +13,7 @@ use types::beacon::{
 };
 use types::{Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
-use super::tokio::time::Instant;
+use super::tokio::time::{Instant, timeout};
 use crate::executor::{self, draw, now, sleep_until};
 use crate::scenario::{Fault, SLOT_MS};
 use crate::world::submissions::Submitted;
@@ -88,7 +90,7 @@ const fn unavailable<T>() -> Answer<T> {
 async fn ask<T>(question: impl FnOnce(&mut World) -> T) -> Answer<T> {
     let longest = if world::with(|world| world.suffers(Fault::BeaconLate)) { 6_000_000 } else { 10_000 };
     sleep_until(now() + 1 + draw(longest)).await;
-    world::with(|world| if world.suffers(Fault::BeaconFailing) { unavailable() } else { Ok(question(world)) })
+    world::with(|world| if world.is_beacon_down() { unavailable() } else { Ok(question(world)) })
 }
 
 /// As [`ask`], for a question that the node refuses while it has one of these faults.
@@ -107,6 +109,25 @@ async fn submit(objects: &[impl Submitted]) -> Answer<Submission> {
     Ok(Submission { refused: Vec::new() })
 }
 
+/// A slot that the committee proposes in has its head when that block is out. If it is lost, the scenario's chain goes on with another.
+async fn own_block(slot: u64) {
+    while let Some((due_ms, mut news)) = world::with(|world| world.awaited_block(slot)) {
+        let _ = timeout(Duration::from_micros(due_ms * 1_000 - now()), news.changed()).await;
+    }
+}
+
+/// For fee recipients and preferences.
+async fn tell(news: impl FnOnce(&mut World)) -> Answer<()> {
+    ask(|world| {
+        if world.refuses_recipients() {
+            return unavailable();
+        }
+        news(world);
+        Ok(())
+    })
+    .await?
+}
+
 fn hear_gas_limit(object: &impl Submitted, gas_limit: u64) {
     if let Some((ValidatorIndex(validator), ..)) = object.claim() {
         world::with(|world| world.builders.gas_limits.entry(validator).or_default().insert(gas_limit));
@@ -114,12 +135,12 @@ fn hear_gas_limit(object: &impl Submitted, gas_limit: u64) {
 }
 
 #[derive(Clone)]
-pub struct BeaconNodes(watch::Receiver<u64>);
+pub struct BeaconNodes;
 
 impl BeaconNodes {
     pub fn new() -> Self {
         world::with(World::report_sync);
-        Self(watch::channel(0).1)
+        Self
     }
 
     pub fn status(&self) -> Status {
@@ -127,11 +148,17 @@ impl BeaconNodes {
     }
 
     pub fn subscribe(&self) -> mpsc::Receiver<BeaconEvent> {
-        let (events, receiver) = mpsc::channel(8);
+        let past = world::with(|world| world.past_heads());
+        let (events, receiver) = mpsc::channel(8 + past.len());
+        for (first_byte_unix_micros, head) in past {
+            let kind = EventKind::Head(head);
+            let _ = events.try_send(BeaconEvent { node: NodeId(0), first_byte_unix_micros, kind });
+        }
         executor::spawn(async move {
             let head_ms = world::with(|world| world.scenario.head_ms);
             for slot in now() / 1_000 / SLOT_MS + 1.. {
                 sleep_until((slot * SLOT_MS + head_ms) * 1_000).await;
+                own_block(slot).await;
                 let news = |world: &mut World| {
                     let head = world.head_event();
                     head.iter().for_each(|head| world.here().sightings.note_event(head.slot, Instant::now()));
@@ -161,12 +188,12 @@ impl BeaconNodes {
 
     /// A node that starts has its answer at once: a start is one event.
     pub async fn justified(&self) -> Answer<Epoch> {
-        const REFUSALS: [Fault; 3] = [Fault::JustifiedRefused, Fault::BeaconOptimistic, Fault::BeaconFailing];
+        const REFUSALS: [Fault; 2] = [Fault::JustifiedRefused, Fault::BeaconOptimistic];
         if world::with(|world| world.here().process.is_some()) {
             return ask_unless(&REFUSALS, |world| world.justified()).await;
         }
         world::with(|world| {
-            if REFUSALS.iter().any(|fault| world.suffers(*fault)) {
+            if world.is_beacon_down() || REFUSALS.iter().any(|fault| world.suffers(*fault)) {
                 unavailable()
             } else {
                 Ok(world.justified())
@@ -228,13 +255,12 @@ impl BeaconNodes {
 
     pub async fn produce_block(&self, request: &BlockRequest) -> Answer<ProducedBlock> {
         world::with(|world| world.ask_builders(request));
-        ask_verified(|world| ProducedBlock {
-            proposal: world.block(request.slot, request.randao),
-            offers: Vec::new(),
-            payload: None,
-            node: "simulated",
-        })
-        .await
+        // What the node learns while it builds is too late for this block.
+        let built = ask_verified(|world| world.build(request.slot, request.randao)).await?;
+        let Some((proposal, payload)) = built else { return unavailable() };
+        sleep_until(now() + world::with(|world| world.scenario.setup(world.operator()).building_ms) * 1_000)
+            .await;
+        Ok(ProducedBlock { proposal, payload: payload.map(Box::new), offers: Vec::new(), node: "simulated" })
     }
 
     pub async fn submit_attestations(&self, _: BeaconFork, votes: Attestations<'_>) -> Answer<Submission> {
@@ -261,9 +287,35 @@ impl BeaconNodes {
     }
 
     pub async fn submit_proposer_preferences(&self, all: &[SignedProposerPreferences]) -> Answer<Submission> {
-        let done = submit(all).await?;
+        tell(|world| {
+            for one in all {
+                world.submit(one);
+                world.here().memory.prefer(&one.message);
+            }
+        })
+        .await?;
         all.iter().for_each(|one| hear_gas_limit(one, one.message.target_gas_limit));
-        Ok(done)
+        Ok(Submission { refused: Vec::new() })
+    }
+
+    pub async fn prepare_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Answer<()> {
+        tell(|world| world.here().memory.prepare(recipients)).await
+    }
+
+    pub async fn remind_proposers(&self, recipients: &[(ValidatorIndex, Address)]) -> Answer<()> {
+        self.prepare_proposers(recipients).await
+    }
+
+    pub fn tell_again(&self) {
+        world::with(|world| world.here().memory.note_uninformed());
+    }
+
+    pub fn uninformed(&self) -> watch::Receiver<u64> {
+        world::with(|world| world.here().memory.uninformed.subscribe())
+    }
+
+    pub fn slot_of(&self, block: Root) -> Option<Slot> {
+        world::with(|world| world.slot_of(block))
     }
 
     pub async fn submit_builder_preferences(&self, all: &[BuilderPreferences]) -> Answer<Submission> {
@@ -278,7 +330,32 @@ impl BeaconNodes {
     }
 
     pub async fn publish_block(&self, block: &AnySignedProposal) -> Answer<()> {
-        ask(|world| world.submit(block)).await
+        if ask(|world| world.publish_block(block)).await? { Ok(()) } else { unavailable() }
+    }
+
+    pub async fn publish_payload(&self, contents: SignedEnvelopeContents) -> Answer<()> {
+        let envelope = &contents.signed_execution_payload_envelope;
+        if ask(|world| world.publish_envelope(envelope)).await? { Ok(()) } else { unavailable() }
+    }
+
+    pub async fn has_payload(&self, block: Root) -> bool {
+        ask_unless(&[Fault::BeaconStalled], |world| world.has_envelope(block)).await.unwrap_or(false)
+    }
+
+    /// Only of the committee's own blocks: inclusion is not tracked here.
+    pub async fn block_votes(&self, root: Root) -> Answer<BlockVotes> {
+        let Some((slot, proposer)) = world::with(|world| world.published(root)) else { return unavailable() };
+        ask_unless(&[Fault::BeaconStalled], |world| BlockVotes {
+            root,
+            slot,
+            fork: world.rules.forks_at(slot).beacon,
+            proposer,
+            parent_root: world.parent(slot, 0),
+            attestations: Vec::new(),
+            sync_seats: Vec::new(),
+            exits: Vec::new(),
+        })
+        .await
     }
 
     pub async fn submit_exit(&self, exit: &SignedVoluntaryExit) -> Answer<()> {
@@ -296,20 +373,6 @@ impl BeaconNodes {
         Vec::new()
     }
 
-    pub const fn slot_of(&self, _: Root) -> Option<Slot> {
-        None
-    }
-
-    pub const fn tell_again(&self) {}
-
-    pub fn uninformed(&self) -> watch::Receiver<u64> {
-        self.0.clone()
-    }
-
-    pub async fn prepare_proposers(&self, _: &[(ValidatorIndex, Address)]) -> Answer<()> {
-        Ok(())
-    }
-
     pub async fn subscribe_committees(&self, _: &[CommitteeSubscription]) -> Answer<()> {
         Ok(())
     }
@@ -318,16 +381,12 @@ impl BeaconNodes {
         Ok(())
     }
 
-    pub async fn has_payload(&self, _: Root) -> bool {
-        false
-    }
-
-    pub async fn publish_payload(&self, _: SignedEnvelopeContents) -> Answer<()> {
+    pub async fn payout(&self, _: Root, _: Slot, _: &[Address]) -> Answer<Payout> {
         unavailable()
     }
 
-    pub async fn block_votes(&self, _: Root) -> Answer<BlockVotes> {
-        unavailable()
+    pub async fn sync_committee(&self, _: Epoch) -> Answer<Vec<ValidatorIndex>> {
+        Ok(Vec::new())
     }
 
     pub async fn committees(&self, _: Slot) -> Answer<Vec<Vec<ValidatorIndex>>> {

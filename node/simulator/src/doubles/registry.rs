@@ -37,6 +37,8 @@ pub trait Armer {
 
 pub struct ValidatorSet {
     pub block: BlockRef,
+    /// All validators have one owner.
+    pub fee_recipient: Address,
     pub own_operator: Option<OperatorId>,
     pub operators: BTreeMap<OperatorId, Arc<OperatorRow>>,
     pub validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
@@ -52,8 +54,8 @@ impl ValidatorSet {
         &self.validators
     }
 
-    pub const fn fee_recipient(&self, validator: &ValidatorRow) -> Address {
-        validator.owner
+    pub const fn fee_recipient(&self, _: &ValidatorRow) -> Address {
+        self.fee_recipient
     }
 
     pub fn own_share(&self, validator: &PublicKeyBytes) -> Option<OwnShare> {

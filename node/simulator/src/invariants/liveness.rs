@@ -105,7 +105,8 @@ fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u
     // A round needs a reliable leader and time for proposal, prepare and commit; later ones for the round change too.
     let succeeds = |round: u64, length_ms: u64, more_hops: u64| {
         let hops = 3 + u64::from(round > 1) + more_hops;
-        hops * scenario.links.latency_ms + MARGIN_MS <= length_ms && reliable(leader(world, duty, round))
+        hops * scenario.links.latency_ms + MARGIN_MS + scenario.clock_skew_ms() <= length_ms
+            && reliable(leader(world, duty, round))
     };
     let any_of = |first: u64, last: u64| (first..=last).any(|round| succeeds(round, ROUND_MS, 0));
     match duty.kind {
@@ -120,6 +121,8 @@ fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u
         // Aggregators wait for the committee's votes first.
         Kind::Aggregate => is_healed && any_of(3, QUICK_ROUNDS - 1),
         Kind::Contribution => is_healed && succeeds(2, ROUND_MS, 0),
+        // Who enters its rounds when is worked out in `possible`, which also asks for more than a signature.
+        Kind::Block if !scenario.has_uniform_timing() => false,
         // Operators enter these rounds up to one hop apart.
         Kind::Block => is_healed && (1..=2).any(|round| succeeds(round, PROPOSER_ROUND_MS, 1)),
         Kind::PayloadVote => is_healed && world.rules.forks_at(scenario.slot(duty.slot)).beacon.is_gloas(),

@@ -2,11 +2,13 @@
 //!
 //! They have their own rules for quorums, justification and slashing. Leaders, signing roots and the bounds of queues are the product's.
 
+pub mod blocks;
 pub mod consensus;
 pub mod exemption;
 pub mod instance;
 pub mod ledger;
 pub mod liveness;
+pub mod possible;
 pub mod readiness;
 pub mod repetition;
 pub mod second_copy;
@@ -34,6 +36,7 @@ pub enum Invariant {
     Ledger,
     NoFalseBlame,
     Liveness,
+    Blocks,
     Readiness,
     NoPanic,
 }

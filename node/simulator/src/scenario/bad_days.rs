@@ -192,7 +192,7 @@ impl Scenario {
         }
     }
 
-    fn suffer(&mut self, fault: Fault, operators: &[u64], ms: Range<u64>) {
+    pub(super) fn suffer(&mut self, fault: Fault, operators: &[u64], ms: Range<u64>) {
         self.incidents.push(Incident { fault, operators: operators.to_vec(), ms });
     }
 

@@ -34,10 +34,20 @@ const OPTIONS: [(Choice, u64); 7] = [
 
 /// Every fifth seed has [bad days](super::bad_days).
 const BAD_DAYS_EVERY: u64 = 5;
+/// The second seed after each of those is [a day of blocks](super::block_days).
+const BLOCK_DAY: u64 = 2;
 
 impl Scenario {
     pub fn of_seed(seed: u64) -> Self {
         let dice = &mut Dice::new(seed);
+        let mut scenario = Self::drawn(seed, dice);
+        if scenario.setups.is_empty() {
+            scenario.choose_payloads(dice);
+        }
+        scenario
+    }
+
+    fn drawn(seed: u64, dice: &mut Dice) -> Self {
         // The cost of a history grows with the square of the size, and more.
         let has_bad_days = seed.is_multiple_of(BAD_DAYS_EVERY);
         let size = match dice.below(100) {
@@ -75,14 +85,19 @@ impl Scenario {
             incidents: Vec::new(),
             registry: Vec::new(),
             settings: Vec::new(),
+            setups: Vec::new(),
+            reorg: None,
+            new_recipient: None,
         };
         scenario.add_duties(dice);
         if has_bad_days {
             scenario.add_bad_days(dice);
             return scenario;
         }
-        // Nearly a quarter has no incident: the table of liveness is made of those.
-        if !dice.one_in(4) {
+        if seed % BAD_DAYS_EVERY == BLOCK_DAY {
+            scenario.add_block_day(dice);
+        } else if !dice.one_in(4) {
+            // Nearly a quarter has no incident: the table of liveness is made of those.
             scenario.add_targeted_faults(dice);
             for _ in 0..dice.pick(&[1, 1, 2, 3, 5]) {
                 scenario.add_incident(dice);

@@ -17,7 +17,18 @@ impl Fault {
 
     /// It must cost no duty, even while it lasts.
     pub const fn is_harmless(self) -> bool {
-        matches!(self, Self::WrongDate { .. } | Self::SpareOptimistic)
+        matches!(
+            self,
+            Self::WrongDate { .. }
+                | Self::SpareOptimistic
+                | Self::BeaconSwitched { .. }
+                | Self::RecipientsRefused
+        )
+    }
+
+    /// The beacon node loses what it was told.
+    pub const fn forgets(self) -> bool {
+        matches!(self, Self::BeaconRestart | Self::BeaconSwitched { .. })
     }
 
     /// It must cost no duty of a validator that the node was already at work for.
@@ -49,6 +60,14 @@ impl Scenario {
             });
         let healed = if arms { rearmed(last) } else { last };
         self.links.lossless_from().max(healed.min(ended + RECOVERY))
+    }
+
+    /// The first slot in which an incident has no effect on its operators' blocks any more.
+    pub fn over(&self, incident: &Incident) -> u64 {
+        let arms = self.has(Choice::Standby)
+            || matches!(incident.fault, Fault::Restore | Fault::Rebuild | Fault::Checkpoint { .. });
+        let own = self.end_of(incident) + self.aftermath(incident);
+        if arms { self.healed() } else { own.min(self.healed()) }
     }
 
     /// The first slot after an incident.

@@ -3,10 +3,12 @@
 //! Slots and milliseconds count from the start of the history. Operators count from 1, validators from 0.
 
 mod bad_days;
+mod block_days;
 mod chain;
 mod checkpoints;
 mod generate;
 mod healing;
+mod proposals;
 pub mod shrink;
 mod validate;
 
@@ -18,6 +20,7 @@ use types::{Epoch, Slot};
 pub use self::chain::Chain;
 pub use self::checkpoints::{DISGUISED, Lie, MOVED};
 pub use self::healing::TAKEOVER;
+pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
 pub const LATENCIES_MS: [u64; 5] = [0, 50, 200, 400, 600];
@@ -25,7 +28,7 @@ pub const VALIDATORS: u64 = 3;
 pub const SLOT_MS: u64 = 12_000;
 pub const SLOTS_PER_EPOCH: u64 = 8;
 /// The slot with which a history's second epoch begins, and with it the forks that come midway.
-const NEXT_EPOCH: u64 = 4;
+pub const NEXT_EPOCH: u64 = 4;
 /// Slots between an owner's request and the duty to exit.
 pub const EXIT_DELAY: u64 = 4;
 /// The operator that may have a standby group and a remote signer.
@@ -57,6 +60,14 @@ pub struct Scenario {
     /// Of the operators that do not have the defaults. No seed draws any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<Settings>,
+    /// Of the operators that are not Capstans with a right clock and a builder that answers at once.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub setups: Vec<Setup>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reorg: Option<Reorg>,
+    /// The slot of the block in which the owner names another fee recipient.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_recipient: Option<u64>,
 }
 
 /// What some operators have in `[proposals]` and `[consensus]`.
@@ -168,6 +179,10 @@ pub enum Conduct {
     Twins,
     /// An honest node whose disk loses acknowledged writes in a crash.
     LyingDisk,
+    /// Its blocks are those of a builder that pays a stranger.
+    PaysStranger,
+    /// Its blocks have a parent that is eight blocks behind.
+    OldParent,
 }
 
 /// A fault that some operators have for a while.
@@ -197,6 +212,16 @@ pub enum Fault {
     /// It has other checkpoints, and an older source.
     BeaconForked,
     BeaconFailing,
+    /// It gets no more blocks and passes none on, but does not call itself syncing.
+    BeaconStalled,
+    /// It fails, and comes back without fee recipients and preferences. Its client notices that.
+    BeaconRestart,
+    /// A proxy switches to a node that was told nothing. If the event stream reopens, the client notices that at the end.
+    BeaconSwitched {
+        is_noticed: bool,
+    },
+    /// It refuses one submission of fee recipients or preferences.
+    RecipientsRefused,
     /// It follows another branch, which has justified one more epoch if the chain has none to show for it.
     BeaconSplit,
     /// Its execution client verifies nothing. It announces invalid blocks as optimistic, and is not ready.
@@ -334,9 +359,10 @@ impl Scenario {
         (if self.has(Choice::Standby) { SPARE } else { 1 })..self.operators().end
     }
 
-    /// Takes those out of the incidents that the scenario no longer has.
+    /// Takes those out of the incidents and setups that the scenario no longer has.
     fn forget_absent_machines(&mut self) {
-        let machines = self.machines();
+        let (machines, operators) = (self.machines(), self.operators());
+        self.setups.retain(|setup| operators.contains(&setup.operator));
         self.incidents.retain_mut(|incident| {
             incident.operators.retain(|operator| machines.contains(operator));
             !incident.operators.is_empty()

@@ -1,6 +1,6 @@
 //! Makes a failing scenario smaller, until no single simplification keeps it failing.
 
-use super::{Activation, SIZES, Scenario, Spread};
+use super::{Activation, Client, SIZES, Scenario, Spread};
 
 /// A simplification shifts all later random numbers, so each is tried with several seeds of noise.
 const TRIES: u64 = 12;
@@ -37,6 +37,15 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     (0..scenario.registry.len()).for_each(|at| offer(&|it| _ = it.registry.remove(at)));
     (0..scenario.traitors.len()).for_each(|at| offer(&|it| _ = it.traitors.remove(at)));
     (0..scenario.duties.len()).for_each(|at| offer(&|it| _ = it.duties.remove(at)));
+    for at in 0..scenario.setups.len() {
+        offer(&|it| _ = it.setups.remove(at));
+        offer(&|it| it.setups[at].client = Client::Capstan);
+        offer(&|it| it.setups[at].clock_ms = 0);
+        offer(&|it| it.setups[at].building_ms = 0);
+        offer(&|it| it.setups[at].builds_locally = false);
+    }
+    offer(&|it| it.reorg = None);
+    offer(&|it| it.new_recipient = None);
     offer(&|it| it.chain.follow_distance = 0);
     offer(&|it| it.chain.skipped = 0);
     offer(&|it| it.chain.empty = 0..0);

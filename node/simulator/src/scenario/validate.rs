@@ -59,6 +59,7 @@ impl Scenario {
         );
         self.validate_restores()?;
         self.validate_checkpoints()?;
+        self.validate_proposals()?;
         ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
         Ok(())
     }

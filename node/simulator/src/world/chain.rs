@@ -7,22 +7,24 @@ use beacon::{
     AttesterDuties, AttesterDuty, ClockOffset, Head, ProposerDuties, ProposerDuty, PtcDuties, PtcDuty,
     SyncDuties, SyncDuty, Validator, ValidatorStatus,
 };
+use types::beacon::AttestationData;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
-use types::beacon::{AnyProposedBlock, AttestationData};
 use types::rules::{BeaconGenesis, BeaconSpec};
 use types::{
-    ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, PublicKeyBytes, Root, SignatureBytes, Slot,
-    ValidatorIndex,
+    ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, PublicKeyBytes, Root, Slot, ValidatorIndex,
 };
 
-use super::{World, blocks, now_ms, now_slot};
+use super::{World, now_ms, now_slot};
 use crate::doubles::beacon::inside::node::health::SyncState;
 use crate::doubles::beacon::{NodeStatus, Status};
 use crate::doubles::tokio::time::Instant;
-use crate::executor::{host, now};
+use crate::executor::host;
 use crate::keys::Key;
 use crate::product::sightings::Times;
-use crate::scenario::{Activation, Choice, Duty, Fault, Incident, Kind, SLOT_MS, Scenario, VALIDATORS};
+use crate::scenario::{
+    Activation, Choice, Conduct, Duty, Fault, Incident, Kind, NEXT_EPOCH, Reorg, SLOT_MS, SLOTS_PER_EPOCH,
+    Scenario, VALIDATORS,
+};
 
 /// The slots and rounds of the public networks, with epochs of eight slots.
 const NETWORK: &str = r#"
@@ -66,7 +68,7 @@ pub fn rules(scenario: &Scenario) -> ChainRules {
 }
 
 /// The root of a block or checkpoint on a branch; 0 is the canonical one.
-fn root(number: u64, branch: u64) -> Root {
+pub fn root(number: u64, branch: u64) -> Root {
     Root::left_padding_from([number, branch].map(u64::to_be_bytes).as_flattened())
 }
 
@@ -121,19 +123,41 @@ impl World {
         };
         let duties =
             self.duties(Kind::Attestation, epoch).filter(|(_, index, _)| of.contains(index)).map(duty);
-        AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties: duties.collect() }
+        AttesterDuties {
+            dependent_root: self.dependent_root(epoch),
+            execution_optimistic: false,
+            duties: duties.collect(),
+        }
     }
 
     pub fn proposer_duties(&self, epoch: Epoch) -> ProposerDuties {
         let duty = |(public_key, validator_index, slot)| ProposerDuty { public_key, validator_index, slot };
-        let duties = self.duties(Kind::Block, epoch).map(duty).collect();
-        ProposerDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties }
+        let as_known = |(public_key, validator, slot)| {
+            let Some(Reorg { former, .. }) = self.coming_reorg(epoch) else {
+                return Some((public_key, validator, slot));
+            };
+            former.map(|former| (Key::of_validator(former).bytes(), ValidatorIndex(former), slot))
+        };
+        let duties = self.duties(Kind::Block, epoch).filter_map(as_known).map(duty).collect();
+        ProposerDuties { dependent_root: self.dependent_root(epoch), execution_optimistic: false, duties }
+    }
+
+    /// The reorg that will change the proposers of an epoch, until the beacon node has it.
+    fn coming_reorg(&self, epoch: Epoch) -> Option<Reorg> {
+        let reorg = self.scenario.reorg.filter(|_| epoch == self.scenario.epoch_of(NEXT_EPOCH))?;
+        (self.newest_block() < reorg.slot.cast_signed()).then_some(reorg)
+    }
+
+    /// What the duties of an epoch depend on. From Fulu on that is the same block for proposers and attesters.
+    fn dependent_root(&self, epoch: Epoch) -> Root {
+        let is_reorged = self.scenario.reorg.is_some() && epoch == self.scenario.epoch_of(NEXT_EPOCH);
+        root(u64::from(is_reorged) + u64::from(self.coming_reorg(epoch).is_some()), 0)
     }
 
     pub fn payload_duties(&self, epoch: Epoch) -> PtcDuties {
         let duty = |(public_key, validator_index, slot)| PtcDuty { public_key, validator_index, slot };
         let duties = self.duties(Kind::PayloadVote, epoch).map(duty).collect();
-        PtcDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties }
+        PtcDuties { dependent_root: self.dependent_root(epoch), execution_optimistic: false, duties }
     }
 
     pub fn sync_duties(&self) -> SyncDuties {
@@ -179,9 +203,8 @@ impl World {
         let differs = self.scenario.has(Choice::DifferentHeads) || self.branch() > 0;
         // Such a head also changes from slot to slot of true time: a node that repeats a slot gets another answer.
         let branch = if differs { now_slot() << 8 | (host() as u64 + 1) } else { 0 };
-        let known = slot.0.cast_signed()
-            - self.scenario.slot(0).0.cast_signed()
-            - i64::from(self.suffers(Fault::BeaconStale));
+        let known = self.place_of(slot) - i64::from(self.suffers(Fault::BeaconStale));
+        let known = if self.suffers(Fault::BeaconStalled) { known.min(self.newest_block()) } else { known };
         self.invalid_head(slot)
             .unwrap_or_else(|| root(self.scenario.any_slot(self.scenario.chain.head(known)).0, branch))
     }
@@ -197,6 +220,8 @@ impl World {
     /// The slot of the newest block that the beacon node knows. It knows a block once that is announced, and takes none of its own future.
     fn newest_block(&self) -> i64 {
         let ms = self.shared_step().filter(|(jump_ms, _)| *jump_ms < 0).map_or(now_ms(), |(_, since)| since);
+        let stalls = self.incidents_at(now_ms()).filter(|incident| incident.fault == Fault::BeaconStalled);
+        let ms = stalls.map(|stall| stall.ms.start - 1).fold(ms, u64::min);
         let missing =
             i64::from(ms % SLOT_MS < self.scenario.head_ms) + i64::from(self.suffers(Fault::BeaconStale));
         self.scenario.chain.head((ms / SLOT_MS).cast_signed() - missing)
@@ -235,28 +260,49 @@ impl World {
             score: Some(()),
             clock: (!is_wrong_date).then_some(offset),
         };
-        Status {
-            nodes: [node],
-            is_ready: !self.suffers(Fault::BeaconFailing) && !self.suffers(Fault::BeaconOptimistic),
-        }
+        Status { nodes: [node], is_ready: !self.is_beacon_down() && !self.suffers(Fault::BeaconOptimistic) }
     }
 
     /// The block of this slot, if the beacon node has it.
     pub fn head_event(&self) -> Option<Head> {
         let slot = self.scenario.slot(now_slot());
         // Another dependent root makes the operator fetch its duties again.
-        let dependent = root(0, self.branch());
+        let epoch = self.scenario.epoch_of(now_slot());
+        let dependent =
+            |epoch| if self.branch() > 0 { root(0, self.branch()) } else { self.dependent_root(epoch) };
         let is_optimistic = self.suffers(Fault::BeaconOptimistic);
-        let is_blind =
-            self.suffers(Fault::BeaconStale) || self.shared_step().is_some_and(|(jump_ms, _)| jump_ms < 0);
+        let is_blind = self.suffers(Fault::BeaconStale)
+            || self.suffers(Fault::BeaconStalled)
+            || self.shared_step().is_some_and(|(jump_ms, _)| jump_ms < 0);
         (!is_blind && self.scenario.chain.has_block(now_slot().cast_signed())).then(|| Head {
             slot,
             block: if is_optimistic { root(slot.0, INVALID) } else { self.head(slot) },
             epoch_transition: false,
-            previous_duty_dependent_root: dependent,
-            current_duty_dependent_root: dependent,
+            previous_duty_dependent_root: dependent(epoch),
+            current_duty_dependent_root: dependent(epoch.next()),
             execution_optimistic: is_optimistic,
         })
+    }
+
+    /// Nodes that run when a history begins have seen the heads of the last epoch, at these times. Only an old parent calls for them.
+    pub fn past_heads(&self) -> Vec<(u64, Head)> {
+        let scenario = &self.scenario;
+        let is_needed = scenario.any_incident(|fault| fault == Fault::BeaconStalled)
+            || scenario.traitors.iter().any(|traitor| traitor.conduct == Conduct::OldParent);
+        let announced = |slot: i64| {
+            let slot = scenario.any_slot(slot);
+            let head = Head {
+                slot,
+                block: root(slot.0, 0),
+                epoch_transition: false,
+                previous_duty_dependent_root: Root::ZERO,
+                current_duty_dependent_root: Root::ZERO,
+                execution_optimistic: false,
+            };
+            ((self.rules.slot_start_millis(slot) + scenario.head_ms) * 1_000, head)
+        };
+        let slots = (-SLOTS_PER_EPOCH.cast_signed()..=0).filter(|slot| scenario.chain.has_block(*slot));
+        slots.filter(|_| is_needed && now_ms() == 0).map(announced).collect()
     }
 
     /// The highest justified epoch that the beacon node knows now.
@@ -293,19 +339,23 @@ impl World {
         }
     }
 
-    /// Another block for every request.
-    pub fn block(&self, slot: Slot, randao: SignatureBytes) -> AnyProposedBlock {
-        let mut proposals = self.duties(Kind::Block, self.rules.network.epoch_of(slot));
-        let (_, proposer, _) =
-            proposals.find(|(.., of)| *of == slot).expect("only a proposer asks for a block");
-        let (parent, state) = (self.invalid_head(slot.saturating_sub(1)), root(now(), host() as u64));
-        blocks::block(
-            self.rules.forks_at(slot).beacon,
-            slot,
-            proposer,
-            randao,
-            parent.unwrap_or_default(),
-            state,
-        )
+    /// What the beacon node builds on in a slot, or the block so many before that.
+    pub fn parent(&self, slot: Slot, behind: u64) -> Root {
+        let (chain, before) = (&self.scenario.chain, self.place_of(slot) - 1);
+        let head =
+            (0..behind).fold(chain.head(before).min(self.newest_block()), |head, _| chain.head(head - 1));
+        self.invalid_head(slot.saturating_sub(1))
+            .unwrap_or_else(|| root(self.scenario.any_slot(head).0, self.branch()))
+    }
+
+    /// The slot of a block of the chain, if the beacon node has come so far.
+    pub fn slot_of(&self, block: Root) -> Option<Slot> {
+        let slot = Slot(block.0[16..].first_chunk().copied().map(u64::from_be_bytes)?);
+        (block.0[..16] == [0; 16] && slot <= self.scenario.any_slot(self.newest_block())).then_some(slot)
+    }
+
+    /// The history's number of a slot of the chain.
+    pub fn place_of(&self, slot: Slot) -> i64 {
+        slot.0.cast_signed() - self.scenario.slot(0).0.cast_signed()
     }
 }

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 use types::{Address, ChainRules, Epoch, OperatorId, Root};
 
+use super::proposals::{FIRST_RECIPIENT, NEW_RECIPIENT};
 use super::{now_ms, now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
-    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RegistryStatus, ShareFault,
-    ShareKey, SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
+    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RecipientChange, RegistryStatus,
+    ShareFault, ShareKey, SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
 };
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
@@ -31,6 +32,7 @@ pub struct Follower {
     pub directories: watch::Sender<Arc<Directory>>,
     pub status: watch::Sender<RegistryStatus>,
     pub exits: broadcast::Sender<ExitRequest>,
+    pub recipient_changes: broadcast::Sender<RecipientChange>,
     scenario: Rc<Scenario>,
     rules: Arc<ChainRules>,
     operator: u64,
@@ -75,6 +77,7 @@ impl Follower {
             directories: watch::Sender::default(),
             status: watch::Sender::default(),
             exits: broadcast::Sender::new(4),
+            recipient_changes: broadcast::Sender::new(4),
             has_remote_signer: with(|world| world.is_equipped_with(Choice::RemoteSigner)),
             armory,
             surveyor: Surveyor::default(),
@@ -216,6 +219,13 @@ impl Follower {
             self.publish_set(slot);
         }
         self.keep_exits(self.applied, slot)?;
+        if let Some(changed) = self.scenario.new_recipient
+            && self.fee_recipient(slot) != self.fee_recipient(self.applied)
+        {
+            self.publish_set(slot);
+            let (block, timestamp) = (block(changed), self.time(changed.cast_signed()));
+            let _ = self.recipient_changes.send(RecipientChange { owner: Address::ZERO, block, timestamp });
+        }
         self.unsettled.clear();
         self.note_applied(slot);
         Ok(())
@@ -252,9 +262,23 @@ impl Follower {
                 && self.share(*validator, slot).is_some()
         };
         let leaving = (0..VALIDATORS).filter(leaves).map(|validator| Key::of_validator(validator).bytes());
-        let tip = (head > cursor)
-            .then(|| Arc::new(Tip { block_time: self.time(head), leaving: leaving.collect() }));
+        let is_coming = |changed: &u64| (self.cursor(slot) + 1..=slot).contains(changed);
+        let recipients =
+            self.scenario.new_recipient.filter(is_coming).map(|_| (Address::ZERO, NEW_RECIPIENT));
+        let tip = (head > cursor).then(|| {
+            Arc::new(Tip {
+                block_time: self.time(head),
+                leaving: leaving.collect(),
+                recipients: recipients.into_iter().collect(),
+            })
+        });
         self.status.send_modify(|status| (status.block_time, status.tip) = (Some(self.time(cursor)), tip));
+    }
+
+    /// The owner's, by the blocks that are applied in `slot`.
+    fn fee_recipient(&self, slot: u64) -> Address {
+        let is_changed = self.scenario.new_recipient.is_some_and(|changed| changed <= self.cursor(slot));
+        if is_changed { NEW_RECIPIENT } else { FIRST_RECIPIENT }
     }
 
     /// The slot of the last block that is applied in `slot`, or 0 for one before the history.
@@ -283,6 +307,7 @@ impl Follower {
         };
         let set = ValidatorSet {
             block: block(self.cursor(slot)),
+            fee_recipient: self.fee_recipient(slot),
             own_operator: Some(OperatorId(self.operator)),
             operators: self.scenario.operators().map(operator).collect(),
             validators: (0..VALIDATORS).filter_map(validator).collect(),

@@ -10,6 +10,7 @@ pub mod disk;
 pub mod gossip;
 pub mod group;
 pub mod process;
+pub mod proposals;
 mod sectors;
 pub mod signer;
 pub mod submissions;
@@ -26,6 +27,7 @@ use types::{ChainRules, Slot};
 
 use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
+use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, readiness, repetition, second_copy, slashing};
 use crate::product::sightings::Sightings;
@@ -53,6 +55,7 @@ pub struct World {
     pub etcd: group::Etcd,
     pub signer: Option<signer::Signer>,
     pub on_chain: OnChain,
+    pub blocks: Blocks,
     pub builders: builders::Heard,
     pub consensus: consensus::Transcript,
     pub signatures: slashing::Signatures,
@@ -78,6 +81,8 @@ pub struct Machine {
     pub readiness: readiness::Record,
     /// When its process saw the beacon node reach which slot.
     pub sightings: Sightings,
+    /// Of its beacon node.
+    pub memory: proposals::Memory,
     pub disk: disk::Disk,
     journal: DutyLog,
     /// The slot in which it last read the contract; `None` with an empty registry.
@@ -94,6 +99,7 @@ impl World {
         let twins =
             scenario.operators().filter(|operator| scenario.conduct(*operator) == Some(Conduct::Twins));
         let spare = scenario.has(Choice::Standby).then_some(SPARE);
+        let start = rules.slot_start_millis(scenario.slot(0)) * 1_000;
         let machine = |name: u64| Machine {
             operator: if name == SPARE { EQUIPPED } else { name },
             name,
@@ -105,11 +111,15 @@ impl World {
             spoken: second_copy::Spoken::default(),
             readiness: readiness::Record::default(),
             sightings: Sightings::default(),
+            memory: proposals::Memory::new(scenario),
             disk: disk::Disk::new(scenario),
             journal: DutyLog::default(),
             registry_slot: Some(0),
             awaits_restore: false,
-            clock_start: rules.slot_start_millis(scenario.slot(0)) * 1_000 + draw(CLOCK_SPREAD),
+            clock_start: match scenario.setup(name.max(EQUIPPED)).clock_ms {
+                0 => start + draw(CLOCK_SPREAD),
+                ms => start.saturating_add_signed(ms * 1_000),
+            },
         };
         Self {
             scenario: Rc::new(scenario.with_regular_votes()),
@@ -119,6 +129,7 @@ impl World {
             etcd: group::Etcd::default(),
             signer: scenario.has(Choice::RemoteSigner).then(|| signer::Signer::new(scenario)),
             on_chain: OnChain::new(),
+            blocks: Blocks::default(),
             builders: builders::Heard::default(),
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
@@ -155,6 +166,12 @@ impl World {
     /// Whether the current host has this fault now.
     pub fn suffers(&self, fault: Fault) -> bool {
         self.incidents_at(now_ms()).any(|incident| incident.fault == fault)
+    }
+
+    /// Whether the current host's beacon node answers nothing now.
+    pub fn is_beacon_down(&self) -> bool {
+        self.incidents_at(now_ms())
+            .any(|one| matches!(one.fault, Fault::BeaconFailing | Fault::BeaconRestart))
     }
 
     /// The current host's time, in microseconds since 1970.

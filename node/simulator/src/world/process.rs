@@ -4,7 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures::FutureExt;
-use tokio::sync::{broadcast, mpsc, watch};
+use tokio::sync::{mpsc, watch};
 use types::OperatorId;
 
 use super::contract::Follower;
@@ -23,7 +23,7 @@ use crate::product::operator::{
     SecondCopy, SlotClock,
 };
 use crate::product::vault::{HistoryBackup, Vault};
-use crate::scenario::{Choice, Conduct, Fault, Incident};
+use crate::scenario::{self, Choice, Conduct, Fault, Incident};
 
 pub struct Process {
     pub conductor: Conductor,
@@ -83,6 +83,12 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
         return executor::at(from + 1_000_000, host, start);
     } else if matches!(fault, Fault::ClockStep { jump_ms, .. } if *jump_ms > 0) {
         return executor::at(until, host, || with(World::note_disregarded_records));
+    } else if fault.forgets() {
+        executor::at(from, host, || with(|world| world.here().memory.forget()));
+        if *fault != (Fault::BeaconSwitched { is_noticed: false }) {
+            executor::at(until, host, || with(|world| world.here().memory.note_uninformed()));
+        }
+        return;
     } else if *fault == Fault::Frozen {
         return executor::at(from, host, move || executor::freeze_until(until));
     } else if *fault == Fault::SignerDown {
@@ -156,9 +162,10 @@ fn wire() -> Option<Process> {
         log,
         safety: Safety { doppelganger: false, second_copy, registry_max_age: None },
         proposals: with(|world| world.proposals()),
-        skips_silent_leaders: with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
+        skips_silent_leaders: scenario.setup(operator).client == scenario::Client::Capstan
+            && with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
         exits: follower.exits.subscribe(),
-        recipient_changes: broadcast::channel(1).1,
+        recipient_changes: follower.recipient_changes.subscribe(),
     })
     .ok()?;
     executor::spawn(follower.run());

@@ -91,6 +91,10 @@ submitted!(SignedAggregate, Aggregate, AggregateAndProof, |it| match it {
 submitted!(AnySignedProposal, Block, Proposer, |it| match it {
     ByPreset::Minimal(SignedProposal::BlindedFulu(block)) =>
         (block.message.proposer_index, block.message.slot, it.block_root(), block.signature),
+    ByPreset::Minimal(SignedProposal::Fulu(contents)) => {
+        let block = &contents.signed_block;
+        (block.message.proposer_index, block.message.slot, it.block_root(), block.signature)
+    }
     ByPreset::Minimal(SignedProposal::Gloas(block)) =>
         (block.message.proposer_index, block.message.slot, it.block_root(), block.signature),
     ByPreset::Minimal(_) | ByPreset::Mainnet(_) => return None,
@@ -123,7 +127,7 @@ impl World {
             Invariant::ValidSignature,
             "{kind:?} of validator {validator} submitted with a bad signature"
         );
-        tracing::info!(?kind, validator, %slot, "on the chain");
+        tracing::info!(?kind, validator, %slot, "submitted");
         (kind as u8, validator, slot).hash(&mut self.trace);
         self.on_chain.entry((kind, validator, slot)).or_insert_with(now_ms);
     }
