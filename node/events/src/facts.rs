@@ -1,6 +1,6 @@
 //! Every type of event, with its data. The comments here are the descriptions in the schemas.
 
-use journal::{DutyRole, Origin, Wei};
+use journal::{DutyRole, Flaw, Origin, Wei};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::Value;
@@ -57,6 +57,7 @@ facts! {
     "proposal.made" ProposalMade(Proposal) "A beacon node accepted a validator's block."
     #[expect(dead_code, reason = "it is made from the stored duty.missed")]
     "proposal.missed" ProposalMissed(MissedDuty) "A proposal failed at this node, or its block is not in the chain. A duty.missed event accompanies it."
+    "proposal.wrong" ProposalWrong(WrongBlock) "A leader proposed a block on a wrong parent, or one that does not pay the owner."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's latest attestations: at least two, over 8 slots or more."
     "operator.back" OperatorBack(Attendance) "A silent operator is participating again."
     "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has lost quorum; repeated whenever the number of active operators changes."
@@ -209,6 +210,21 @@ pub(crate) struct Proposal {
     pub origin: Option<Origin>,
     /// The block's fee recipient: before Gloas a builder usually sets its own address. Null on an observer.
     pub fee_recipient: Option<Account>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct WrongBlock {
+    #[serde(flatten)]
+    pub duty: Duty,
+    /// The operator that proposed the block to the committee.
+    pub leader: OperatorId,
+    pub flaw: Flaw,
+    /// Whether the committee decided on the block all the same.
+    pub was_signed: bool,
+    /// The fee recipient that the block names, if any.
+    pub fee_recipient: Option<Account>,
+    /// The owner's fee recipient; null if this node does not know it.
+    pub owed_to: Option<Account>,
 }
 
 #[derive(Serialize, JsonSchema)]

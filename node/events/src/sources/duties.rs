@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use journal::{Committer, DutyRecord, DutyRole, LogError, Outcome};
+use journal::{BlockFault, Committer, DutyRecord, DutyRole, LogError, Outcome};
 use registry::ValidatorSet;
 use store::{Batch, JournalTable};
 use tokio::sync::watch;
 
 use super::OpenProposal;
 use crate::event::{FinalAt, Stored};
-use crate::facts::{Duty, Fact, MissedDuty, Proposal};
+use crate::facts::{Duty, Fact, MissedDuty, Proposal, WrongBlock};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
@@ -48,12 +48,21 @@ pub(super) fn missed_proposal(duty: Stored) -> Stored {
     Stored { id, kind: "proposal.missed".to_owned(), ..duty }
 }
 
+/// A registration that was signed, and that no beacon node took. It is sent again, and the relay's state tells of the outage.
+fn waits_for_relay(role: DutyRole, reason: &str) -> bool {
+    role == DutyRole::ValidatorRegistration && reason.starts_with("submission_")
+}
+
 impl DutyEvents {
     fn report(&self, transaction: &mut Transaction<'_>, record: &DutyRecord) -> Result<(), EventsError> {
         let DutyRecord { slot, role, committee_id, validator_index, .. } = *record;
+        self.report_faults(transaction, record)?;
         let missed = match record.outcome {
             Outcome::Running | Outcome::NotSelected => return Ok(()),
-            Outcome::Failed => record.reason.as_ref().filter(|reason| Some(reason.as_str()) != self.harmless),
+            Outcome::Failed => record
+                .reason
+                .as_ref()
+                .filter(|reason| Some(reason.as_str()) != self.harmless && !waits_for_relay(role, reason)),
             Outcome::Submitted => {
                 record.warnings.iter().find(|warning| self.lost.contains(&warning.as_str()))
             }
@@ -89,6 +98,31 @@ impl DutyEvents {
             if role == DutyRole::Proposer {
                 transaction.append(&missed_proposal(missed))?;
             }
+        }
+        Ok(())
+    }
+
+    /// Whatever the outcome: a block is refused while its duty runs, and found unpaid after it has ended.
+    fn report_faults(
+        &self,
+        transaction: &mut Transaction<'_>,
+        record: &DutyRecord,
+    ) -> Result<(), EventsError> {
+        let DutyRecord { slot, committee_id, validator_index, .. } = *record;
+        let Some(block) = &record.block else { return Ok(()) };
+        for &BlockFault { leader, flaw, was_signed, fee_recipient } in &block.faults {
+            let fact = Fact::ProposalWrong(WrongBlock {
+                duty: self.duty(record),
+                leader,
+                flaw,
+                was_signed,
+                fee_recipient: fee_recipient.map(Into::into),
+                owed_to: block.owed_to.first().copied().map(Into::into),
+            });
+            let (kind, flaw) = (fact.kind(), flaw.name());
+            let id =
+                self.log.id(format_args!("{kind}:{slot}:{committee_id}:{validator_index}:{leader}:{flaw}"));
+            transaction.append(&Stored::new(id, &fact)?)?;
         }
         Ok(())
     }

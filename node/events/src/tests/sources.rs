@@ -1,6 +1,6 @@
 //! Duties and changes of state.
 
-use journal::{DutyLog, DutyRecord, Outcome};
+use journal::{BlockFault, BlockRecord, DutyLog, DutyRecord, Flaw, Outcome};
 use registry::{Finalized, ValidatorSet};
 use serde_json::json;
 use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot};
@@ -65,7 +65,7 @@ fn the_finalized_chain_decides_about_a_proposal_after_a_restart() {
 #[test]
 fn a_proposal_tells_its_value_and_recipient_where_they_are_known() {
     let journal = Journal::new();
-    let block = journal::BlockRecord {
+    let block = BlockRecord {
         fee_recipient: Some(types::Address::repeat_byte(0xab)),
         origin: Some(journal::Origin::Builder),
         value_wei: Some(journal::Wei(10_u128.pow(20))),
@@ -87,6 +87,67 @@ fn a_proposal_tells_its_value_and_recipient_where_they_are_known() {
             serde_json::json!([null, null, null])
         ]
     );
+}
+
+#[test]
+fn each_fault_of_a_block_is_reported_once_with_its_leader() {
+    let (owner, stranger) = (Address::repeat_byte(0xaa), Address::repeat_byte(0xbb));
+    let faults = [
+        (2, Flaw::Parent, false),
+        (2, Flaw::FeeRecipient, false),
+        (3, Flaw::Parent, true),
+        (3, Flaw::Unpaid, true),
+    ]
+    .map(|(leader, flaw, was_signed)| BlockFault {
+        leader: OperatorId(leader),
+        flaw,
+        was_signed,
+        fee_recipient: Some(stranger),
+    });
+    let write = |journal: &Journal, outcome, known: usize| {
+        let block =
+            BlockRecord { faults: faults[..known].to_vec(), owed_to: vec![owner], ..BlockRecord::default() };
+        let record = DutyRecord { block: Some(Box::new(block)), ..record(5, "proposer", outcome) };
+        duty_log(journal).write([&record, &record]).unwrap();
+    };
+    let journal = Journal::new();
+    write(&journal, "running", 2);
+    assert_eq!(journal.kinds(), ["proposal.wrong"; 2]);
+    let journal = journal.restarted();
+    write(&journal, "submitted", 3);
+    // The last one is found after the finalized chain has settled the proposal.
+    let finalized = Finalized { block: 9, time: u64::MAX };
+    let open = journal.log.open_proposals(finalized).unwrap().remove(0);
+    journal.log.report_finality(finalized, &[(open, Verdict::Canonical)]).unwrap();
+    write(&journal, "submitted", 4);
+    let journal = journal.restarted();
+    write(&journal, "submitted", 4);
+
+    let wrong = journal.matching(&FilterText { types: "proposal.wrong".into(), ..FilterText::default() });
+    let told = |event: &Event| json!(["leader", "flaw", "was_signed"].map(|name| &event.data[name]));
+    assert_eq!(
+        wrong.iter().map(told).collect::<Vec<_>>(),
+        faults.map(|fault| json!([fault.leader, fault.flaw.name(), fault.was_signed]))
+    );
+    assert_eq!(wrong[3].data["fee_recipient"], format!("{stranger:#x}"));
+    assert_eq!(wrong[3].data["owed_to"], format!("{owner:#x}"));
+    assert_eq!(super::schemas::schema_problem(&wrong), "");
+}
+
+#[test]
+fn a_registration_that_no_relay_took_is_no_missed_duty() {
+    for (role, reason, events) in [
+        ("validator_registration", "submission_refused", 0),
+        ("validator_registration", "submission_unanswered", 0),
+        ("validator_registration", "pre_signatures_disagree", 1),
+        ("proposer_preferences", "submission_refused", 1),
+        ("attester", "submission_refused", 1),
+    ] {
+        let journal = Journal::new();
+        let failed = DutyRecord { reason: Some(reason.into()), ..record(5, role, "failed") };
+        duty_log(&journal).write([&failed]).unwrap();
+        assert_eq!(journal.kinds(), vec!["duty.missed"; events], "{role}: {reason}");
+    }
 }
 
 #[test]
