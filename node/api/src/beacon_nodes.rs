@@ -1,6 +1,6 @@
 //! Each beacon node, in the status and as metrics.
 
-use api_client::BeaconNode;
+use api_client::{BeaconNode, Relay};
 use prometheus_client::registry::Registry;
 
 use crate::series::{by, gauges};
@@ -38,6 +38,19 @@ pub(crate) fn register(registry: &mut Registry, nodes: &[BeaconNode]) {
         "Whether a beacon node lacks a scheduled fork and is excluded from that fork on",
         |node| Some(node.is_left_out_at_fork),
     );
+    flag(
+        "beacon_node_fee_recipients_refused",
+        "Whether a beacon node refused the fee recipients when it was last told them",
+        |node| Some(node.fee_recipients_refused.is_some()),
+    );
+    let rows = nodes.iter().enumerate().flat_map(|(place, node)| {
+        Relay::ALL.map(|state| {
+            let labels = vec![("node", label(place, node)), ("state", state.name().to_owned())];
+            (labels, u64::from(node.relay == state))
+        })
+    });
+    let help = "The state of a beacon node's relay: 1 for one of working, none, failing and unknown";
+    gauges(registry, "beacon_node_relay", help, rows);
 }
 
 #[cfg(test)]

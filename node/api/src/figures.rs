@@ -72,9 +72,11 @@ fn register_as_the_go_node_counts(registry: &mut Registry, figures: &Figures) {
     let help = "Duties started, by runner";
     counters(registry, "ssv_duty_scheduler_executions", help, started.chain(selections));
     let failed = figures.ended.iter().map(|(end, count)| {
-        (role_name(end.role), if end.reason.starts_with("submission_") { *count } else { 0 })
+        // The Go node counts no registration here, so rules that were written for it would page for a relay's outage.
+        let is_counted = end.reason.starts_with("submission_") && end.role != DutyRole::ValidatorRegistration;
+        (role_name(end.role), if is_counted { *count } else { 0 })
     });
-    let help = "Submissions that no beacon node accepted";
+    let help = "Submissions that no beacon node accepted, except builder registrations";
     counters(registry, "ssv_runner_submissions_failed", help, by("ssv_beacon_role", failed));
 }
 

@@ -1,31 +1,37 @@
-//! Missed proposals as metrics.
+//! Missed proposals and wrong blocks as metrics.
 //!
 //! A counter cannot show what happened before its first scrape, or just before a restart. So those of the last slots are gauges, read
 //! from the records, which the journal keeps across a restart.
 
 use api_client::Status;
-use journal::{DutyRecord, DutyRole, Outcome};
+use journal::{BlockFault, DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 
 use crate::counters::Counters;
-use crate::series::{counter, gauge};
+use crate::series::{counter, gauge, gauges};
 
 /// The ledger's warning for a block that was handed in and is not in the chain.
 const NOT_CANONICAL: &str = "not_canonical";
+/// The reason of a duty whose validator was removed meanwhile. Nobody has to act, and the ledger's count leaves it out too.
+const COMMITTEE_LEFT: &str = "committee_left";
 
-/// The proposals of the last slots that earned nothing, or not through this node.
+/// The proposals of the last slots that earned nothing, or not through this node, and their wrong blocks.
 #[derive(Debug, Default)]
 pub(crate) struct MissedProposals {
     failed: u64,
     lost: u64,
+    faults: Vec<BlockFault>,
 }
 
 impl MissedProposals {
     pub(crate) fn take(&mut self, records: &[DutyRecord]) {
         for record in records.iter().filter(|record| record.role == DutyRole::Proposer) {
             let is_lost = record.warnings.iter().any(|name| name == NOT_CANONICAL);
-            self.failed = self.failed.saturating_add((record.outcome == Outcome::Failed).into());
+            let has_failed =
+                record.outcome == Outcome::Failed && record.reason.as_deref() != Some(COMMITTEE_LEFT);
+            self.failed = self.failed.saturating_add(has_failed.into());
             self.lost = self.lost.saturating_add(is_lost.into());
+            self.faults.extend(record.block.iter().flat_map(|block| &block.faults));
         }
     }
 
@@ -38,6 +44,16 @@ impl MissedProposals {
         );
         let help = "Blocks of the last 64 slots that were submitted but are not in the chain";
         gauge(registry, "recent_proposals_lost", help, self.lost);
+        let rows = self.faults.iter().map(|fault| {
+            let labels = vec![
+                ("leader", fault.leader.to_string()),
+                ("flaw", fault.flaw.name().to_owned()),
+                ("signed", fault.was_signed.to_string()),
+            ];
+            (labels, 1)
+        });
+        let help = "Wrong blocks of the last 64 slots, by leader, flaw and whether the committee signed them";
+        gauges(registry, "recent_wrong_blocks", help, rows);
         counter(registry, "proposals_failed", "Proposals that failed at this node", status.failed_proposals);
         let help = "Proposed blocks found to be orphaned only at finalization";
         counter(registry, "proposals_lost_at_finality", help, counted.lost_at_finality);

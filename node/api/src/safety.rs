@@ -1,9 +1,9 @@
-//! The safety guards (clock, registry age, doppelganger, builder registrations), in the status and as metrics.
+//! The safety guards (clock, registry age, doppelganger, builder registrations, wrong blocks), in the status and as metrics.
 
 use api_client::Safety;
 use prometheus_client::registry::Registry;
 
-use crate::series::{count, gauge, gauges, signed_gauge};
+use crate::series::{count, counters, gauge, gauges, signed_gauge};
 
 /// The same as metrics. What is not known, or off, is left out.
 pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
@@ -25,6 +25,11 @@ pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
     }
     let help = "Blocks from this node's beacon node whose fee recipient is not the owner's";
     gauge(registry, "blocks_with_other_fee_recipient", help, safety.blocks_with_other_fee_recipient);
+    let rows = safety
+        .wrong_blocks
+        .iter()
+        .map(|one| (vec![("leader", one.leader.to_string()), ("flaw", one.flaw.clone())], one.count));
+    counters(registry, "wrong_blocks", "Wrong blocks that leaders proposed, by leader and flaw", rows);
     let rows = safety.registrations_differ.iter().map(|one| {
         (vec![("operator", one.operator.to_string()), ("differs", one.differs.clone())], one.count)
     });

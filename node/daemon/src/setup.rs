@@ -73,7 +73,8 @@ impl Setup {
     /// How to reach the beacon nodes.
     #[must_use]
     pub fn beacon(&self) -> beacon::Settings {
-        beacon_settings(&self.config, &self.rules)
+        let watches_relays = watches_relays(&self.config);
+        beacon::Settings { watches_relays, ..beacon_settings(&self.config, &self.rules) }
     }
 
     /// What a beacon node must say; `genesis` is what an earlier start has stored.
@@ -190,6 +191,11 @@ pub fn beacon_settings(config: &NodeConfig, rules: &NetworkRules) -> beacon::Set
     let settings =
         beacon::Settings::new(config.beacon.urls.clone(), Duration::from_millis(rules.slot_millis()));
     beacon::Settings { agreement: usize::from(config.beacon.agreement), ..settings }
+}
+
+/// Whether a running node asks for the state of relays. An observer, and so a trial, sends no registration, not even an empty one.
+pub(crate) fn watches_relays(config: &NodeConfig) -> bool {
+    config.proposals.builder && !config.observer.selection().is_observer()
 }
 
 /// The configured execution clients.

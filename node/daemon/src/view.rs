@@ -23,7 +23,7 @@ use api::{
 use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, ForkNotice};
 use duty::FailureReason;
-use journal::{DutyLog, DutyRecord, Figures};
+use journal::{DutyLog, DutyRecord, Figures, Flaw};
 use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
 use operator::{AssignedValidator, Overview, RegistryAge, SlotClock};
 use registry::{Problem, Registry, ValidatorSet};
@@ -287,7 +287,7 @@ impl NodeView for View {
             journal_failure: self.log.failure(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
-            safety: safety(&status),
+            safety: safety(&status, self.overview.load().as_deref()),
             signer: known.and_then(Known::signer_status),
             standby: self.standby.as_deref().map(standby_group::status),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
@@ -468,7 +468,7 @@ fn fork(notice: &ForkNotice) -> Fork {
     }
 }
 
-fn safety(status: &operator::Status) -> Safety {
+fn safety(status: &operator::Status, overview: Option<&Overview>) -> Safety {
     let operator::ClockState { ahead_millis, error_millis, is_off } = status.clock;
     let doppelganger =
         status.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
@@ -481,7 +481,12 @@ fn safety(status: &operator::Status) -> Safety {
         doppelganger,
         registrations_differ,
         blocks_with_other_fee_recipient: status.strange_blocks,
+        wrong_blocks: overview.into_iter().flat_map(Overview::wrong_blocks).map(wrong_blocks).collect(),
     }
+}
+
+fn wrong_blocks(((leader, flaw), count): ((OperatorId, Flaw), u64)) -> api::WrongBlocks {
+    api::WrongBlocks { leader: leader.get(), flaw: flaw.name().to_owned(), count }
 }
 
 fn registration_difference(one: &operator::Disagreement) -> RegistrationDifference {

@@ -17,6 +17,47 @@ pub struct BeaconNode {
     pub wrong_date_millis: Option<i64>,
     /// Whether the beacon node lacks a fork that the others follow, and is excluded from that fork on.
     pub is_left_out_at_fork: bool,
+    /// Whether the beacon node passes builder registrations on to a relay.
+    #[serde(default)]
+    pub relay: Relay,
+    /// What the beacon node said while `relay` is `failing`; otherwise null.
+    #[serde(default)]
+    pub relay_problem: Option<String>,
+    /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused none since it last took them.
+    #[serde(default)]
+    pub fee_recipients_refused: Option<String>,
+}
+
+/// The state of a beacon node's relay.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Relay {
+    /// A relay has answered through the beacon node.
+    Working,
+    /// The beacon node says that it has no relay.
+    None,
+    /// No registration gets through to a relay.
+    Failing,
+    /// No recent answer tells, the beacon node is down, or the chain is in Gloas and uses no relay.
+    #[default]
+    #[serde(other)]
+    Unknown,
+}
+
+impl Relay {
+    /// Every state, for metrics.
+    pub const ALL: [Self; 4] = [Self::Working, Self::None, Self::Failing, Self::Unknown];
+
+    /// The name used in the status and in metrics.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Working => "working",
+            Self::None => "none",
+            Self::Failing => "failing",
+            Self::Unknown => "unknown",
+        }
+    }
 }
 
 /// A fork that the node cannot follow: nothing is signed from its first epoch on.
@@ -77,6 +118,20 @@ pub struct Safety {
     /// Blocks from this node's beacon node whose fee recipient is not the owner's.
     #[serde(default)]
     pub blocks_with_other_fee_recipient: u64,
+    /// Wrong blocks that leaders proposed since the node started, by leader and flaw.
+    #[serde(default)]
+    pub wrong_blocks: Vec<WrongBlocks>,
+}
+
+/// One leader's blocks with one flaw.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct WrongBlocks {
+    /// The operator that proposed them to the committee.
+    pub leader: u64,
+    /// `parent`, `fee_recipient` or `unpaid`, as in the `faults` of a duty's block.
+    pub flaw: String,
+    /// How many there were, signed or not.
+    pub count: u64,
 }
 
 /// The local clock.

@@ -1,11 +1,12 @@
 //! The metrics of a node on a bad day, and of one that has just started.
 
-use api::{BeaconNode, BeaconStatus, Counters, Lag, Results, ValidatorsStatus};
-use journal::DutyRole;
+use api::{BeaconNode, BeaconStatus, Counters, Lag, Relay, Results, ValidatorsStatus};
+use journal::{BlockFault, BlockRecord, DutyRole, Flaw};
 
 use super::*;
 
-/// In slot 100. Its proposals of slots 30 and 90 failed, that of 95 was lost, and that of 96 is in the chain.
+/// In slot 100. Its proposals of slots 30 and 90 failed, that of 95 was lost, and that of 96 is in the chain. That of 91 ended with its
+/// validator's removal. Those of 30, 95 and 96 had two wrong blocks each.
 struct Troubled;
 
 impl NodeView for Troubled {
@@ -13,8 +14,9 @@ impl NodeView for Troubled {
         let node = |name: &str| BeaconNode { name: name.to_owned(), ..BeaconNode::default() };
         let nodes = vec![
             BeaconNode { optimistic: Some(true), not_ready_because: Some("optimistic".into()), ..node("a") },
-            BeaconNode { wrong_date_millis: Some(20_000), ..node("b") },
-            BeaconNode { is_left_out_at_fork: true, ..node("c") },
+            BeaconNode { wrong_date_millis: Some(20_000), relay: Relay::Working, ..node("b") },
+            BeaconNode { is_left_out_at_fork: true, relay: Relay::None, ..node("c") },
+            BeaconNode { relay: Relay::Failing, fee_recipients_refused: Some("403".into()), ..node("d") },
         ];
         Status {
             slot: 100,
@@ -63,12 +65,31 @@ impl NodeView for Troubled {
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
         let (role, outcome, warnings) = match slot.get() {
-            30 | 90 => (DutyRole::Proposer, Outcome::Failed, vec![]),
+            30 | 90 | 91 => (DutyRole::Proposer, Outcome::Failed, vec![]),
             95 => (DutyRole::Proposer, Outcome::Submitted, vec!["not_canonical".to_owned()]),
             96 => (DutyRole::Proposer, Outcome::Submitted, vec![]),
             _ => (DutyRole::Attester, Outcome::Failed, vec![]),
         };
-        Ok(vec![DutyRecord { role, outcome, warnings, ..record(slot) }])
+        let fault = |leader, flaw, was_signed| BlockFault {
+            leader: OperatorId(leader),
+            flaw,
+            was_signed,
+            fee_recipient: None,
+        };
+        let faults = vec![fault(2, Flaw::Parent, false), fault(3, Flaw::FeeRecipient, true)];
+        let block = matches!(slot.get(), 30 | 95 | 96)
+            .then(|| Box::new(BlockRecord { faults, ..BlockRecord::default() }));
+        let reason = (slot == Slot(91)).then(|| "committee_left".to_owned());
+        Ok(vec![DutyRecord { role, outcome, reason, warnings, block, ..record(slot) }])
+    }
+
+    fn figures(&self) -> Figures {
+        let mut figures = Figures::default();
+        for role in [DutyRole::Attester, DutyRole::ValidatorRegistration] {
+            let reason = Some("submission_refused".to_owned());
+            figures.end(&DutyRecord { role, outcome: Outcome::Failed, reason, ..record(Slot(99)) });
+        }
+        figures
     }
 
     async fn counters(&self) -> Counters {
@@ -127,4 +148,46 @@ async fn what_pages_is_a_series_before_it_happens() {
         "capstan_journal_failed 0",
     ];
     metrics_with(Node, &lines).await;
+}
+
+#[tokio::test]
+async fn each_relay_is_in_one_state_and_unknown_is_not_working() {
+    let lines = [
+        "capstan_beacon_node_relay{node=\"a\",state=\"unknown\"} 1",
+        "capstan_beacon_node_relay{node=\"b\",state=\"working\"} 1",
+        "capstan_beacon_node_relay{node=\"c\",state=\"none\"} 1",
+        "capstan_beacon_node_relay{node=\"d\",state=\"failing\"} 1",
+        "capstan_beacon_node_fee_recipients_refused{node=\"c\"} 0",
+        "capstan_beacon_node_fee_recipients_refused{node=\"d\"} 1",
+    ];
+    let text = metrics_with(Troubled, &lines).await;
+    let holds = |line: &&str| line.starts_with("capstan_beacon_node_relay{") && line.ends_with(" 1");
+    assert_eq!(text.lines().filter(holds).count(), 4);
+}
+
+#[test]
+fn the_relay_of_another_version_is_unknown() {
+    for more in ["", r#", "relay": "resting""#] {
+        let text = format!(r#"{{"name": "a", "is_left_out_at_fork": false{more}}}"#);
+        assert_eq!(serde_json::from_str::<BeaconNode>(&text).unwrap().relay, Relay::Unknown);
+    }
+}
+
+#[tokio::test]
+async fn a_refused_registration_is_no_failed_submission_for_the_go_nodes_rules() {
+    let lines = [
+        "ssv_runner_submissions_failed_total{ssv_beacon_role=\"ATTESTER\"} 1",
+        "ssv_runner_submissions_failed_total{ssv_beacon_role=\"VALIDATOR_REGISTRATION\"} 0",
+    ];
+    metrics_with(Troubled, &lines).await;
+}
+
+#[tokio::test]
+async fn wrong_blocks_name_their_leader_also_from_the_records_of_an_earlier_run() {
+    let lines = [
+        "capstan_recent_wrong_blocks{leader=\"2\",flaw=\"parent\",signed=\"false\"} 2",
+        "capstan_recent_wrong_blocks{leader=\"3\",flaw=\"fee_recipient\",signed=\"true\"} 2",
+    ];
+    metrics_with(Troubled, &lines).await;
+    metrics_with(Node, &["capstan_wrong_blocks_total{leader=\"4\",flaw=\"unpaid\"} 2"]).await;
 }

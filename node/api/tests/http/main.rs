@@ -48,6 +48,7 @@ fn safety() -> Safety {
             count: 2,
         }],
         blocks_with_other_fee_recipient: 5,
+        wrong_blocks: vec![api::WrongBlocks { leader: 4, flaw: "unpaid".to_owned(), count: 2 }],
     }
 }
 

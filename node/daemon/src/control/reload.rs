@@ -17,7 +17,7 @@ use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
 use crate::events::EventSettings;
 use crate::logging::LogFilter;
-use crate::setup::{beacon_settings, execution_urls};
+use crate::setup::{beacon_settings, execution_urls, watches_relays};
 use crate::view::View;
 
 /// The settings that need no restart.
@@ -32,6 +32,8 @@ pub struct Reloader {
     at_start: Vec<Row>,
     /// The addresses of `execution.history_urls`, `checkpoint.sources` and `traces.urls` at the start.
     addresses_at_start: [Vec<String>; 3],
+    /// As at the start: `proposals.builder` needs a restart.
+    watches_relays: bool,
     config: NodeConfig,
     rules: Arc<NetworkRules>,
     filter: LogFilter,
@@ -69,6 +71,7 @@ impl Reloader {
             layers,
             addresses_at_start,
             at_start: loaded.rows,
+            watches_relays: watches_relays(&loaded.config),
             config: loaded.config,
             rules,
             filter,
@@ -102,14 +105,11 @@ impl Reloader {
         if new.execution.urls != old.execution.urls {
             test_execution_clients(&urls, &self.rules).await?;
         }
+        let settings =
+            beacon::Settings { watches_relays: self.watches_relays, ..beacon_settings(&new, &self.rules) };
         let beacon_nodes = match new.beacon == old.beacon {
             true => None,
-            false => Some(
-                view.beacon
-                    .try_others(&beacon_settings(&new, &self.rules), PROBE_TIMEOUT)
-                    .await
-                    .map_err(unusable)?,
-            ),
+            false => Some(view.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(unusable)?),
         };
 
         // First, as it writes to the journal and so may still fail.

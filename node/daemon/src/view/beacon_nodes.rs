@@ -1,17 +1,11 @@
 //! What the node shows of its beacon nodes.
 
-use api::{BeaconNode, BeaconStatus};
+use api::{BeaconNode, BeaconStatus, Relay};
+use beacon::RelayState;
 use types::Slot;
 
 pub(super) fn status(all: &beacon::Status, genesis_validators_root: Option<String>) -> BeaconStatus {
     let first = all.nodes.first();
-    let node = |node: &beacon::NodeStatus| BeaconNode {
-        name: node.name.to_string(),
-        not_ready_because: node.not_ready_because.clone(),
-        optimistic: node.optimistic,
-        wrong_date_millis: node.wrong_date.map(|offset| offset.ahead_micros / 1_000),
-        is_left_out_at_fork: node.outdated.is_some(),
-    };
     BeaconStatus {
         head_slot: all.head_slot().map(Slot::get),
         syncing: first.and_then(|node| node.syncing),
@@ -19,6 +13,25 @@ pub(super) fn status(all: &beacon::Status, genesis_validators_root: Option<Strin
         genesis_validators_root,
         node: first.map(|node| node.name.to_string()),
         nodes: all.nodes.iter().map(node).collect(),
+    }
+}
+
+fn node(node: &beacon::NodeStatus) -> BeaconNode {
+    let (relay, relay_problem) = match &node.relay {
+        RelayState::Unknown => (Relay::Unknown, None),
+        RelayState::Working => (Relay::Working, None),
+        RelayState::None => (Relay::None, None),
+        RelayState::Failing(problem) => (Relay::Failing, Some(problem.clone())),
+    };
+    BeaconNode {
+        name: node.name.to_string(),
+        not_ready_because: node.not_ready_because.clone(),
+        optimistic: node.optimistic,
+        wrong_date_millis: node.wrong_date.map(|offset| offset.ahead_micros / 1_000),
+        is_left_out_at_fork: node.outdated.is_some(),
+        relay,
+        relay_problem,
+        fee_recipients_refused: node.fee_recipients_refused.clone(),
     }
 }
 
