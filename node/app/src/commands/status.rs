@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use api::{Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Status, ValidatorsStatus};
+use api::{
+    Cluster, Clusters, Completeness, LOW_RUNWAY_DAYS, RegistryStatus, Relay, Status, ValidatorsStatus,
+};
 use clap::Args;
 use common::words::{by_count, listed, plural};
 
@@ -145,6 +147,20 @@ fn write_standby(f: &mut fmt::Formatter<'_>, standby: &api::Standby) -> fmt::Res
     Ok(())
 }
 
+fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_observer: bool) -> fmt::Result {
+    let state = if node.not_ready_because.is_none() { "ready" } else { "NOT READY" };
+    let relay = match node.relay {
+        // It registers nobody.
+        _ if is_observer => "",
+        Relay::Working => ", relay working",
+        Relay::None => ", no relay",
+        Relay::Failing => ", relay FAILING",
+        Relay::Unknown => ", relay unknown",
+    };
+    let refused = if node.fee_recipients_refused.is_some() { ", fee recipients REFUSED" } else { "" };
+    writeln!(f, "beacon      {}: {state}{relay}{refused}", node.name)
+}
+
 struct StatusText<'a>(&'a Status);
 
 impl fmt::Display for StatusText<'_> {
@@ -169,6 +185,7 @@ impl fmt::Display for StatusText<'_> {
         self.0.signer.iter().try_for_each(|signer| write_signer(f, signer))?;
         self.0.standby.iter().try_for_each(|standby| write_standby(f, standby))?;
         writeln!(f, "slot        {slot}, beacon head {}", number(beacon.head_slot))?;
+        beacon.nodes.iter().try_for_each(|node| write_beacon_node(f, node, self.0.is_observer))?;
         write!(f, "peers       {}", peers.connected)?;
         if !peers.trusted.is_empty() {
             let there = peers.trusted.iter().filter(|peer| peer.is_connected).count();
@@ -197,6 +214,9 @@ impl fmt::Display for StatusText<'_> {
         }
         if self.0.failed_proposals > 0 {
             writeln!(f, "            {} FAILED", plural(self.0.failed_proposals, "proposal"))?;
+        }
+        for api::WrongBlocks { leader, flaw, count } in &self.0.safety.wrong_blocks {
+            writeln!(f, "            operator {leader} proposed {} ({flaw})", plural(*count, "WRONG block"))?;
         }
         write!(f, "registry    {}", RegistryText(registry))
     }
@@ -333,6 +353,30 @@ mod tests {
         ] {
             assert!(text.contains(words), "{text}");
         }
+    }
+
+    #[test]
+    fn each_beacon_node_has_the_state_of_its_relay_and_wrong_blocks_their_leader() {
+        let mut status = Status::default();
+        status.beacon.nodes = Vec::from(Relay::ALL.map(|relay| api::BeaconNode {
+            name: "a".into(),
+            relay,
+            ..api::BeaconNode::default()
+        }));
+        status.beacon.nodes[3].fee_recipients_refused = Some("403".into());
+        status.safety.wrong_blocks = vec![api::WrongBlocks { leader: 3, flaw: "unpaid".into(), count: 2 }];
+        let text = StatusText(&status).to_string();
+        let nodes = "\
+beacon      a: ready, relay working
+beacon      a: ready, no relay
+beacon      a: ready, relay FAILING
+beacon      a: ready, relay unknown, fee recipients REFUSED
+";
+        assert!(
+            text.contains(nodes) && text.contains("operator 3 proposed 2 WRONG blocks (unpaid)"),
+            "{text}"
+        );
+        assert!(!StatusText(&Status { is_observer: true, ..status }).to_string().contains("relay"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::fmt::{self, Display};
 
 use common::words::{list, named};
 use duty::{DutyPhase, FailureReason, Warning};
-use journal::{DutyRecord, DutyRole, Outcome, StartCause};
+use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, StartCause};
 use serde::Serialize;
 use types::{OperatorId, Slot};
 
@@ -69,6 +69,7 @@ impl ExplainedDuty {
             && ours.bad_partial_signatures == theirs.bad_partial_signatures
             && ours.disagreeing == theirs.disagreeing
             && ours.beacon_answer == theirs.beacon_answer
+            && faults(ours) == faults(theirs)
     }
 }
 
@@ -289,7 +290,40 @@ fn wrong(record: &DutyRecord) -> Vec<String> {
         let who = operators(&record.disagreeing);
         lines.push(format!("{who}: signed different pre-consensus data than this node"));
     }
+    lines.extend(faults(record).iter().map(|fault| wrong_block(record, fault)));
     lines
+}
+
+fn faults(record: &DutyRecord) -> &[BlockFault] {
+    record.block.as_ref().map_or(&[], |block| &block.faults)
+}
+
+fn wrong_block(record: &DutyRecord, fault: &BlockFault) -> String {
+    let paid = fault.fee_recipient.map_or_else(|| "another address".to_owned(), |paid| format!("{paid:#x}"));
+    let owed = record.block.as_ref().and_then(|block| block.owed_to.first());
+    let owed = owed.map_or_else(String::new, |owed| format!(" {owed:#x}"));
+    let flaw = match fault.flaw {
+        Flaw::Parent => "does not build on the head of the chain".to_owned(),
+        Flaw::FeeRecipient => format!("pays {paid}, not the owner's fee recipient{owed}"),
+        Flaw::Unpaid => {
+            format!("gave its fees to {paid}, and has no payment to the owner's fee recipient{owed}")
+        }
+    };
+    let fate = if fault.was_signed { "signed it" } else { "did not sign it" };
+    format!("operator {}: its block {flaw}; the committee {fate}", fault.leader)
+}
+
+fn mend_block(record: &DutyRecord, fault: &BlockFault) -> String {
+    let what = match fault.flaw {
+        Flaw::Parent => "that its beacon nodes follow the chain",
+        Flaw::FeeRecipient => "that its beacon nodes take the fee recipients, and override none",
+        Flaw::Unpaid => "the fee recipient settings of its beacon nodes, and its relays",
+    };
+    if record.own_operator == Some(fault.leader) {
+        format!("This node proposed the wrong block: check {what}.")
+    } else {
+        format!("Ask operator {} to check {what}.", fault.leader)
+    }
 }
 
 /// The steps of this node, in the order in which they happened.
@@ -339,6 +373,7 @@ fn in_round(record: &DutyRecord) -> String {
 fn to_do(explained: &ExplainedDuty) -> Vec<String> {
     let mut lines: Vec<String> = explained.advice.map(str::to_owned).into_iter().collect();
     let (record, own) = (&explained.record, explained.record.own_operator);
+    lines.extend(faults(record).iter().map(|fault| mend_block(record, fault)));
     let is_alone = record.operators.iter().all(|other| Some(*other) == own || !record.heard.any_of(*other));
     if record.outcome == Outcome::Failed && is_alone && record.micros.start.is_some() && own.is_some() {
         lines.push("No other operator was heard: this node is probably disconnected. Check peers in /v1/status first.".to_owned());

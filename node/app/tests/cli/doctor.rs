@@ -74,3 +74,15 @@ fn the_gas_limit_is_held_against_the_chains() {
         );
     }
 }
+
+#[test]
+fn a_dead_relay_is_a_warning_in_the_beacon_nodes_words() {
+    let ended = place(&node::start_with_dead_relay()).run(&["doctor", "--config", "capstan.toml", "--json"]);
+    let report: Value = serde_json::from_str(&ended.stdout).unwrap();
+    let found = finding(&report, "beacon relay");
+    assert!(
+        found["grade"] == "warning" && found["detail"].to_string().contains("no successful relay response"),
+        "{found}"
+    );
+    assert!(found["advice"].to_string().contains("mev-boost"), "{found}");
+}

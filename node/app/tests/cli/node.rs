@@ -4,7 +4,7 @@ use axum::Router;
 use axum::http::StatusCode;
 use serde_json::Value;
 use test_support::beacon_node::{
-    Answer, FakeNode, GENESIS, PATH_SPEC, PATH_SYNCING, SPEC, report, spec_with_heze,
+    Answer, FakeNode, GENESIS, PATH_REGISTER, PATH_SPEC, PATH_SYNCING, SPEC, report, spec_with_heze,
 };
 use test_support::execution::chain::Chain;
 use test_support::execution::client::{Backend, Running, Script};
@@ -33,6 +33,13 @@ pub fn epoch_in(seconds: u64) -> u64 {
     let genesis: u64 = genesis["data"]["genesis_time"].as_str().unwrap().parse().unwrap();
     let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs();
     (now + seconds - genesis) / 24
+}
+
+/// A synced beacon node whose mev-boost reaches no relay.
+pub fn start_with_dead_relay() -> String {
+    let said =
+        r#"{"code":500,"message":"registerValidator failed with status 502: no successful relay response"}"#;
+    beacon(PATH_REGISTER, Answer::Json(500, said.into()))
 }
 
 /// A beacon node that is catching up.

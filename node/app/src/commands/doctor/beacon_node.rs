@@ -1,8 +1,9 @@
 //! Beacon nodes, each by itself and through the node's own client, and the clock against theirs.
 
+use std::fmt::Display;
 use std::time::Duration;
 
-use beacon::{BeaconNodes, ClockOffset, Expectations, Settings};
+use beacon::{BeaconNodes, ClockOffset, Expectations, RelayState, Settings};
 use daemon::config::NodeConfig;
 use daemon::setup::beacon_settings;
 use futures::future::join_all;
@@ -65,15 +66,10 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
     // From Gloas on a beacon node needs no relay to have bids.
     let needs_relay =
         config.proposals.builder && !nodes.chain().await?.fork_at(rules.epoch_of(head)).is_gloas();
-    let relay = (needs_relay && nodes.lacks_relay().await).then(|| {
-        let advice =
-            "for MEV blocks, connect the beacon node to mev-boost; leave proposals.builder on either way";
-        Grade::Warning.of(
-            "beacon relay",
-            format!("{name}: no MEV relay configured, builds blocks locally"),
-            advice,
-        )
-    });
+    if needs_relay {
+        nodes.check_relays().await;
+    }
+    let relay = nodes.status().nodes.pop().filter(|_| needs_relay).map(|node| relay(&name, &node.relay));
     let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
@@ -106,6 +102,28 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
         ),
     ];
     Ok(findings.into_iter().chain(relay).collect())
+}
+
+fn relay(name: &impl Display, state: &RelayState) -> Finding {
+    let (grade, detail, advice) = match state {
+        RelayState::Working => (Grade::Ok, "a relay answers".to_owned(), ""),
+        RelayState::None => (
+            Grade::Warning,
+            "no MEV relay configured, builds blocks locally".to_owned(),
+            "for MEV blocks, connect the beacon node to mev-boost; leave proposals.builder on either way",
+        ),
+        RelayState::Failing(problem) => (
+            Grade::Warning,
+            format!("relay failing, so blocks earn no MEV: {problem}"),
+            "check that mev-boost runs beside the beacon node and reaches its relays",
+        ),
+        RelayState::Unknown => (
+            Grade::Skipped,
+            "its answer does not tell whether a relay works".to_owned(),
+            "`capstan status` shows the relay's state once a registration or a builder's block has shown it",
+        ),
+    };
+    grade.of("beacon relay", format!("{name}: {detail}"), advice)
 }
 
 /// Forks and clock, which compare the nodes.
@@ -160,6 +178,14 @@ fn clock(offsets: &[ClockOffset]) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_a_relay_that_is_known_to_work_is_ok_and_none_fails_the_node() {
+        let all =
+            [RelayState::Working, RelayState::Unknown, RelayState::None, RelayState::Failing("502".into())];
+        let grades = all.map(|state| relay(&"a", &state).grade);
+        assert_eq!(grades, [Grade::Ok, Grade::Skipped, Grade::Warning, Grade::Warning]);
+    }
 
     #[test]
     fn the_clock_is_graded_as_the_node_does() {

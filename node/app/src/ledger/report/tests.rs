@@ -159,3 +159,31 @@ fn the_json_has_the_record_and_what_is_said_of_it() {
     assert_eq!(duty["advice"], FailureReason::NotDecided.advice());
     assert_eq!(duty["heard"]["prepares"]["2"], 853_000);
 }
+
+#[test]
+fn a_wrong_block_names_its_leader_and_whom_it_pays() {
+    let (owner, stranger) = (types::Address::repeat_byte(0xaa), types::Address::repeat_byte(0xbb));
+    let faults = [(1, Flaw::Parent, false), (2, Flaw::FeeRecipient, false), (3, Flaw::Unpaid, true)].map(
+        |(leader, flaw, was_signed)| BlockFault {
+            leader: OperatorId(leader),
+            flaw,
+            was_signed,
+            fee_recipient: Some(stranger),
+        },
+    );
+    let block = journal::BlockRecord { faults: faults.into(), owed_to: vec![owner], ..Default::default() };
+    let text =
+        told(vec![DutyRecord { role: DutyRole::Proposer, block: Some(Box::new(block)), ..submitted(7) }]);
+    let wrong = format!(
+        "  who was wrong
+    operator 1: its block does not build on the head of the chain; the committee did not sign it
+    operator 2: its block pays {stranger:#x}, not the owner's fee recipient {owner:#x}; the committee did not sign it
+    operator 3: its block gave its fees to {stranger:#x}, and has no payment to the owner's fee recipient {owner:#x}; the committee signed it
+"
+    );
+    for words in
+        [&wrong, "Ask operator 1 to check", "This node proposed the wrong block", "Ask operator 3 to check"]
+    {
+        assert!(text.contains(words), "{text}");
+    }
+}

@@ -63,6 +63,32 @@ fn a_reload_changes_all_or_nothing() {
     assert_eq!(command(&place, &["drain"]).code, 1);
 }
 
+#[test]
+fn a_dead_relay_is_a_note_and_a_metric_also_after_a_reload() {
+    let (first, second) = (node::start_with_dead_relay(), node::start_with_dead_relay());
+    let place = place_with(&first, nowhere());
+    let mut node = Node::start(&place);
+    node.until("listening for P2P connections");
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    for url in [&first, &second] {
+        place.write("capstan.toml", &config.replace(&first, url), 0o600);
+        assert_eq!(command(&place, &["reload"]).code, 0);
+        let series = format!("capstan_beacon_node_relay{{node=\"{url}\",state=\"failing\"}} 1\n");
+        let began = std::time::Instant::now();
+        while !node.get("/metrics").contains(&series) {
+            assert!(began.elapsed() < PATIENCE, "{}", node.status());
+            std::thread::sleep(std::time::Duration::from_millis(100));
+        }
+        let status = node.status();
+        let beacon = &status["beacon"]["nodes"][0];
+        assert!(beacon["relay"] == "failing" && beacon["not_ready_because"].is_null(), "{status}");
+        assert!(beacon["relay_problem"].to_string().contains("no successful relay response"), "{status}");
+        assert!(status["notes"].to_string().contains("relay failing"), "{status}");
+        assert!(!status["not_ready_because"].to_string().contains("relay"), "{status}");
+        assert!(command(&place, &["status"]).stdout.contains(&format!("{url}: ready, relay FAILING\n")));
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_reload_adds_a_webhook_and_moves_it_without_repeating_an_event() {
     let (sender, received) = mpsc::sync_channel(16);
