@@ -90,10 +90,27 @@ groups:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks a fork and is left out"
           description: "Upgrade it, or take it out of beacon.urls: from the fork on it is no spare."
 
+      - alert: CapstanRelayFailing
+        expr: capstan_beacon_node_relay{state="failing"} == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The relay of the beacon node {{ $labels.node }} of {{ $labels.instance }} is failing: its blocks earn no MEV"
+          description: "Check that mev-boost runs and reaches its relays. `capstan status` has the beacon node's answer."
+
+      - alert: CapstanFeeRecipientsRefused
+        expr: capstan_beacon_node_fee_recipients_refused > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} does not take the fee recipients"
+          description: "Its blocks may pay another address than the owner's. `capstan status` has its answer: check it and any proxy in front of it."
+
+      # Registrations and preferences are sent again, and have alerts of their own.
       - alert: CapstanDutiesFail
         expr: >-
-          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed"}[15m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed"}[15m])) > 0.05
+          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", role!~"validator_registration|proposer_preferences"}[15m]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", role!~"validator_registration|proposer_preferences"}[15m])) > 0.05
         for: 5m
         labels: { severity: page }
         annotations:
@@ -203,8 +220,45 @@ groups:
         expr: increase(capstan_blocks_with_other_fee_recipient[1h]) > 0
         labels: { severity: page }
         annotations:
-          summary: "A block of {{ $labels.instance }} paid its fees to another address than the owner's"
+          summary: "A beacon node of {{ $labels.instance }} built a block for another address than the owner's"
           description: "The beacon node ignores the fee recipients that it is told: check its fee recipient settings."
+
+      # In the next three a counter appears with its first count, which `increase` does not see; `unless ... offset` does.
+      - alert: CapstanOwnerNotPaid
+        expr: >-
+          max by (instance, job, leader, flaw) (
+            max_over_time(capstan_recent_wrong_blocks{signed="true", flaw!="parent"}[1h])
+            or increase(capstan_wrong_blocks_total{flaw="unpaid"}[1h]) > 0
+            or capstan_wrong_blocks_total{flaw="unpaid"} unless last_over_time(capstan_wrong_blocks_total[1d] offset 1h)
+          )
+        labels: { severity: page }
+        annotations:
+          summary: "A committee of {{ $labels.instance }} signed a block of operator {{ $labels.leader }} that does not pay the owner"
+          description: "Tell that operator before it leads again, and the owner. `capstan events --type proposal.wrong` has the slot and the addresses."
+
+      - alert: CapstanWrongBlock
+        expr: >-
+          max by (instance, job, leader, flaw) (
+            max_over_time(capstan_recent_wrong_blocks[1d])
+            or increase(capstan_wrong_blocks_total[1d]) > 0
+            or capstan_wrong_blocks_total unless last_over_time(capstan_wrong_blocks_total[1d] offset 1d)
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: "Operator {{ $labels.leader }} proposed a wrong block to a committee of {{ $labels.instance }}: {{ $labels.flaw }}"
+          description: "Ask that operator to check its beacon nodes and relays. `capstan events --type proposal.wrong` has the slot, and `capstan duty SLOT` the details."
+
+      - alert: CapstanPreferencesFail
+        expr: >-
+          max by (instance, job, reason) (
+            increase(capstan_duties_ended_total{role="proposer_preferences", outcome="failed", reason!~"node_stopped|committee_left"}[1h]) > 0
+            or capstan_duties_ended_total{role="proposer_preferences", outcome="failed", reason!~"node_stopped|committee_left"}
+            unless last_over_time(capstan_duties_ended_total{role="proposer_preferences", outcome="failed"}[1d] offset 1h)
+          )
+        labels: { severity: ticket }
+        annotations:
+          summary: "Proposer preferences failed at {{ $labels.instance }}: {{ $labels.reason }}"
+          description: "Without them a block has no bids, and may pay another address. `capstan duties --failed --role proposer_preferences` says what to do."
 
       - alert: CapstanRegistrationsDiffer
         expr: increase(capstan_registrations_differ[1d]) > 0

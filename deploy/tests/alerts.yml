@@ -31,6 +31,10 @@ tests:
       - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="one"}', values: '0x60' }
       - { series: 'capstan_beacon_node_wrong_date{job="capstan", instance="a", node="one"}', values: '0x60' }
       - { series: 'capstan_beacon_node_left_out{job="capstan", instance="a", node="one"}', values: '0x60' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="one", state="working"}', values: '1x60' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="one", state="failing"}', values: '0x60' }
+      - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="one"}', values: '0x60' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="proposer_preferences", outcome="submitted", reason=""}', values: '0+1x60' }
       - { series: 'capstan_observer{job="capstan", instance="o"}', values: '1x60' }
       - { series: 'capstan_shares_ready{job="capstan", instance="o"}', values: '0x60' }
       - { series: 'capstan_validators_mine{job="capstan", instance="o"}', values: '10x60' }
@@ -131,6 +135,82 @@ tests:
           - { labels: '{alertname="CapstanBeaconNodeOptimistic", node="one"}', value: 1 }
           - { labels: '{alertname="CapstanBeaconNodeWrongDate", node="two"}', value: 1 }
           - { labels: '{alertname="CapstanBeaconNodeLeftOut", node="three"}', value: 1 }
+
+  - name: a relay's outage is a ticket, and pages nobody as failed duties
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted", reason=""}', values: '0+50x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="validator_registration", outcome="failed", reason="submission_refused"}', values: '0+5x40' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="dead", state="failing"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="hiccup", state="failing"}', values: '0x30 1x9' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="without", state="none"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="gloas", state="unknown"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="denied"}', values: '1x40' }
+      - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="hiccup"}', values: '0x36 1x3' }
+    promql_expr_test:
+      - expr: 'count by (alertname, node, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanRelayFailing", node="dead", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanFeeRecipientsRefused", node="denied", severity="ticket"}', value: 1 }
+
+  - name: registrations that go through hide no failed attestations
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted", reason=""}', values: '0+90x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="not_decided"}', values: '0+5x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="validator_registration", outcome="submitted", reason=""}', values: '0+10x40' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="CapstanDutiesFail"}', value: 1 }
+
+  - name: failed preferences are a ticket from the first one on, also where they are a large part of the duties
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="first", role="proposer_preferences", outcome="failed", reason="pre_signatures_disagree"}', values: '_x100 1' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="small", role="attester", outcome="submitted", reason=""}', values: '0+1x100' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="small", role="proposer_preferences", outcome="failed", reason="submission_refused"}', values: '1x89 2x10' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="long ago", role="proposer_preferences", outcome="failed", reason="pre_signatures_missing"}', values: '1x100' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="restarted", role="proposer_preferences", outcome="failed", reason="node_stopped"}', values: '_x100 1' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 100m
+        exp_samples:
+          - { labels: '{alertname="CapstanPreferencesFail", instance="first", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanPreferencesFail", instance="small", severity="ticket"}', value: 1 }
+
+  - name: the first wrong block names its leader, and pages only if the owner lost money
+    interval: 1m
+    input_series:
+      - { series: 'capstan_recent_wrong_blocks{job="capstan", instance="a", leader="1", flaw="fee_recipient", signed="false"}', values: '_x20 1x12 stale' }
+      - { series: 'capstan_wrong_blocks_total{job="capstan", instance="a", leader="1", flaw="fee_recipient"}', values: '_x20 1x1500' }
+      # After a restart only the records tell.
+      - { series: 'capstan_recent_wrong_blocks{job="capstan", instance="a", leader="2", flaw="fee_recipient", signed="true"}', values: '_x20 1x12 stale' }
+      - { series: 'capstan_recent_wrong_blocks{job="capstan", instance="a", leader="3", flaw="parent", signed="true"}', values: '_x20 1x12 stale' }
+      # The block is older than the records that are read. The scrape of minute 40 fails, which makes no new fault an hour later.
+      - { series: 'capstan_wrong_blocks_total{job="capstan", instance="a", leader="4", flaw="unpaid"}', values: '_x20 1x19 stale 1x78 2x1500' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS)', eval_time: 19m, exp_samples: [] }
+      - expr: 'count by (alertname, leader, flaw, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CapstanWrongBlock", leader="1", flaw="fee_recipient", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanWrongBlock", leader="2", flaw="fee_recipient", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanWrongBlock", leader="3", flaw="parent", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanWrongBlock", leader="4", flaw="unpaid", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanOwnerNotPaid", leader="2", flaw="fee_recipient", severity="page"}', value: 1 }
+          - { labels: '{alertname="CapstanOwnerNotPaid", leader="4", flaw="unpaid", severity="page"}', value: 1 }
+      - expr: 'count by (alertname) (ALERTS)'
+        eval_time: 100m
+        exp_samples:
+          - { labels: '{alertname="CapstanWrongBlock"}', value: 4 }
+      - expr: 'count by (leader) (ALERTS{alertname="CapstanOwnerNotPaid"})'
+        eval_time: 120m
+        exp_samples:
+          - { labels: '{leader="4"}', value: 1 }
+      - { expr: 'count(ALERTS)', eval_time: 1570m, exp_samples: [] }
 
   - name: an observer's alerts fire
     interval: 1m
