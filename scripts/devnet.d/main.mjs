@@ -6,6 +6,7 @@ import { Layout, OPERATORS } from "./lib/layout.mjs";
 import { installPackages } from "./lib/packages.mjs";
 import { Processes, endAll } from "./lib/processes.mjs";
 import { loadState } from "./lib/state.mjs";
+import { SHORTEST_SLOT_SECONDS } from "./network/machine.mjs";
 /** @import { ParseArgsConfig } from "node:util" */
 
 // the beacon node's libraries read their preset when they load
@@ -28,7 +29,8 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
 
 Ctrl-C during up or check stops everything that the command started; a network that was already running is left alone.
 
-options: --dir DIR (default .devnet), --base-port N (default 19600), --seconds-per-slot N (default 3),
+options: --dir DIR (default .devnet), --base-port N (default 19600),
+         --seconds-per-slot N (default: 3 to 12, by a measurement of the machine; 3 in most scenarios),
          --binary FILE (use this capstan instead of building), --until-finalized N (epoch at which up returns, default 2)
 `;
 
@@ -36,7 +38,7 @@ options: --dir DIR (default .devnet), --base-port N (default 19600), --seconds-p
 const OPTIONS = {
   dir: { type: "string" },
   "base-port": { type: "string", default: "19600" },
-  "seconds-per-slot": { type: "string", default: "3" },
+  "seconds-per-slot": { type: "string" },
   "until-finalized": { type: "string" },
   binary: { type: "string" },
   short: { type: "boolean", default: false },
@@ -75,6 +77,14 @@ function operatorOf(text) {
   return operator;
 }
 
+/** @param {Options} options */
+function askedSlotSeconds({ "seconds-per-slot": text }) {
+  if (text === undefined) return undefined;
+  const seconds = whole(text, "--seconds-per-slot");
+  if (seconds === 0) throw new UsageError("--seconds-per-slot must be at least 1");
+  return seconds;
+}
+
 /** A check needs no more than a chain that finalizes. */
 const UNTIL_FINALIZED = "2";
 
@@ -84,7 +94,7 @@ const UNTIL_FINALIZED = "2";
  */
 function upOptions(options) {
   return {
-    secondsPerSlot: whole(options["seconds-per-slot"], "--seconds-per-slot"),
+    secondsPerSlot: askedSlotSeconds(options),
     binary: options.binary,
     untilFinalized: whole(options["until-finalized"] ?? UNTIL_FINALIZED, "--until-finalized"),
   };
@@ -156,7 +166,8 @@ async function checkScenarios(options, named) {
   if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
   const layout = newLayout(options);
   endOnInterrupt(new Processes(layout));
-  const secondsPerSlot = whole(options["seconds-per-slot"], "--seconds-per-slot");
+  // Not measured: the scenarios have deadlines in seconds.
+  const secondsPerSlot = askedSlotSeconds(options) ?? SHORTEST_SLOT_SECONDS;
   process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults });
 }
 

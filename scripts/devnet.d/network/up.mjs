@@ -5,6 +5,7 @@ import { firstSlotOf } from "../lib/beacon-api.mjs";
 import { endOnInterrupt } from "../lib/interrupt.mjs";
 import { Processes, endAll } from "../lib/processes.mjs";
 import { buildProgram } from "../lib/programs.mjs";
+import { slotSeconds } from "./machine.mjs";
 import { Network } from "./network.mjs";
 import { snapshot, watch } from "./table.mjs";
 /** @import { Layout } from "../lib/layout.mjs" */
@@ -42,14 +43,15 @@ export function clearFolder(layout, processes) {
 
 /**
  * @param {Layout} layout
- * @param {{ secondsPerSlot: number, binary?: string, untilFinalized: number }} input
+ * @param {{ secondsPerSlot?: number, binary?: string, untilFinalized: number }} input
  */
-export async function up(layout, { secondsPerSlot, binary, untilFinalized }) {
+export async function up(layout, { secondsPerSlot: asked, binary, untilFinalized }) {
   const step = stepPrinter();
   const processes = new Processes(layout);
   clearFolder(layout, processes);
   endOnInterrupt(processes);
   const program = await buildProgram("capstan", { given: binary, step });
+  const secondsPerSlot = await slotSeconds(asked, step);
   const net = new Network({ layout, program });
   try {
     await net.start({ secondsPerSlot, step });
