@@ -3,7 +3,7 @@ import { keyOf } from "../lib/keys.mjs";
 import { countBy, valueAt } from "../lib/maps.mjs";
 import { inWindow, slotsOf } from "../lib/window.mjs";
 import { without } from "./ledgers.mjs";
-/** @import { Attestation, Blocks, DutyRow, SlotDuty, Window } from "../lib/types.mjs" */
+/** @import { Attestation, BlockBody, Blocks, DutyRow, SlotDuty, Window } from "../lib/types.mjs" */
 /** @import { Published } from "../network/evidence/published.mjs" */
 
 /** How far finality may be behind the running epoch at its end. */
@@ -158,14 +158,22 @@ export function judgeExit({ requested, looks }) {
 }
 
 /**
+ * Whom a block pays. From Gloas on its bid says so; that of a payload which the beacon node built names the payload's fee recipient.
+ * @param {BlockBody} body
+ */
+export const paidBy = (body) => (body.execution_payload ?? body.signed_execution_payload_bid?.message)?.fee_recipient.toLowerCase();
+
+/**
  * Blocks pay the owner of the proposer's cluster, unless the owner set another recipient.
  * @param {object} input
  * @param {Window} input.window
  * @param {Blocks} input.blocks
  * @param {(validator: number) => string} input.recipientOf lower case address
+ * @param {(proposer: number) => boolean} [input.isCounted]
  */
-export function accountRecipients({ window, blocks, recipientOf }) {
-  const due = blocksIn(window, blocks).map(({ slot, message }) => ({ slot, proposer: Number(message.proposer_index), paid: message.body.execution_payload?.fee_recipient.toLowerCase() }));
+export function accountRecipients({ window, blocks, recipientOf, isCounted = () => true }) {
+  const all = blocksIn(window, blocks).map(({ slot, message }) => ({ slot, proposer: Number(message.proposer_index), paid: paidBy(message.body) }));
+  const due = all.filter(({ proposer }) => isCounted(proposer));
   const wrong = due.filter(({ proposer, paid }) => paid !== recipientOf(proposer));
   return { due: due.length, right: due.length - wrong.length, wrong };
 }

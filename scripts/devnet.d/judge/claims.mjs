@@ -88,10 +88,11 @@ export function noteRefusals(net) {
  * @param {Network} net
  * @param {Window} window
  * @param {(validator: number) => string} recipientOf
+ * @param {(proposer: number) => boolean} [isCounted] where a helper proposes too
  */
-export function claimRecipients(net, window, recipientOf) {
-  const { due, right, wrong } = accountRecipients({ window, blocks: net.evidence.blocks, recipientOf });
-  net.report.check("every block pays the owner of its proposer", due > 0 && wrong.length === 0, `${right} of ${due}${examples(wrong, ({ slot, proposer, paid }) => `${slot}/${proposer} pays ${paid}`)}`);
+export function claimRecipients(net, window, recipientOf, isCounted) {
+  const { due, right, wrong } = accountRecipients({ window, blocks: net.evidence.blocks, recipientOf, isCounted });
+  net.report.check("every block pays the owner of its proposer", due > 0 && wrong.length === 0, `${span(window)}: ${right} of ${due}${examples(wrong, ({ slot, proposer, paid }) => `${slot}/${proposer} pays ${paid}`)}`);
 }
 
 /**

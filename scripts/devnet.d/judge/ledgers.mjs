@@ -143,3 +143,16 @@ export function summarize(rows) {
   const counts = countBy(rows, ({ role, outcome, reason, room }) => (reason ? `${role} ${outcome} ${reason} (${room})` : `${role} ${outcome}`));
   return [...counts].sort(([a], [b]) => (a < b ? -1 : 1));
 }
+
+/** A smaller share of the duties than this may fail. */
+export const FAILING = 0.01;
+
+/**
+ * Duties of every kind that did not end well. One that still runs counts among them, so the rows must be of slots that are over.
+ * @param {DutyRow[]} rows
+ */
+export function judgeFailures(rows) {
+  const due = rows.filter(({ outcome }) => outcome !== "not_selected");
+  const failed = due.filter(({ outcome }) => outcome !== "submitted");
+  return { due: due.length, failed, isGood: failed.length < FAILING * due.length };
+}

@@ -122,6 +122,12 @@
  * @property {Record<string, Times | undefined>} [heard] by step
  * @property {{ slot: number, head: boolean | null } | null} [included]
  * @property {string[]} [warnings]
+ * @property {{ faults?: BlockFault[] } | null} [block] of a proposal
+ */
+
+/**
+ * A wrong block that a leader proposed.
+ * @typedef {{ leader: number, flaw: string, was_signed: boolean, fee_recipient: string | null }} BlockFault
  */
 
 /**
@@ -200,7 +206,7 @@
  * @property {{ sync_committee_bits: string }} sync_aggregate
  * @property {{ fee_recipient: string, block_hash: string }} [execution_payload] before Gloas
  * @property {string[]} [blob_kzg_commitments] before Gloas
- * @property {{ message: { block_hash: string, parent_block_hash: string, blob_kzg_commitments: string[] } }} [signed_execution_payload_bid] from Gloas on
+ * @property {{ message: { fee_recipient: string, block_hash: string, parent_block_hash: string, blob_kzg_commitments: string[] } }} [signed_execution_payload_bid] from Gloas on
  * @property {{ data: { slot: string, payload_present: boolean }, aggregation_bits: string }[]} [payload_attestations] from Gloas on
  */
 

@@ -8,8 +8,8 @@ import { startScript } from "./setup/consensus.mjs";
 /** @import { ToldRegistration } from "./registrations.mjs" */
 
 /**
- * How it answers requests for a header. A bid of `wei` comes `millis` after the request.
- * @typedef {{ mode: "none" | "late" | "garbage" | "silent" } | { mode: "bid", millis: number, wei: string }} RelayMode
+ * How it answers requests for a header. A bid of `wei` comes `millis` after the request, for a payload that pays `recipient`.
+ * @typedef {{ mode: "none" | "late" | "garbage" | "silent" } | { mode: "bid", millis: number, wei: string, recipient: string }} RelayMode
  */
 
 /**

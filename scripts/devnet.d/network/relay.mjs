@@ -85,7 +85,7 @@ async function offerHeader(path, response) {
   const asked = { type: "header", micros: unixMicros(), slot: Number(slot), parent, public_key: publicKey, mode };
   if (mode === "silent") return journal.write(asked);
   if (now.mode === "bid") {
-    const [built] = await Promise.all([valueOrNew(payloads, asked.slot, async () => emptyPayload(await beacon(), asked.slot)), sleep(now.millis)]);
+    const [built] = await Promise.all([valueOrNew(payloads, asked.slot, async () => emptyPayload(await beacon(), asked.slot, now.recipient)), sleep(now.millis)]);
     answerInFulu(response, bids.offer(built, BigInt(now.wei)));
     return journal.write({ ...asked, answered_micros: unixMicros(), hash: prefixedHex(built.executionPayload.blockHash), wei: now.wei });
   }

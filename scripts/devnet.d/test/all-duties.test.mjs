@@ -134,6 +134,13 @@ test("a block that pays a stranger and one of the wrong fork are found", () => {
   assert.deepEqual([[...forks.counts], forks.wrong], [[["electra", 2], ["fulu", 1]], [3]]);
 });
 
+test("a helper's blocks can be left out, a bid of Gloas says whom a block pays, and a block that names nobody is wrong", () => {
+  const ofGloas = (proposer, bid) => ({ version: "gloas", message: { proposer_index: String(proposer), body: { signed_execution_payload_bid: bid && { message: { fee_recipient: bid } } } } });
+  const blocks = new Map([[1, block(9, { recipient: "0xab" })], [2, ofGloas(5, "0xAA")], [3, ofGloas(5, "0x00")], [4, ofGloas(5)]]);
+  const { due, wrong } = accountRecipients({ window: { from: 1, to: 4 }, blocks, recipientOf: () => "0xaa", isCounted: (proposer) => proposer !== 9 });
+  assert.deepEqual([due, wrong.map(({ slot }) => slot)], [3, [3, 4]]);
+});
+
 // --- the relay
 
 test("registrations with bad signatures, of strangers, with another recipient, or none at all are found", () => {

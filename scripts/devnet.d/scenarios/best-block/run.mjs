@@ -1,5 +1,5 @@
 // Of two beacon nodes one has a relay. While that is slow its better bids win all the same, and when it is dead no block is lost.
-import { claimBlocks, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { claimBlocks, claimRecipients, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { earliest, summary } from "../../judge/latency.mjs";
 import { leaderOf } from "../../judge/leaders.mjs";
@@ -130,10 +130,11 @@ async function suffer(net, { name, alone, hangs }, window) {
 export async function runBestBlock(net) {
   const { layout, report } = net;
   report.section(`two beacon nodes, one with a slow relay, ${span(SLOW)}`);
+  const owner = recipientsOf(net)(BEST_BLOCK.clusters[0].first);
   for (const slot of slotsOf(SLOW)) {
     await net.reach(slot - 1);
     const { delay, wei } = BIDS[slot % BIDS.length];
-    await setRelayMode(layout, { mode: "bid", millis: (delay * net.slotMillis) / PUBLIC_SLOT_MILLIS, wei: String(wei) });
+    await setRelayMode(layout, { mode: "bid", millis: (delay * net.slotMillis) / PUBLIC_SLOT_MILLIS, wei: String(wei), recipient: owner });
   }
   await net.reach(SLOW.to, 0.8);
   claimBids(net);
@@ -148,6 +149,7 @@ export async function runBestBlock(net) {
   report.section("all along");
   await post(`${layout.beacons[0].url}/devnet/builder`, { hangs: false });
   await net.reach(all.to + SETTLING_SLOTS);
+  claimRecipients(net, all, recipientsOf(net));
   claimVotes(net, all);
   await net.readLedgers(all);
   noteLedgers(net, all);

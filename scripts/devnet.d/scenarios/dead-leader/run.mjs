@@ -1,6 +1,6 @@
 // One operator of four is killed. Once it counts as silent its slots are hardly slower than the others, and when it is back it leads again.
 // The negative control does without `consensus.skip_silent_leaders`.
-import { claimBlocks, claimSync, claimVotes } from "../../judge/claims.mjs";
+import { claimBlocks, claimRecipients, claimSync, claimVotes, recipientsOf } from "../../judge/claims.mjs";
 import { INTERVALS, SILENT_SLOTS, noteTimesWithout, shownTimes, timesWithout } from "../../judge/leaders.mjs";
 import { claimSelected, noteLedgers, selectedIn } from "../../judge/ledger-claims.mjs";
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
@@ -39,6 +39,7 @@ const CONTROL_SLOTS = 12;
 /** @param {Network} net */
 async function claimNoneLost(net) {
   claimBlocks(net, ALL, { share: 1, claim: "every slot has a block that an operator published" });
+  claimRecipients(net, ALL, recipientsOf(net));
   claimVotes(net, ALL, { share: 1, claim: "every attestation is in a block" });
   claimSync(net, ALL, { share: 1, claim: "every sync message is in a block" });
   claimSelected(net, ALL, await selectedIn(net, ALL));

@@ -1,10 +1,10 @@
 // The main job: votes and sync messages of the clusters' validators, by the beacon node, the proxies and the ledgers.
 import { accountVotes, ratio, takenTooLate } from "../../judge/inclusion.mjs";
-import { assignedByRole, compareLedger } from "../../judge/ledgers.mjs";
+import { FAILING, assignedByRole, compareLedger, judgeFailures } from "../../judge/ledgers.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { OPERATORS, SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { countBy, valueAt } from "../../lib/maps.mjs";
-import { percent, span } from "../../lib/report.mjs";
+import { examples, inPercent, percent, span } from "../../lib/report.mjs";
 import { inWindow } from "../../lib/window.mjs";
 import { keysOf } from "../../network/evidence/published.mjs";
 /** @import { VoteAccount } from "../../judge/inclusion.mjs" */
@@ -16,7 +16,7 @@ const MIN_SETTLED_VOTES = 250;
 const MOST_SLOTS_DESCRIBED = 4;
 /** A beacon node that takes more of the votes too late says nothing about the operators. */
 const MOST_TAKEN_TOO_LATE = 0.25;
-/** The kinds of duty that this check judges; `check --all-duties` judges the others. */
+/** The kinds of duty that this check follows from the beacon node to the ledgers; `check --all-duties` follows the others. */
 const ROLES = new Set(["attester", "sync_committee"]);
 
 /**
@@ -153,6 +153,25 @@ export function checkMainJob(ctx, window) {
   });
   checkAnswers(ctx, window);
   checkLedgers(ctx, window);
+}
+
+/**
+ * Duties of every kind, in the slots of the window in which all operators ran.
+ * @param {Context} ctx
+ * @param {Window} window
+ */
+export async function checkFailures(ctx, window) {
+  const ledgers = [...(await ctx.readLedgers(window)).values()].map((rows) => rows.filter(({ slot }) => ctx.isComplete(slot)));
+  const judged = ledgers.map(judgeFailures);
+  const failed = judged.flatMap((each) => each.failed);
+  const reasons = countBy(failed, ({ role, outcome, reason }) => `${role} ${reason ?? outcome}`);
+  const slots = [...new Set(failed.map(({ slot }) => slot))].sort((a, b) => a - b);
+  ctx.report.check(
+    `while all four operators run, fewer than ${inPercent(FAILING)} of the duties fail at each`,
+    judged.every(({ isGood }) => isGood),
+    `${span(window)} of ${ctx.slotMillis / 1000} s: ${judged.map((each) => `${each.failed.length} of ${each.due}`).join(", ")}` +
+      `${examples([...reasons], ([reason, count]) => `[${count} ${reason}]`)}${examples(slots, (slot) => `slot ${slot}`)}`,
+  );
 }
 
 /**

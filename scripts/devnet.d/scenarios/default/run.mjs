@@ -6,8 +6,9 @@ import { Layout } from "../../lib/layout.mjs";
 import { Processes } from "../../lib/processes.mjs";
 import { Report, span } from "../../lib/report.mjs";
 import { loadState } from "../../lib/state.mjs";
+import { checkBlocks, checkBlocksWithOneDead } from "./blocks.mjs";
 import { Context } from "./context.mjs";
-import { checkFinality, checkInclusion, checkMainJob, nextEpochStart } from "./duties.mjs";
+import { checkFailures, checkFinality, checkInclusion, checkMainJob, nextEpochStart } from "./duties.mjs";
 import { checkLostDuties, checkSecondLoss, comeBack, loseOne, loseSecond } from "./faults.mjs";
 import { checkNegative } from "./negative.mjs";
 import { changeValidators, checkChange, checkRegistry } from "./registry.mjs";
@@ -30,6 +31,20 @@ const SHORT = { main: 24, one: 8, second: 4, speed: 40, deadline: 140, judged: [
 
 /** The slot in which operators are stopped is not measured; it is in progress when the others are counted. */
 const SPARE_SLOTS = 2;
+
+/** After so many slots a duty has ended, or is worth nothing. */
+const ENDING_SLOTS = 2;
+
+/**
+ * Blocks and failures since the check began.
+ * @param {Context} ctx
+ * @param {number} from
+ */
+async function checkAllAlong(ctx, from) {
+  const window = { from, to: ctx.slot - ENDING_SLOTS };
+  await ctx.report.attempt("the clusters' blocks", () => checkBlocks(ctx, window));
+  await ctx.report.attempt("the failed duties", () => checkFailures(ctx, window));
+}
 
 /**
  * Ledgers are read before an operator may lose them, up to the last slot that is over.
@@ -87,9 +102,11 @@ async function fullCheck(ctx, plan) {
   await keepLedgers(ctx, returned);
 
   if (one) checkInclusion(ctx, one, { claim: "one operator killed: still 98 % of the attestations in blocks", share: 0.98 });
+  if (one) checkBlocksWithOneDead(ctx, one);
   if (second) await ctx.report.attempt("the lost duties", () => checkLostDuties(ctx, second));
   if (back) checkInclusion(ctx, back, { claim: "both back: 98 % again within two epochs", share: 0.98 });
   checkMainJob(ctx, main);
+  await checkAllAlong(ctx, start + 1);
   await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
   await ctx.report.attempt("finality", () => checkFinality(ctx, 3));
   ctx.report.section("the validators that joined and left");
@@ -117,6 +134,7 @@ const liveStages = {
     await settle(ctx, { ...plan, speed: SHORT.speed }, main.to);
     await keepLedgers(ctx, main.from);
     checkMainJob(ctx, main);
+    await checkAllAlong(ctx, main.from);
     await ctx.report.attempt("the balance of the ledgers", () => claimBalances(ctx));
     await ctx.report.attempt("finality", () => checkFinality(ctx, 1));
     checkSlashable(ctx, main);

@@ -1,7 +1,7 @@
 // The chain that lives on Capstan alone goes from Fulu to Gloas, first by the rules of Alan and then by those of Boole. Then an operator dies, and
 // then the payload of a block does not come.
 import { PTC_SIZE } from "@lodestar/params";
-import { claimBlocks, claimFinality, claimSync, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+import { claimBlocks, claimFinality, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { claimSelected, selectedIn, noteLedgers } from "../../judge/ledger-claims.mjs";
 import { claimBalances } from "../../judge/totals.mjs";
@@ -98,5 +98,8 @@ export async function runGloas(net) {
   const { missing } = accountPayloads({ window: { from: slot, to: slot }, blocks: net.evidence.blocks });
   report.check("the block stands without its payload", net.evidence.blocks.has(slot) && missing.length === 1, `slot ${slot}`);
   claimPayloads(net, after, { ...WITH_ONE_DEAD, statuses: 0.98 }, "after a payload that did not come: ");
+
+  report.section("all along");
+  claimRecipients(net, { from: 1, to: after.to }, recipientsOf(net));
   noteRefusals(net);
 }

@@ -1,0 +1,37 @@
+// The clusters' blocks, judged by the chain.
+import { claimBlocks, claimRecipients, recipientsOf } from "../../judge/claims.mjs";
+import { CHANGING_OWNER, VALIDATORS } from "../../lib/layout.mjs";
+import { span } from "../../lib/report.mjs";
+import { slotsOf } from "../../lib/window.mjs";
+/** @import { Window } from "../../lib/types.mjs" */
+/** @import { Context } from "./context.mjs" */
+
+/**
+ * Whether the proposer of a slot is in a cluster; one that has just joined may not sign yet.
+ * @param {Context} ctx
+ * @param {number} slot
+ */
+const isOurs = (ctx, slot) => ctx.members(slot, slot).has(ctx.evidence.proposerOf(slot) ?? Number.NaN);
+
+/**
+ * No block is missing in the slots of the window in which all operators ran, and since genesis none pays a stranger.
+ * @param {Context} ctx
+ * @param {Window} window
+ */
+export function checkBlocks(ctx, window) {
+  claimBlocks(ctx, window, { share: 1, claim: "while all four operators run, every block of the clusters is in the chain", isCounted: (_proposer, slot) => ctx.isComplete(slot) && isOurs(ctx, slot) });
+  const ownerOf = recipientsOf(ctx);
+  /** @param {number} validator */
+  const recipientOf = (validator) => ownerOf(validator === VALIDATORS.joiner ? CHANGING_OWNER.first : validator);
+  claimRecipients(ctx, { from: 1, to: window.to }, recipientOf, (proposer) => !ctx.helpers.has(proposer));
+}
+
+/**
+ * The window is short, so the lot may give the clusters none of its slots.
+ * @param {Context} ctx
+ * @param {Window} window
+ */
+export function checkBlocksWithOneDead(ctx, window) {
+  if (![...slotsOf(window)].some((slot) => isOurs(ctx, slot))) ctx.report.note(`one operator killed: blocks are not judged, the clusters had none in ${span(window)}`);
+  else claimBlocks(ctx, window, { share: 1, claim: "one operator killed: every block of the clusters is in the chain", isCounted: (_proposer, slot) => isOurs(ctx, slot) });
+}
