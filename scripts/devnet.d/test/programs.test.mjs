@@ -5,7 +5,7 @@ import { capture } from "../lib/command.mjs";
 import { givenCount, givenProgram } from "../lib/given.mjs";
 import { packageDir, repository } from "../lib/layout.mjs";
 import { clusterValidators, range } from "../lib/plans.mjs";
-import { judgePeer, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
+import { judgePeer, judgeRefusals, judgeScoreSince, readMetrics, verdictsIn } from "../scenarios/go-node/judge.mjs";
 import { planOf, readSettings } from "../scenarios/go-node/plan.mjs";
 import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
@@ -82,4 +82,17 @@ test("a peer has kept its score only if it was looked at before and since, and n
   assert.ok(isKept(looks(9, 2), looks(2, 3)));
   assert.ok(!isKept(looks(2), looks(1.9, 3)) && !isKept(looks(2), []) && !isKept([], looks(3)));
   assert.ok(!isKept(looks(2), [{ ...looks(3)[0], p4_invalid_message_deliveries: 1 }]));
+});
+
+test("a wrong block that was signed, not recorded or laid on another leader is found, and so is a false accusation", () => {
+  const fault = { leader: 4, flaw: "fee_recipient", was_signed: false, fee_recipient: "0x00" };
+  const row = (slot, faults, more) => ({ role: "proposer", slot, outcome: "submitted", round: 2, block: { faults }, ...more });
+  const judge = (...rows) => Object.values(judgeRefusals({ rows, struck: [7], leader: 4, stranger: "0x00" }));
+  assert.deepEqual(judge(row(7, [fault]), row(8, undefined, { round: 1 })), [[], [], []]);
+  assert.deepEqual(judge(row(7, [{ ...fault, was_signed: true }], { round: 1 })), [[7], [7], []]);
+  assert.deepEqual(judge(row(7, undefined)), [[7], [], []]);
+  assert.deepEqual(judge(row(7, [fault], { outcome: "failed" })), [[], [7], []]);
+  for (const other of [{ leader: 1 }, { flaw: "parent" }, { fee_recipient: "0xaa" }]) assert.deepEqual(judge(row(7, [{ ...fault, ...other }])), [[7], [], [7]]);
+  assert.deepEqual(judge(row(7, [fault]), row(11, [fault])), [[], [], [11]]);
+  assert.deepEqual(judge(row(7, [fault], { role: "attester" })), [[7], [7], []]);
 });

@@ -1,4 +1,5 @@
-// What the Go node says of its peers, in its log and its metrics: pure judgements.
+// What the Go node says of its peers, in its log and its metrics, and what Capstan says of its blocks: pure judgements.
+/** @import { BlockFault, DutyRow } from "../../lib/types.mjs" */
 
 /**
  * A line of its log; `M` is the message. The other fields are those of "peer scores".
@@ -61,4 +62,25 @@ export function judgePeer(lines, peer) {
 export function judgeScoreSince(before, since, peer) {
   const [earlier, later] = [judgePeer(before, peer), judgePeer(since, peer)];
   return { ...later, earlier: earlier.last, isKept: later.isGood && later.least >= earlier.last };
+}
+
+/**
+ * One ledger against the slots in which `leader` proposed a block that pays `stranger`: those whose record does not name it as refused, those
+ * that were not signed in round 2, and those with an accusation that nobody has earned.
+ * @param {{ rows: DutyRow[], struck: number[], leader: number, stranger: string }} input
+ */
+export function judgeRefusals({ rows, struck, leader, stranger }) {
+  const proposals = rows.filter(({ role }) => role === "proposer");
+  /**
+   * @param {number} slot
+   * @param {BlockFault} fault
+   */
+  const isEarned = (slot, fault) => struck.includes(slot) && fault.leader === leader && fault.flaw === "fee_recipient" && fault.fee_recipient?.toLowerCase() === stranger;
+  /** @param {(row: DutyRow) => boolean | undefined} isRight */
+  const lacking = (isRight) => struck.filter((slot) => !proposals.some((row) => row.slot === slot && isRight(row)));
+  return {
+    unnamed: lacking(({ slot, block }) => block?.faults?.some((fault) => isEarned(slot, fault) && !fault.was_signed)),
+    notInSecondRound: lacking(({ outcome, round }) => outcome === "submitted" && round === 2),
+    unearned: proposals.filter(({ slot, block }) => block?.faults?.some((fault) => !isEarned(slot, fault))).map(({ slot }) => slot),
+  };
 }

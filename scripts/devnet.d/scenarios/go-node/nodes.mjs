@@ -4,7 +4,7 @@ import path from "node:path";
 import { Tail } from "../../lib/tail.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { readMetrics } from "./judge.mjs";
-import { goProgram } from "./plan.mjs";
+import { goProgram, graffitiOf } from "./plan.mjs";
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { GoLine } from "./judge.mjs" */
@@ -50,7 +50,7 @@ export async function identitiesOf({ layout, capstan, plan }) {
 }
 
 /**
- * Only the network, addresses, files and the gas limit differ from the Go node's defaults.
+ * Only the network, addresses, files, the graffiti and the gas limit differ from the Go node's defaults.
  * @param {Network} net
  * @param {number} operator
  * @param {Identities} identities
@@ -83,6 +83,7 @@ export function writeConfiguration({ layout, plan, state: { contract } }, operat
     p2p: { HostAddress: HOST, TcpPort: tcp, UdpPort: udp, TrustedPeers: others.map(([other, { peer_id: id }]) => `/ip4/${HOST}/tcp/${layout.ports(other).tcp}/p2p/${id}`) },
     KeyStore: { PrivateKeyFile: files.key, PasswordFile: files.password },
     NetworkPrivateKey: readFileSync(files.networkKey, "utf8").trim(),
+    Graffiti: graffitiOf(operator),
     MetricsAPIPort: metricsPortOf(layout, operator),
     SSVAPIPort: api,
   };

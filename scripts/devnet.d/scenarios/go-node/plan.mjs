@@ -6,6 +6,8 @@ import { PUBLIC_FOLLOW_DISTANCE, PUBLIC_LIMITS, PUBLIC_TIMEOUTS } from "../../li
 
 export const CAPSTANS = [1, 2];
 export const GO_NODES = [3, 4];
+/** By it the beacon node tells the Go nodes apart. */
+export const graffitiOf = (/** @type {number} */ operator) => `go node ${operator}`;
 const OPERATORS = [...CAPSTANS, ...GO_NODES];
 
 /** The cluster has 37 % of the stake, so that the helper alone justifies nothing. */

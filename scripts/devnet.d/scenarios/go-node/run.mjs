@@ -1,6 +1,7 @@
 // Two Capstans and two Go nodes in one committee. Every quorum has both kinds, so what is in the chain is their common work.
-// The Go nodes set a gas limit, which the Capstans follow. At the end one of them dies, and the Capstans draw the other past its rounds.
-import { claimBlocks, claimSync, claimVotes, noteRefusals } from "../../judge/claims.mjs";
+// The Go nodes set a gas limit, which the Capstans follow. Then the blocks of one pay a stranger, and are refused. At the end it dies, and
+// the Capstans draw the other past its rounds.
+import { claimBlocks, claimRecipients, claimSync, claimVotes, noteRefusals, recipientsOf } from "../../judge/claims.mjs";
 import { claimRegistrations } from "../../judge/gas-limit.mjs";
 import { ratio } from "../../judge/inclusion.mjs";
 import { earliest } from "../../judge/latency.mjs";
@@ -8,7 +9,7 @@ import { SILENT_SLOTS, leaderOf, noteTimesWithout } from "../../judge/leaders.mj
 import { noteLedgers } from "../../judge/ledger-claims.mjs";
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
-import { request } from "../../lib/http.mjs";
+import { post, request } from "../../lib/http.mjs";
 import { needsIsolation } from "../../lib/isolation.mjs";
 import { GAS_LIMIT } from "../../lib/layout.mjs";
 import { valueAt } from "../../lib/maps.mjs";
@@ -20,9 +21,9 @@ import { startRelay } from "../../network/relay-process.mjs";
 import { startChain } from "../../network/setup/chain.mjs";
 import { startProxies } from "../../network/setup/consensus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
-import { judgePeer, judgeScoreSince, totalOf, verdictsIn } from "./judge.mjs";
+import { judgePeer, judgeRefusals, judgeScoreSince, totalOf, verdictsIn } from "./judge.mjs";
 import { identitiesOf, logOf, metricsOf, startGoNode, writeConfiguration } from "./nodes.mjs";
-import { CAPSTANS, GO_NODES, goProgram, readSettings } from "./plan.mjs";
+import { CAPSTANS, GO_NODES, goProgram, graffitiOf, readSettings } from "./plan.mjs";
 /** @import { Peer, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Sample } from "./judge.mjs" */
@@ -42,6 +43,12 @@ const LIVING = [...CAPSTANS, SURVIVOR];
 const SILENT_AT_LEAST = 16;
 /** The Go node logs its scores every five minutes. */
 const SCORE_SLOTS = 25;
+/** Its blocks pay a stranger for a while. A Capstan leads the round after its own. */
+const MISLED = GO_NODES[1];
+/** Before Gloas any other address could be that of a builder who pays the owner in a transaction. */
+const STRANGER = `0x${"00".repeat(20)}`;
+/** So many of its blocks are waited for, and for so many slots at most: it leads a block in one slot of eleven. */
+const WRONG_BLOCKS = { wanted: 2, slots: 128 };
 
 /** @param {number} operator */
 const nameOf = (operator) => `${GO_NODES.includes(operator) ? "Go node" : "Capstan"} ${operator}`;
@@ -115,8 +122,10 @@ function claimChain(net, window, operators) {
   /** @param {number | undefined} proposer */
   const isCounted = (proposer) => proposer !== undefined && ours.has(proposer);
   claimVotes(net, window);
-  if ([...slotsOf(window)].some((slot) => isCounted(evidence.proposerOf(slot)))) claimBlocks(net, window, { isCounted, claim: "98 % of the committee's proposals are in the chain" });
-  else report.note("proposals are not judged: the committee had none");
+  if ([...slotsOf(window)].some((slot) => isCounted(evidence.proposerOf(slot)))) {
+    claimBlocks(net, window, { isCounted, claim: "98 % of the committee's proposals are in the chain" });
+    claimRecipients(net, window, recipientsOf(net), isCounted);
+  } else report.note("proposals are not judged: the committee had none");
   if (readSettings().syncMembers > 0) claimSync(net, window);
   const due = evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && ours.has(validator)).length;
   for (const operator of operators) {
@@ -187,6 +196,53 @@ function noteProcessor({ plan, processes, report }, window, { before, after, mil
   const searched = GO_NODES.map((operator) => [after, before].map((metrics) => totalOf(valueAt(metrics, operator), "ssv_p2p_discovery_iterations_total"))).map(([end, start]) => Math.round((end - start) / slots));
   const isCalm = report.check("the Go nodes' discovery does not spin, so that their time is that of their work", searched.every((count) => count < CALM_DISCOVERY), `${searched.join(" and ")} records a slot`);
   if (isCalm) report.note(`processor time, Capstan to Go: ${(perSlot(CAPSTANS) / perSlot(GO_NODES)).toFixed(3)}`);
+}
+
+/**
+ * Has the blocks of one Go node pay a stranger, until it has led enough of them. Returns their slots, and all that passed.
+ * @param {Network} net
+ * @param {(proposer: number | undefined) => boolean} isOurs
+ */
+async function misdirect(net, isOurs) {
+  const route = `${net.layout.beaconUrl}/devnet/misdirect`;
+  await post(route, { graffiti: graffitiOf(MISLED), feeRecipient: STRANGER });
+  const window = { from: net.slot + 1, to: net.slot };
+  /** @type {number[]} */
+  const struck = [];
+  while (struck.length < WRONG_BLOCKS.wanted && window.to + 1 < window.from + WRONG_BLOCKS.slots) {
+    window.to += 1;
+    await net.reach(window.to);
+    if (leaderOf(net.plan, window.to) === MISLED && isOurs(net.evidence.proposerOf(window.to))) struck.push(window.to);
+  }
+  await post(route, {});
+  return { window, struck };
+}
+
+/**
+ * The other Go node takes such a block, so it is the two Capstans that leave it without a quorum.
+ * @param {Network} net
+ * @param {number} since the first slot in which the Capstans must have accused nobody else
+ */
+async function withWrongBlocks(net, since) {
+  const { layout, plan, report } = net;
+  const ours = new Set(clusterValidators(plan));
+  const isCounted = (/** @type {number | undefined} */ proposer) => proposer !== undefined && ours.has(proposer);
+  // Early in a slot that it leads, its request could be before or after the change.
+  await net.reach(net.slot, 0.5);
+  report.section(`the blocks of ${nameOf(MISLED)} pay ${STRANGER} from slot ${net.slot + 1} on`);
+  const { window, struck } = await misdirect(net, isCounted);
+  await net.reach(window.to + SETTLING_SLOTS);
+  report.check(`it leads round 1 of ${WRONG_BLOCKS.wanted} blocks`, struck.length === WRONG_BLOCKS.wanted, `${span(window)}: ${struck.length}${examples(struck)}`);
+  claimBlocks(net, window, { share: 1, isCounted, claim: "every block of the committee is in the chain" });
+  claimRecipients(net, window, recipientsOf(net), isCounted);
+  for (const [operator, rows] of await net.readLedgers({ from: since, to: window.to }, CAPSTANS)) {
+    const { unnamed, notInSecondRound, unearned } = judgeRefusals({ rows, struck, leader: MISLED, stranger: STRANGER });
+    const allBut = (/** @type {number[]} */ slots) => `${struck.length - slots.length} of ${struck.length}${examples(slots)}`;
+    report.check(`${nameOf(operator)} refuses them, and its records name the leader`, struck.length > 0 && unnamed.length === 0, allBut(unnamed));
+    report.check(`${nameOf(operator)} signs their slots' blocks in round 2`, struck.length > 0 && notInSecondRound.length === 0, allBut(notInSecondRound));
+    report.check(`${nameOf(operator)} finds fault with no other block`, unearned.length === 0, `${unearned.length} since slot ${since}${examples(unearned)}`);
+  }
+  for (const operator of GO_NODES) claimNoneRejected(net, operator, await metricsOf(layout, operator));
 }
 
 /**
@@ -263,5 +319,6 @@ export async function runGoNode(net) {
   noteRefusals(net);
   report.section("processor time");
   noteProcessor(net, window, measured);
+  await withWrongBlocks(net, window.from);
   await withOneDead(net, identities);
 }
