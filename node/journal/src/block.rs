@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use types::{Address, Root};
+use types::{Address, OperatorId, Root};
 
 /// An amount of wei, as a decimal number in a string.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -60,7 +60,48 @@ pub struct Offer {
     pub consensus_value_wei: Option<Wei>,
 }
 
-/// The block of a proposal. All fields except `offers` describe the block that the committee signed, and are null until then.
+/// What is wrong with a leader's block.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Flaw {
+    /// It does not build on the head of the chain, as this node's beacon nodes have it.
+    Parent,
+    /// It names another fee recipient than the owner's.
+    FeeRecipient,
+    /// It is on the chain, its fees went to another address, and it has no payment to the owner.
+    Unpaid,
+}
+
+impl Flaw {
+    /// Every flaw, for tables and tests.
+    pub const ALL: [Self; 3] = [Self::Parent, Self::FeeRecipient, Self::Unpaid];
+
+    /// The name used in records and metrics.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Parent => "parent",
+            Self::FeeRecipient => "fee_recipient",
+            Self::Unpaid => "unpaid",
+        }
+    }
+}
+
+/// A wrong block, and who proposed it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BlockFault {
+    /// The operator that proposed the block to the committee.
+    pub leader: OperatorId,
+    /// What is wrong with it.
+    pub flaw: Flaw,
+    /// Whether the committee decided on it all the same.
+    pub was_signed: bool,
+    /// The fee recipient that the block names, if any.
+    #[schemars(with = "Option<String>")]
+    pub fee_recipient: Option<Address>,
+}
+
+/// The block of a proposal. All fields except `offers` and `faults` describe the block that the committee signed, and are null until then.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BlockRecord {
@@ -77,6 +118,17 @@ pub struct BlockRecord {
     pub value_wei: Option<Wei>,
     /// The blocks that this node's beacon nodes built, best first; at most one per beacon node.
     pub offers: Vec<Offer>,
+    /// The operator that first proposed the block to the committee; absent if this node did not hear that proposal.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proposed_by: Option<OperatorId>,
+    /// Whom the block may pay: the owner's fee recipient first, then those that the owner set shortly before or after. Absent if that is
+    /// not known.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<String>")]
+    pub owed_to: Vec<Address>,
+    /// The wrong blocks that leaders proposed for this slot; at most one entry per leader and flaw. Absent if there were none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<BlockFault>,
 }
 
 impl BlockRecord {

@@ -14,7 +14,7 @@ mod log;
 mod record;
 mod steps;
 
-pub use block::{BlockRecord, Offer, Origin, Wei};
+pub use block::{BlockFault, BlockRecord, Flaw, Offer, Origin, Wei};
 pub use figures::Figures;
 pub use log::{Committer, DutyLog, EndListener, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};

@@ -17,6 +17,7 @@ pub(crate) mod inclusion_tracker;
 pub(crate) mod journal_writer;
 pub(crate) mod message_times;
 pub(crate) mod scope;
+mod wrong_blocks;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -71,6 +72,7 @@ struct Inner {
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
+    wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
     /// Slots and committees whose records changed after they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }

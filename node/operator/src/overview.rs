@@ -232,6 +232,12 @@ impl Overview {
         self.ledger.figures()
     }
 
+    /// Wrong blocks since the node started, by leader and flaw.
+    #[must_use]
+    pub fn wrong_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
+        self.ledger.wrong_blocks()
+    }
+
     /// The duties of one slot, from memory and, for older ones, from the journal.
     ///
     /// # Errors

@@ -221,6 +221,7 @@ fn proposal(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         origin: Some(origin),
         value_wei: wei(g),
         offers: vec![offer],
+        ..BlockRecord::default()
     };
     DutyRecord { block: Some(Box::new(block)), ..record(g, place, role) }
 }

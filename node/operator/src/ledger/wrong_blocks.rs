@@ -1,0 +1,38 @@
+//! The wrong blocks of leaders: in the duty's record, in the log, and counted.
+//!
+//! **Bound**: one count for each flaw and each operator that has led a proposal of ours.
+
+use journal::{BlockFault, Flaw};
+use types::OperatorId;
+
+use crate::ledger::Ledger;
+use crate::ledger::scope::Scope;
+
+impl Ledger {
+    /// Notes a fault of a proposal's block, once for each leader and flaw.
+    pub(crate) fn note_wrong_block(&self, scope: Scope, fault: BlockFault) {
+        let mut inner = self.lock();
+        let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
+        let Some(entry) = entries.find(|entry| scope.covers(&entry.record)) else { return };
+        let (validator, faults) =
+            (entry.record.validator_index, &mut entry.record.block.get_or_insert_default().faults);
+        if faults.iter().any(|known| (known.leader, known.flaw) == (fault.leader, fault.flaw)) {
+            return;
+        }
+        faults.push(fault);
+        inner.unwritten.insert((scope.slot, scope.committee));
+        let count = inner.wrong_blocks.entry((fault.leader, fault.flaw)).or_default();
+        *count = count.saturating_add(1);
+        drop(inner);
+        tracing::error!(
+            slot = %scope.slot, %validator, leader = %fault.leader, flaw = fault.flaw.name(), signed = fault.was_signed,
+            fee_recipient = %fault.fee_recipient.unwrap_or_default(),
+            "wrong block from a leader: ask that operator to check its beacon node and relays"
+        );
+    }
+
+    /// Wrong blocks since the node started, by leader and flaw.
+    pub(crate) fn wrong_blocks(&self) -> Vec<((OperatorId, Flaw), u64)> {
+        self.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
+    }
+}
