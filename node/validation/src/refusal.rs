@@ -147,7 +147,7 @@ refusals! {
         67 "as 52; but the randomness of an epoch's first slot passes while the epoch's duties are not known" boole "as 52, the same exception"
             gloas "the same; payload attester: it does not vote on the payload of the slot; proposer preferences: it does not propose in the slot; both pass while the duties are not known";
     EarlySlot, "message was sent before slot starts":
-        53 "received more than 50 ms before the slot" gloas "received more than 1.05 s before the slot",
+        53 "received more than 1.05 s before the slot",
         69 "as 53" gloas "as 53; proposer preferences: before the epoch that precedes the slot's";
     LateSlot, "current time is above duty's start +34(committee and aggregator) or +3(else) slots":
         54 "received more than 3.05 s after slot + 34 (committee, aggregator) or slot + 3 (proposer, sync committee contribution)"

@@ -44,8 +44,8 @@ pub struct SlotWindow {
 }
 
 impl ChainRules {
-    /// How far the clocks of two operators may be apart (`ssv message/validation/const.go`); from Gloas on earlier messages are
-    /// taken too, see [`Opening`].
+    /// What is added to the end of a message's window for clocks that differ (`ssv message/validation/const.go`). Its start is the
+    /// role's [`Opening`].
     pub const CLOCK_TOLERANCE_MILLIS: u64 = 50;
     /// How long a message may travel beyond its last useful slot.
     pub const LATE_MARGIN_MILLIS: u64 = 3_000;
@@ -176,7 +176,7 @@ mod tests {
         let start = chain.slot_start_millis(Slot(100));
         let window = |role| chain.window(Slot(100), &chain.role_rules(Slot(100), role).unwrap());
         let committee = window(RunnerRole::Committee);
-        assert_eq!(committee.earliest, start - ChainRules::CLOCK_TOLERANCE_MILLIS);
+        assert_eq!(committee.earliest, start - 1_050);
         assert_eq!(committee.latest, Some(start + 411_050));
         assert_eq!(window(RunnerRole::Proposer).latest, Some(start + 39_050));
         assert_eq!(window(RunnerRole::VoluntaryExit).latest, None);

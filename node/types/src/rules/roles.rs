@@ -3,7 +3,7 @@
 //! Source: `ssv-spec qbft/timeout.go`, `ssv message/validation/const.go`, `ssv protocol/v2/qbft/roundtimer`; for Gloas
 //! `SIPs sips/epbs_support.md`, `sips/qbft_round_timers_glamsterdam_non_proposer.md`.
 
-use super::{ChainRules, NetworkRules, SlotForks};
+use super::{NetworkRules, SlotForks};
 use crate::ids::Round;
 use crate::message::PartialSignatureType;
 use crate::role::RunnerRole;
@@ -44,9 +44,9 @@ pub struct RoleRules {
 /// Slots a message may be late beyond its use, everywhere.
 const LATE_SLOT_ALLOWANCE: u64 = 2;
 
-/// What a message may be early by, before Gloas and from Gloas on (`ssv message/validation/const.go`).
-const EARLY_MILLIS: u64 = ChainRules::CLOCK_TOLERANCE_MILLIS;
-const EARLY_MILLIS_GLOAS: u64 = 1_050;
+/// What a message may be early by (`ssv message/validation/const.go`, from 2.5.0 on). Partial signatures are sent once, as the slot begins
+/// by their sender's clock.
+const EARLY_MILLIS: u64 = 1_050;
 
 impl NetworkRules {
     /// The rules of a role, or `None` where the forks do not have it.
@@ -86,10 +86,10 @@ impl NetworkRules {
             ),
             RunnerRole::Other(_) => return None,
         };
-        let opening = match (role, forks.beacon.is_gloas()) {
-            (RunnerRole::ProposerPreferences, _) => Opening::EpochBefore,
-            (_, true) => Opening::BeforeSlot(EARLY_MILLIS_GLOAS),
-            (_, false) => Opening::BeforeSlot(EARLY_MILLIS),
+        let opening = if role == RunnerRole::ProposerPreferences {
+            Opening::EpochBefore
+        } else {
+            Opening::BeforeSlot(EARLY_MILLIS)
         };
         Some(RoleRules { round_base, max_round, opening, ttl_slots, partial_types })
     }

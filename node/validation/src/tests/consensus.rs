@@ -208,8 +208,8 @@ fn rules_53_and_54_slot_window() {
             let draft = world.consensus(role, SLOT, QbftMessageType::Prepare);
             world.refusal(&draft.with(|d| d.received_at = millis))
         };
-        assert_eq!(at(start - 51), Some(Refusal::EarlySlot), "{role}");
-        assert_eq!(at(start - 50), None, "{role}");
+        assert_eq!(at(start - 1_051), Some(Refusal::EarlySlot), "{role}");
+        assert_eq!(at(start - 1_050), None, "{role}");
         assert_eq!(at(start + life), None, "{role}");
         assert_eq!(at(start + life + 1), Some(Refusal::LateSlot), "{role}");
     }

@@ -110,8 +110,8 @@ fn rules_69_and_70_slot_window() {
     let world = World::new();
     let at = |millis| world.refusal(&post(&world).with(|d| d.received_at = millis));
     let start = world.start(SLOT);
-    assert_eq!(at(start - 51), Some(Refusal::EarlySlot));
-    assert_eq!(at(start - 50), None);
+    assert_eq!(at(start - 1_051), Some(Refusal::EarlySlot));
+    assert_eq!(at(start - 1_050), None);
     assert_eq!(at(start + 411_050), None);
     assert_eq!(at(start + 411_051), Some(Refusal::LateSlot));
     // A registration is never late.

@@ -278,8 +278,8 @@ pub(super) const CASES: &[Case] = &[
         53,
         Refusal::EarlySlot,
         BOTH,
-        |w, s| prepare(w, s).received_at(w.start(s) - 50),
-        |w, s| prepare(w, s).received_at(w.start(s) - 51),
+        |w, s| prepare(w, s).received_at(w.start(s) - 1_050),
+        |w, s| prepare(w, s).received_at(w.start(s) - 1_051),
     ),
     ignored(
         54,

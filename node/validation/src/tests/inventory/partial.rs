@@ -134,8 +134,8 @@ pub(super) const CASES: &[Case] = &[
         69,
         Refusal::EarlySlot,
         BOTH,
-        |w, s| post(w, s).received_at(w.start(s) - 50),
-        |w, s| post(w, s).received_at(w.start(s) - 51),
+        |w, s| post(w, s).received_at(w.start(s) - 1_050),
+        |w, s| post(w, s).received_at(w.start(s) - 1_051),
     ),
     ignored(
         70,
