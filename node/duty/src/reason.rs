@@ -307,7 +307,7 @@ impl FailureReason {
                 "Check that your beacon node is running, synced, reachable and fast enough. Add a fallback to beacon.urls for when it fails."
             }
             Self::OwnValueRefused => {
-                "A new or restored share signs no block until slashing protection allows it: wait, at most two epochs. Otherwise check your beacon node: it serves a stale or wrong view of the chain, or has switched forks. If the beacon node is right, `capstan status` shows whether the slashing protection watermarks are ahead of the chain."
+                "Check your beacon node: it serves a stale or wrong view of the chain, or has switched forks. If the beacon node is right, `capstan status` shows whether the slashing protection watermarks are ahead of the chain."
             }
             Self::NoProposal => {
                 "Check who led the rounds and which operators sent messages. If none did, this node is disconnected: check its peers and ports. Otherwise contact the missing operators."

@@ -48,6 +48,8 @@ pub enum Input {
         /// The round it was armed for.
         round: Round,
     },
+    /// This operator gives up the first round of a block and asks for the second, also if it has no block of its own yet.
+    Pass,
     /// The answer to [`Effect::Recombine`].
     Recombined {
         /// The stage of the tasks.

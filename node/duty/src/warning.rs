@@ -173,7 +173,7 @@ impl Warning {
                 "Check that chrony or systemd-timesyncd runs on this machine and at the beacon nodes."
             }
             Self::OtherFeeRecipient => {
-                "Check that the beacon node accepts the fee recipients that this node sends each epoch, and that its settings do not override them."
+                "Check that the beacon node accepts the fee recipients (from Gloas on, the proposer preferences) that this node sends, and that its settings do not override them."
             }
             Self::NotPublished => {
                 "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, its connection or theirs is too slow for the traffic. Also check its remote signer, if it has one, and its CPU."

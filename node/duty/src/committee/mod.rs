@@ -224,6 +224,7 @@ impl CommitteeRunner {
                 Ok(())
             }
             Input::Recombined { stage: Stage::Pre, .. }
+            | Input::Pass
             | Input::Fetched(_)
             | Input::Observed(_)
             | Input::Signed { .. }

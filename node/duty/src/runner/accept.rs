@@ -1,7 +1,9 @@
 //! The rules of a message before it goes to consensus or to partial signatures, and what consensus wants.
 
 use qbft::{ProcessingMessage, Value};
-use types::{MsgType, PartialSignatureType, QbftMessageType, RefusalCode, RunnerRole, SignedSsvMessage};
+use types::{
+    MsgType, PartialSignatureType, QbftMessageType, RefusalCode, Round, RunnerRole, SignedSsvMessage,
+};
 
 use super::{Runner, decided};
 use crate::bundle;
@@ -103,12 +105,31 @@ impl Runner {
             | RunnerRole::ProposerPreferences
             | RunnerRole::Other(_) => {}
         }
-        if self.asked && self.consensus.may_start() && self.shows_consensus(&message) {
-            let step = self.consensus.join(self.setup.value_check(&self.plan));
-            (self.fetching, self.stuck) = (true, None);
-            self.apply(step, out)?;
+        // A block needs the RANDAO reveal only where it is built.
+        let takes_part = self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer);
+        if takes_part && self.consensus.may_start() && self.shows_consensus(&message) {
+            self.join(out)?;
         }
         let step = self.consensus.on_message(message, self.is_running(), self.begun)?;
+        self.apply(step, out)
+    }
+
+    /// Takes part without an own value.
+    fn join(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        let step = self.consensus.join(self.setup.value_check(&self.plan));
+        (self.fetching, self.stuck) = (true, None);
+        self.apply(step, out)
+    }
+
+    /// To consensus this is a first round's timer that runs out early.
+    pub(super) fn pass(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        if self.plan.role() != RunnerRole::Proposer {
+            return Ok(());
+        }
+        if self.consensus.may_start() {
+            self.join(out)?;
+        }
+        let step = self.consensus.on_timeout(Round::FIRST);
         self.apply(step, out)
     }
 
@@ -175,7 +196,7 @@ impl Runner {
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
         let decision = decided::read(&self.plan, &self.setup, bytes)?;
         self.stuck = None;
-        self.lead_with_full_block(decision, decided.round, out);
+        self.sign_decided(decision, out);
         Ok(())
     }
 }

@@ -10,8 +10,8 @@
 //!
 //! * The duties of one validator are strict: a bundle is exactly what this operator expects (48, 49, 41), before consensus and
 //!   after it. A committee's duty takes the entries that it knows and ignores the rest.
-//! * The value of a proposal is the blinded block. The leader of the deciding round gives its own full block to the beacon
-//!   nodes if it is the one decided, everybody else the decided one.
+//! * The value of a proposal is the blinded block. An operator whose own block is the one decided gives it to the beacon
+//!   nodes in full, everybody else the decided one.
 //! * From Gloas on the value of a proposal is the block and the root of its payload. Where the own beacon node built the payload, its
 //!   envelope is signed beside the block, in one bundle: each of the two comes to its own quorum, and one must not cost the other. Everybody
 //!   submits the block; the envelope goes out where the payload is, and there the duty lasts until it is out.
@@ -27,6 +27,9 @@
 //! * Consensus does not wait for the own beacon node: an operator that is still asking, or has got nothing, takes part as soon as others are
 //!   at it. Its own value is for proposals of its own, when it comes. The reference hears nothing until then, so f + 1
 //!   slow beacon nodes cost the duty.
+//! * Consensus on a block does not wait for the RANDAO quorum either: those partial signatures are sent once.
+//! * Whoever has the full block publishes it. In the reference only the leader of the deciding round does, which lacks a block that was
+//!   prepared in the round before.
 //! * Selection proofs are matched to subcommittees by root. The reference pairs them by position, which names the wrong
 //!   subcommittee when two positions lie in one.
 //! * One validator's contributions go into consensus when all its proofs are whole, not with those that came first.
@@ -261,6 +264,7 @@ impl Runner {
                 let step = self.consensus.on_timeout(round);
                 self.apply(step, out)
             }
+            Input::Pass => self.pass(out),
             Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
             Input::Submitted { slots, result } => {

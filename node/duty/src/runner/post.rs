@@ -4,7 +4,7 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
     BeaconRole, Decode, Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode,
-    Round, RunnerRole, SignatureBytes,
+    RunnerRole, SignatureBytes,
 };
 
 use super::decided::Decision;
@@ -33,15 +33,9 @@ impl Runner {
         if decodes { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// The leader of the deciding round has the full block of a blinded one that was decided; it alone can be sure to publish it.
-    pub(super) fn lead_with_full_block(&mut self, decision: Decision, round: Round, out: &mut Vec<Effect>) {
-        let leads = self.setup.leader.leader(self.plan.slot(), round) == self.setup.committee.own();
-        self.own_block.take_if(|own| !leads || decision.block.as_ref() != Some(own.proposed()));
-        self.sign_decided(decision, out);
-    }
-
     /// Signs what belongs to the own duty. What others of the committee sign besides is collected, but not made here.
-    fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
+    pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
+        self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
         self.expect_decided(decision);
         let own = self.own_post_tasks();
         if !own.is_empty() {

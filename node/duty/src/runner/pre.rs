@@ -99,7 +99,7 @@ impl Runner {
             Plan::Proposal(duty) => {
                 let slot = duty.slot;
                 let proof = fresh.iter().find_map(|slot| self.proofs.get(slot)).copied();
-                if let (Some(randao_reveal), false) = (proof, self.fetching) {
+                if let (Some(randao_reveal), false) = (proof, self.asked) {
                     (self.fetching, self.asked) = (true, true);
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }

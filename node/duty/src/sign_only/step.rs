@@ -57,6 +57,7 @@ impl SignOnly {
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
+            | Input::Pass
             | Input::Foreseen(_)
             | Input::View(_)
             | Input::VotesSigned(_)

@@ -375,18 +375,50 @@ fn a_submission_that_fails_says_how() {
     }
 }
 
-/// The leader of the deciding round has the full block and gives it; the others give the blinded one. One block all the same.
+/// Here every beacon node that answers builds the same block. Who led the deciding round does not matter: the second round may decide
+/// the block of the first, which its own leader has only in blinded form.
 #[test]
-fn the_leader_submits_the_full_block() {
+fn whoever_has_the_full_block_submits_it() {
     for recipe in [&PROPOSAL, &OLD_PROPOSAL] {
-        let world = run(11, recipe, &[Conduct::Honest; 4], 1);
-        let mut full = 0;
-        for node in &world.nodes {
+        let blind = World::new(11, recipe, &[Conduct::Honest; 4]).leader(Round(2));
+        let mut conducts = [Conduct::Honest; 4];
+        conducts[blind] = Conduct::Blind;
+        for (place, node) in run(11, recipe, &conducts, 1).nodes.iter().enumerate() {
             let [Submission::Block { proposal, .. }] = node.objects.as_slice() else { panic!() };
-            full += usize::from(!proposal.is_blinded());
-            assert_eq!(proposal.fork(), BeaconFork::Capella);
+            assert_eq!((proposal.is_blinded(), proposal.fork()), (place == blind, BeaconFork::Capella));
         }
-        assert_eq!(full, 1);
+    }
+}
+
+/// Partial signatures are sent once. One operator is dead, and another has missed the RANDAO signatures of the rest.
+#[test]
+fn a_block_is_agreed_on_without_the_randao_quorum() {
+    for recipe in [&PROPOSAL, &OLD_PROPOSAL, &GLOAS_PROPOSAL] {
+        let leader = World::new(5, recipe, &[Conduct::Honest; 4]).leader(Round(1));
+        let mut conducts = [Conduct::Honest; 4];
+        conducts[(leader + 1) % 4] = Conduct::Silent;
+        conducts[(leader + 2) % 4] = Conduct::MissesPreConsensus;
+        let world = run(5, recipe, &conducts, 1);
+        [0, 2, 3].into_iter().for_each(|after| assert_submitted(&world, (leader + after) % 4));
+    }
+}
+
+/// The first leader has no block that it would propose, and the second one has not got its own yet either.
+#[test]
+fn two_that_pass_bring_a_block_into_its_second_round() {
+    let mut world = World::new(5, &PROPOSAL, &[Conduct::Late; 4]);
+    world.begin_all();
+    world.deliver_all();
+    [1, 2]
+        .map(|round| world.leader(Round(round)))
+        .into_iter()
+        .for_each(|place| world.feed(place, Input::Pass));
+    world.deliver_all();
+    world.answer_late();
+    for place in 0..4 {
+        assert_submitted(&world, place);
+        let instance = world.nodes[place].machine.controller().instance(world::SLOT).unwrap();
+        assert_eq!(instance.state().round, Round(2));
     }
 }
 

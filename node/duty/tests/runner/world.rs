@@ -57,6 +57,8 @@ pub enum Conduct {
     BadForOne,
     /// Receives everything, but must not speak in consensus.
     Muted,
+    /// Never has a quorum of the partial signatures before consensus.
+    MissesPreConsensus,
     /// Its beacon node does not answer.
     Blind,
     /// Its beacon node has the aggregate of one beacon committee alone.
@@ -261,6 +263,7 @@ impl World {
                 self.publish(&message);
             }
             Effect::PublishDecided(message) => self.publish(&message),
+            Effect::Recombine { stage: Stage::Pre, .. } if node.conduct == Conduct::MissesPreConsensus => {}
             Effect::Recombine { stage, tasks } => {
                 let results = recombine(&tasks, &self.keys, &mut CoefficientCache::default(), &mut self.rng);
                 inputs.push_back(Input::Recombined { stage, results });

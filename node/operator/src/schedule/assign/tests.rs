@@ -310,7 +310,7 @@ fn contribution(subcommittee_index: u64) -> SyncCommitteeContribution<Minimal> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_is_proposed_by_all_and_in_full_by_its_leader() {
+async fn a_block_is_proposed_by_all_and_in_full_by_those_who_have_it() {
     let mut world = World::new(false, &[17]);
     let duty = world.duty(BeaconRole::Proposer, 17, &[]);
     world.run(|| Plan { proposals: vec![duty.clone()], ..Plan::default() }).await;
@@ -319,12 +319,11 @@ async fn a_block_is_proposed_by_all_and_in_full_by_its_leader() {
     let header = block().header();
     let domain = world.rules.beacon.domain(BeaconDomainType::Proposer, Epoch(2));
     let root = signing::signing_root(header.tree_hash_root(), domain);
-    let leader = types::leader(SsvFork::Alan, &MEMBERS, SLOT, types::Round(1)).unwrap();
     for operator in &world.operators {
         let [Submission::Block { proposal, slot, .. }] = operator.submitted.as_slice() else {
             panic!("a block")
         };
-        assert_eq!(proposal.is_blinded(), operator.identity.id != leader);
+        assert!(!proposal.is_blinded(), "every beacon node has built this block");
         assert_eq!((proposal.block_root(), slot.root), (header.tree_hash_root(), root));
         world.assert_signed(slot.validator, root, &signature_of(proposal));
         let share = operator.own[&slot.validator].share;
