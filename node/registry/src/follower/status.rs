@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use execution::{BlockRef, Syncing};
-use types::{PublicKeyBytes, Root};
+use types::{Address, PublicKeyBytes, Root};
 
 use crate::storage::basis::Basis;
 use crate::storage::origin::Origin;
@@ -111,6 +111,8 @@ pub struct Tip {
     pub block_time: u64,
     /// Our validators that they remove or liquidate, or all if they remove our operator; also those that left before and are still armed.
     pub leaving: BTreeSet<PublicKeyBytes>,
+    /// The fee recipients that owners of our validators set in them, as owner and recipient. Another operator may use one before this one does.
+    pub recipients: BTreeSet<(Address, Address)>,
 }
 
 /// A snapshot of how the registry is.

@@ -1,4 +1,4 @@
-//! The blocks between cursor and head, and who leaves in them.
+//! The blocks between cursor and head, who leaves in them, and which fee recipients they set.
 //!
 //! They are read as all others are ([`execution::reading`]), one by one, and each once as long as the chain keeps to their branch.
 
@@ -21,7 +21,10 @@ const BLOCKS_MOST: u64 = 64;
 /// The events that take validators from an operator.
 const DEPARTURES: [&str; 3] = ["ValidatorRemoved", "ClusterLiquidated", "OperatorRemoved"];
 
-/// One of those events.
+/// The event that sets an owner's fee recipient.
+const RECIPIENT: &str = "FeeRecipientAddressUpdated";
+
+/// One of the [`DEPARTURES`].
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Departure {
     /// With its owner: anybody can register and remove the key of another one's validator, to no effect.
@@ -70,12 +73,16 @@ struct Block {
     time: u64,
     /// `None` if one of them cannot be decoded.
     departures: Option<Vec<Departure>>,
+    /// Owner and new fee recipient.
+    recipients: Vec<(Address, Address)>,
 }
 
 impl Block {
     fn of(found: &Found) -> Self {
         let logs = found.blocks.iter().flat_map(|block| &block.logs);
-        let departures: Option<Vec<_>> = logs.map(Departure::of).collect();
+        let recipients = logs.clone().filter_map(recipient).collect();
+        let others = logs.filter(|log| recipient(log).is_none());
+        let departures: Option<Vec<_>> = others.map(Departure::of).collect();
         if departures.is_none() {
             let block = found.end.number();
             tracing::warn!(
@@ -83,7 +90,14 @@ impl Block {
                 "cannot decode a registry event: later blocks are ignored until this block is past the follow distance"
             );
         }
-        Self { at: found.end.block(), time: found.end.timestamp(), departures }
+        Self { at: found.end.block(), time: found.end.timestamp(), departures, recipients }
+    }
+}
+
+fn recipient(log: &RawLog) -> Option<(Address, Address)> {
+    match contracts_abi::decode(&log.topics, &log.data) {
+        Ok(Some(RegistryEvent::FeeRecipientAddressUpdated { owner, recipient })) => Some((owner, recipient)),
+        Ok(_) | Err(_) => None,
     }
 }
 
@@ -124,7 +138,8 @@ impl Unconfirmed {
         contract: Address,
         head: &Header,
     ) -> Result<(), ReadError> {
-        let topics = contracts_abi::known_topics().filter(|(_, name)| DEPARTURES.contains(name));
+        let topics =
+            contracts_abi::known_topics().filter(|(_, name)| DEPARTURES.contains(name) || *name == RECIPIENT);
         let query = Query { contract, topics: vec![topics.map(|(topic, _)| topic).collect()] };
         self.blocks.retain(|block| block.at.number < head.number() || block.at == head.block());
         // Back, then forth, and not back again: a client that changes branches meanwhile would be followed to and fro for ever.
@@ -152,8 +167,14 @@ impl Unconfirmed {
         let understood = self.blocks.iter().take_while(|block| block.departures.is_some());
         let last = understood.clone().last()?;
         let departures: BTreeSet<_> =
-            understood.flat_map(|block| block.departures.iter().flatten()).collect();
-        Some((Tip { block_time: last.time, leaving: leaving(set, &departures) }, last.at.number))
+            understood.clone().flat_map(|block| block.departures.iter().flatten()).collect();
+        let mut recipients: BTreeSet<_> =
+            understood.flat_map(|block| block.recipients.iter().copied()).collect();
+        if !recipients.is_empty() {
+            let owners: BTreeSet<_> = set.own_active().map(|(row, _)| row.owner).collect();
+            recipients.retain(|(owner, _)| owners.contains(owner));
+        }
+        Some((Tip { block_time: last.time, leaving: leaving(set, &departures), recipients }, last.at.number))
     }
 }
 

@@ -61,7 +61,11 @@ impl Node {
         self.registry.send_replace(RegistryStatus {
             block: Some(BlockRef { number: 100, hash: Root::ZERO }),
             block_time: Some(time(cursor)),
-            tip: Some(Arc::new(Tip { block_time: time(tip), leaving: BTreeSet::from([LEAVES]) })),
+            tip: Some(Arc::new(Tip {
+                block_time: time(tip),
+                leaving: BTreeSet::from([LEAVES]),
+                ..Tip::default()
+            })),
             tip_block: head,
             head_block: head,
             ..RegistryStatus::default()
@@ -158,7 +162,7 @@ fn a_tip_counts_neither_without_a_cursor_nor_for_all_while_one_leaves() {
     let node = Node::new("mainnet", 8, None);
     node.read(280, 340);
     assert!(node.covers(341) && !node.freshness.covers(Slot(341)));
-    let tip = Tip { block_time: time(340), leaving: BTreeSet::new() };
+    let tip = Tip { block_time: time(340), ..Tip::default() };
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
     assert!(node.freshness.covers(Slot(341)));
     node.registry.send_modify(|status| status.block_time = None);
