@@ -78,6 +78,8 @@ struct Pages {
     /// The same with the root that preferences name, from Gloas on.
     preferences: Epochs<Vec<ProposerDuty>>,
     payloads: Epochs<Vec<PtcDuty>>,
+    /// The epoch of the last head, and its last block before that epoch.
+    decisive: Option<(Epoch, Root)>,
     /// Of our own validators.
     periods: BTreeMap<u64, PeriodPage>,
     /// Of all that we hear.
@@ -120,6 +122,12 @@ impl DutyCache {
             if marked.contains(&true) {
                 stale.insert(epoch);
             }
+        }
+        // The next epoch's proposals may name whatever block was the head when they were asked for. What decides them is `current`.
+        let is_reorg =
+            pages.decisive.replace((epoch, current)).is_some_and(|(of, root)| of == epoch && root != current);
+        if (is_reorg || stale.contains(&next)) && pages.proposers.mark_stale(next, &[current]) {
+            stale.insert(next);
         }
         // From Fulu on a node may name the root that attestations depend on: proposals are known an epoch ahead.
         if pages.proposers.mark_stale(epoch, &[previous, current]) {
@@ -348,6 +356,17 @@ mod tests {
         assert!(duty_cache.mark_stale(Epoch(1), &head(1, 7)).is_empty(), "the lookahead of Fulu");
         assert_eq!(duty_cache.mark_stale(Epoch(1), &head(7, 8)), BTreeSet::from([Epoch(1)]));
         assert!(!duty_cache.has_proposers(Epoch(1)) && duty_cache.proposers(Epoch(1), Slot(9)).len() == 1);
+    }
+
+    /// Their dependent root may be the head at the time of the question, which every block replaces.
+    #[test]
+    fn the_next_epochs_proposals_go_stale_with_a_reorg_and_not_with_a_block() {
+        let duty_cache = DutyCache::default();
+        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
+        duty_cache.put_proposers(Epoch(2), proposals(5, 16));
+        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
+        assert_eq!(duty_cache.mark_stale(Epoch(1), &head(1, 3)), BTreeSet::from([Epoch(2)]));
+        assert!(!duty_cache.has_proposers(Epoch(2)));
     }
 
     #[test]
