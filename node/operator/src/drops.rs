@@ -18,16 +18,22 @@ pub(crate) enum DropReason {
     IntakeFull,
     /// A block was not looked at: the inclusion tracker fell too far behind, or the beacon node did not give it.
     BlockNotSeen,
+    /// Too many own messages wait to be signed.
+    OutboxFull,
+    /// An own message waited to be signed until its round or its duty was over.
+    OutboxLate,
 }
 
 impl DropReason {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 8] = [
         Self::MailboxFull,
         Self::TooManyEarly,
         Self::TooManyWaiting,
         Self::PeerShareFull,
         Self::IntakeFull,
         Self::BlockNotSeen,
+        Self::OutboxFull,
+        Self::OutboxLate,
     ];
 
     const fn name(self) -> &'static str {
@@ -38,6 +44,8 @@ impl DropReason {
             Self::PeerShareFull => "peer_share_full",
             Self::IntakeFull => "intake_full",
             Self::BlockNotSeen => "block_not_seen",
+            Self::OutboxFull => "outbox_full",
+            Self::OutboxLate => "outbox_late",
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::committee::context::Context;
 use crate::committee::deadlines::is_over;
 use crate::committee::early::MOST_VALIDATORS;
 use crate::committee::run::RunId;
+use crate::drops::DropReason;
 use crate::pool::Priority;
 
 /// A registration or an exit of each validator of the largest committee, and room for its aggregators.
@@ -61,6 +62,7 @@ impl Outbox {
             && let Some(oldest) = queue.pop_front()
         {
             oldest.note_unsent(&self.context.ledger);
+            self.context.drops.count(DropReason::OutboxFull, 1);
         }
         queue.push_back(message);
     }
@@ -118,6 +120,7 @@ fn give_up(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(
         let is_stale = is_stale(one);
         if is_stale {
             one.note_unsent(&context.ledger);
+            context.drops.count(DropReason::OutboxLate, 1);
         }
         !is_stale
     });
