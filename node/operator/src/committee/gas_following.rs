@@ -8,6 +8,7 @@ use duty::Input;
 use tokio::sync::mpsc::WeakSender;
 use types::RunnerRole;
 
+use crate::clock::unix_millis;
 use crate::committee::gas_poll::{GasPoll, Next};
 use crate::committee::gas_search::GasSearch;
 use crate::committee::run::RunId;
@@ -44,7 +45,8 @@ impl Committee {
     /// Begins a duty, or its wait for the others.
     pub(super) async fn begin_or_wait(&mut self, id: RunId) {
         if !self.poll(id).is_some_and(GasPoll::begin) {
-            return self.feed(id, Input::Begin).await;
+            self.feed(id, Input::Begin).await;
+            return self.read_gas_poll(id).await;
         }
         let (mailbox, patience) = (self.gas.mailbox.clone(), self.gas_patience(id));
         let timer = tokio::spawn(async move {
@@ -58,15 +60,18 @@ impl Committee {
     }
 
     /// Half a slot: the other clients sign when the slot begins. Where they had another gas limit last time, a registration waits for up to half of
-    /// its epoch, since operators read a new fee recipient at different times.
+    /// its epoch, since operators read a new fee recipient at different times. Preferences wait no longer than until their payload is begun.
     fn gas_patience(&self, id: RunId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
         let last = id.slot.saturating_add(network.slots_per_epoch() / 2);
         let slots = if is_long { last.get().saturating_sub(now.get()) } else { 0 };
-        Duration::from_millis(
-            network.slot_millis().saturating_mul(slots).saturating_add(network.slot_millis() / 2),
-        )
+        let patience = network.slot_millis().saturating_mul(slots).saturating_add(network.slot_millis() / 2);
+        if id.role() == RunnerRole::ValidatorRegistration {
+            return Duration::from_millis(patience);
+        }
+        let payload_begins = self.context.clock.start_of(id.slot).saturating_sub(network.slot_millis() / 3);
+        Duration::from_millis(patience.min(payload_begins.saturating_sub(unix_millis())))
     }
 
     /// Acts on what the others have signed so far.

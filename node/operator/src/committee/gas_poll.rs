@@ -77,6 +77,8 @@ pub(crate) enum Next {
 pub(crate) struct GasPoll {
     draft: Draft,
     stage: Stage,
+    /// The draft has the operator's own setting, which is signed at once.
+    is_set: bool,
     thresholds: Thresholds,
     /// Has an entry for each other member.
     roots: BTreeMap<OperatorId, BTreeSet<Root>>,
@@ -89,10 +91,17 @@ impl GasPoll {
         Self {
             draft,
             stage: Stage::Prepared,
+            is_set: false,
             thresholds: Thresholds::of_size(members.len()),
             roots: others.map(|member| (*member, BTreeSet::new())).collect(),
             searched: BTreeSet::new(),
         }
+    }
+
+    /// For an operator that has set a gas limit. Preferences carry the fee recipient, which is worth more than the setting: so it signs those of
+    /// f + 1 others too. A registration can be signed only once, and needs no poll.
+    pub(crate) fn with_own_setting(self) -> Option<Self> {
+        matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_set: true, ..self })
     }
 
     pub(crate) const fn draft(&self) -> Draft {
@@ -123,9 +132,10 @@ impl GasPoll {
         }
     }
 
-    /// The duty may begin; false if it has.
+    /// The duty may begin; true if it now waits for the others.
     pub(crate) fn begin(&mut self) -> bool {
-        self.advance(Stage::Prepared, Stage::Waiting)
+        self.advance(Stage::Prepared, if self.is_set { Stage::Signed } else { Stage::Waiting })
+            && !self.is_set
     }
 
     /// Nobody is waited for any longer; true if the default is to be signed now.

@@ -88,21 +88,24 @@ impl RunnerFactory<'_> {
         for (duty, exit) in plan.exits.iter().cloned() {
             self.runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
-        if plan.follows_gas_limit {
-            assigned.at_once.iter_mut().for_each(|duty| duty.gas_poll = self.gas_poll(&duty.machine));
+        for duty in &mut assigned.at_once {
+            let poll = self.gas_poll(&duty.machine);
+            duty.gas_poll =
+                if plan.follows_gas_limit { poll } else { poll.and_then(GasPoll::with_own_setting) }
+                    .map(Box::new);
         }
         assigned
     }
 
     /// For a duty that names a gas limit.
-    fn gas_poll(&self, machine: &Machine) -> Option<Box<GasPoll>> {
+    fn gas_poll(&self, machine: &Machine) -> Option<GasPoll> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
         let draft = if let Machine::SignOnly(machine) = machine {
             Draft::Preferences(*machine.preferences()?, domain(BeaconDomainType::ProposerPreferences))
         } else {
             Draft::Registration(*machine.registration()?, domain(BeaconDomainType::ApplicationBuilder))
         };
-        Some(Box::new(GasPoll::new(draft, self.own, &self.committee.members)))
+        Some(GasPoll::new(draft, self.own, &self.committee.members))
     }
 
     fn vote(&self, plan: &Plan) -> Result<Assignment, Refusal> {

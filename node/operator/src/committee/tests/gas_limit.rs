@@ -114,3 +114,22 @@ async fn preferences_are_signed_anew_for_late_operators_and_who_differs_is_named
     assert_eq!((named.operator, named.difference.gas_limit), (others[2], Some(77_000_000)));
     assert_eq!(world.context.ledger.of_slot(proposal_slot).unwrap()[0].disagreeing, [others[2]]);
 }
+
+/// Two operators have set a gas limit, and one of them is dead: the other two sign the default.
+#[tokio::test(flavor = "multi_thread")]
+async fn an_operator_with_a_setting_signs_the_preferences_of_the_others_too() {
+    let mut world = World::in_gloas().await;
+    let (others, proposal_slot) = (others(&world), world.slot.saturating_add(6));
+    let ours = ProposerPreferences {
+        dependent_root: Root::repeat_byte(1),
+        proposal_slot,
+        validator_index: VALIDATOR,
+        fee_recipient: Address::repeat_byte(1),
+        target_gas_limit: 60_000_000,
+    };
+    let plan = |duty| Plan { preferences: vec![(duty, ours)], ..Plan::default() };
+    let run = begin_signing(&mut world, BeaconRole::ProposerPreferences, proposal_slot, plan).await;
+    assert_eq!(signed(&mut world, run).await, 60_000_000);
+    hear(&mut world, run, &others[..2], DEFAULT_GAS_LIMIT).await;
+    assert_eq!(signed(&mut world, run).await, DEFAULT_GAS_LIMIT);
+}
