@@ -91,7 +91,9 @@ impl Early {
         let helps_nobody = if follows_an_event(&id) {
             self.ended.contains(&id)
         } else {
-            self.prepared == Some(id.slot) || id.slot < now
+            // A clock that has jumped ahead may come back before the slots between are prepared.
+            self.prepared == Some(id.slot)
+                || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
         if helps_nobody {
             return true;
