@@ -8,6 +8,9 @@ use types::{ByteList, Epoch, PublicKeyBytes};
 /// The boost factor at which no builder is asked.
 pub(crate) const LOCAL: u64 = 0;
 
+/// A registration is made once in so many epochs (`ssv operator/duties/validator_registration.go`).
+pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
+
 /// The gas limit of the other clients where none is set, in registrations and preferences alike.
 pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 

@@ -2,7 +2,7 @@
 //!
 //! What is left out, and why: validators whose cluster is liquidated, or that do not take part on the beacon chain
 //! (ssv `protocol/v2/types/ssvshare.go`); votes of a share that may not sign the epoch's target, as after a registration, a restore or a
-//! takeover, because it would make its whole committee refuse the vote; aggregates of a validator whose whole committee waits.
+//! takeover, because it would make its whole committee refuse the vote; aggregates of a validator whose whole committee waits; blocks of a share that waits.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -17,13 +17,10 @@ use types::{
 };
 use vault::PendingExit;
 
-use crate::committee::proposals::{AuthData, Proposals};
+use crate::committee::proposals::{AuthData, Proposals, REGISTRATION_EPOCHS};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;
-
-/// A registration is made once in so many epochs (`ssv operator/duties/validator_registration.go`).
-pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
 
 /// What is known.
 pub(crate) struct Known<'a> {
@@ -261,8 +258,13 @@ impl Known<'_> {
     fn proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
-            if let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) {
+            let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
+            // A watermark that is further ahead than any waiting period is a fault: that proposal fails aloud.
+            let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
+            if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
                 plans.of(own, duty.validator_index).proposals.push((&duty).into());
+            } else if slot > Slot(0) {
+                tracing::warn!(%slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
             }
         }
     }

@@ -156,14 +156,13 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
         ..world.known()
     };
     let plan = plan(&known, slot).remove(&COMMITTEE).unwrap();
-    assert_eq!(plan.proposals.len(), 2);
     [(plan.votes, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(|(duties, role)| {
         duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
     })
 }
 
 #[test]
-fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates_but_proposes() {
+fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates() {
     let assigned = vault::Floor::assigned(&chain().network, Epoch(99), Slot(3_170), None).slot;
     for (slot, floor) in [(3_171, assigned), (3_231, assigned), (5, Slot(0))] {
         assert_eq!(attesters_and_aggregators(Slot(slot), floor), [[index(7)], [index(7)]]);
@@ -325,4 +324,18 @@ fn an_exit_keeps_the_slot_that_all_operators_know() {
     assert_eq!((*committee, duty.slot, duty.role), (COMMITTEE, Slot(70), BeaconRole::VoluntaryExit));
     assert_eq!((message.epoch, message.validator_index), (Epoch(2), index(7)));
     assert!(plans[1].0 == exit(8) && plans[1].1.is_none(), "nobody of ours has the other key");
+}
+
+#[test]
+fn a_share_that_waits_has_no_proposal_and_one_with_a_wrong_watermark_fails_it() {
+    let is_planned = |slot: u64, highest_block: u64| {
+        let world = World::new(Slot(slot), &[7]);
+        let known = Known { may_propose: &|_, slot| Slot(highest_block) < slot, ..world.known() };
+        plan(&known, Slot(slot)).remove(&COMMITTEE).is_some_and(|plan| !plan.proposals.is_empty())
+    };
+    assert_eq!(
+        [319, 320, 383, 384, u64::MAX].map(|highest| is_planned(320, highest)),
+        [true, false, false, true, true]
+    );
+    assert!(!is_planned(0, 0));
 }
