@@ -91,6 +91,15 @@ impl SlotClock {
         }
     }
 
+    /// Waits until so many milliseconds into a slot, if that is the present one. A clock that was set back does not prolong the wait.
+    pub(crate) async fn pause_until(&self, slot: Slot, millis: u64) {
+        let left =
+            unix_millis().checked_sub(self.start_of(slot)).map_or(0, |past| millis.saturating_sub(past));
+        if left > 0 {
+            tokio::time::sleep(Duration::from_millis(left)).await;
+        }
+    }
+
     /// Waits for the middle of the next slot. A clock that is set back meanwhile does not prolong the wait.
     pub(crate) async fn sleep_into_next_slot(&self) {
         let now = unix_millis();

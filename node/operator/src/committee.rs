@@ -9,8 +9,10 @@
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
 //! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
+pub(crate) mod block_check;
 pub(crate) mod block_record;
 pub(crate) mod block_times;
+pub(crate) mod block_watch;
 pub(crate) mod broadcast;
 pub(crate) mod cast_votes;
 pub(crate) mod consensus_starts;
@@ -19,6 +21,7 @@ pub(crate) mod deadlines;
 pub(crate) mod direct_builders;
 pub(crate) mod early;
 pub(crate) mod fetch;
+pub(crate) mod first_round;
 pub(crate) mod gas_following;
 pub(crate) mod gas_poll;
 pub(crate) mod gas_search;
@@ -52,6 +55,7 @@ use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
 use crate::batching::cohort::Expected;
 use crate::clock::unix_micros;
+use crate::committee::block_watch::BlockWatch;
 use crate::committee::broadcast::{Outgoing, Sent};
 use crate::committee::context::Context;
 use crate::committee::early::{Early, MOST_VALIDATORS};
@@ -85,6 +89,8 @@ pub(crate) enum CommitteeEvent {
     Timeout { id: RunId, round: Round },
     /// The round of a silent leader may be left now, if it is still silent.
     MaySkip { id: RunId, round: Round },
+    /// Time has passed in a block's first round.
+    LookAgain(RunId),
     /// The answer to an effect.
     Answer { id: RunId, input: Input },
     /// The same with whole signatures of a vote, whose submission other committees wait for.
@@ -260,6 +266,12 @@ impl Committee {
                     self.time_out(id, round).await;
                 }
             }
+            CommitteeEvent::LookAgain(id) => {
+                if let Some(run) = self.runs.get_mut(&id) {
+                    run.looks_again = false;
+                }
+                self.advance(id, None).await;
+            }
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
             CommitteeEvent::WholeVotes { id, input, place } => {
                 self.interpreter.submitting = Some(place);
@@ -293,7 +305,12 @@ impl Committee {
 
     async fn prepare(&mut self, slot: Slot, duties: Vec<Assignment>) {
         for assignment in duties {
-            let run = Run::new(self.id, assignment);
+            let mut run = Run::new(self.id, assignment);
+            if run.id.role() == RunnerRole::Proposer {
+                run.block_watch =
+                    BlockWatch::new(&self.context, run.scope, run.id.message_id.validator_key())
+                        .map(Box::new);
+            }
             match self.runs.entry(run.id) {
                 Entry::Vacant(place) => {
                     place.insert(run);
@@ -331,12 +348,19 @@ impl Committee {
         }
     }
 
-    /// A duty that has expired stays in its round until the tick ends it. Further rounds of contributions would fall among the next slot's votes.
+    /// A duty stays in its last round: nobody would follow it further, and the others may still come. One that has expired stays in its round
+    /// until the tick ends it, since further rounds of contributions would fall among the next slot's votes.
     async fn time_out(&mut self, id: RunId, round: Round) {
-        let clock = &self.context.clock;
-        if !deadlines::is_over(&clock.rules().network, id.role(), id.slot, clock.slot())
-            && !self.interpreter.prolongs(id, round)
-        {
+        let (clock, rules) = (&self.context.clock, self.context.clock.rules());
+        let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
+        let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };
+        if deadlines::is_over(&rules.network, id.role(), id.slot, clock.slot()) {
+            // The clock may have jumped, and come back.
+            self.interpreter
+                .tell_after(rules.network.timeouts.quick_ms, CommitteeEvent::Timeout { id, round });
+        } else if run.block_watch.as_mut().is_some_and(|watch| watch.take_timeout()) {
+            self.advance(id, None).await;
+        } else {
             self.feed(id, Input::Timeout { round }).await;
         }
     }
@@ -376,9 +400,14 @@ impl Committee {
 
     /// Feeds a machine, and then whatever its effects answer at once.
     async fn feed(&mut self, id: RunId, input: Input) {
+        self.advance(id, Some(input)).await;
+    }
+
+    /// The same, also for what follows without an input.
+    async fn advance(&mut self, id: RunId, input: Option<Input>) {
         let Some(run) = self.runs.get_mut(&id) else { return };
-        let (mut inputs, mut has_news) = (VecDeque::from([input]), false);
-        while let Some(input) = inputs.pop_front().or_else(|| self.interpreter.skip_round(run)) {
+        let (mut inputs, mut has_news) = (VecDeque::from_iter(input), false);
+        while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
             let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
             self.interpreter.note_failures(id.slot, &input);
             let step = run.step(input);
@@ -420,7 +449,8 @@ impl Committee {
 
     /// A duty that has its outcome leaves.
     fn leave(&mut self, id: RunId) {
-        if let Some(run) = self.runs.remove(&id) {
+        if let Some(mut run) = self.runs.remove(&id) {
+            run.report_blocks();
             self.context.drops.count(DropReason::TooManyWaiting, run.dropped_messages());
             if id.role() == RunnerRole::Committee {
                 self.interpreter.cast_votes().end(id.slot);

@@ -47,10 +47,12 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
+use crate::schedule::reminders::Reminders;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::exits::Exits;
+use crate::state::preferences::Preferences;
 use crate::state::registrations::Registrations;
 use crate::state::registry_view::DirectoryView;
 use crate::state::subscriptions::Subscriptions;
@@ -211,6 +213,7 @@ impl Conductor {
             votes,
             drops: Drops::default(),
             registrations: Registrations::default(),
+            preferences: Preferences::default(),
             authorisations: Authorisations::default(),
             aggregates,
             contributions,
@@ -255,6 +258,7 @@ impl Conductor {
             clock: Arc::clone(&clock),
             duty_cache: Arc::clone(&duty_cache),
             bell: Arc::clone(&bell),
+            guards: Arc::clone(&guards),
             heads,
         };
         let intake = Intake {
@@ -299,6 +303,10 @@ impl Conductor {
         tasks.start("beacon listener", listener.run(beacon.subscribe()));
         tasks.start("gossip intake", intake.run(events));
         tasks.start("schedule", schedule.run());
+        tasks.start(
+            "reminders",
+            Reminders { context: Arc::clone(&context), duty_cache: Arc::clone(&duty_cache) }.run(),
+        );
         tasks.start("inclusion tracker", tracker);
         tasks.start("monitors", monitors.run());
         tasks.start("exits", exits.run(requests));

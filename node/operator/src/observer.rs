@@ -116,6 +116,7 @@ impl Observer {
             clock: Arc::clone(&clock),
             duty_cache: Arc::clone(&node.duty_cache),
             bell: Arc::clone(&bell),
+            guards: Arc::clone(&node.guards),
             heads,
         };
         let pending = Arc::new(Pending::new(Arc::clone(&node)));

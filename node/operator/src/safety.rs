@@ -10,6 +10,7 @@ pub(crate) mod identity;
 pub(crate) mod lag;
 pub(crate) mod lease;
 pub(crate) mod quorum_watch;
+pub(crate) mod recipients;
 pub(crate) mod registration_mismatch;
 pub(crate) mod results;
 pub(crate) mod second_copy;

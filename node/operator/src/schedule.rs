@@ -10,6 +10,7 @@ pub(crate) mod fee_recipient_changes;
 pub(crate) mod head_events;
 mod in_group;
 pub(crate) mod plan;
+pub(crate) mod reminders;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,6 +24,7 @@ use crate::committee::consensus_starts::record_ahead;
 use crate::committee::context::Context;
 use crate::committee::deadlines;
 use crate::committee::portions;
+use crate::committee::proposals::REGISTRATION_EPOCHS;
 use crate::committee::routes::Routes;
 use crate::committee::run::RunId;
 use crate::committee::signer::ShareMarks;
@@ -62,6 +64,8 @@ struct Snapshot {
 
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
 const AWAY: u64 = 3;
+/// When new proposals are looked for in an epoch's last slot, in twelfths of it.
+const LAST_LOOKS: [u64; 2] = [6, 10];
 /// Why nothing is done in a slot.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
 
@@ -155,12 +159,42 @@ impl Schedule {
                 continue;
             }
             if !self.used.contains(slot) {
-                let votes = self.prepare(slot).await;
-                self.send_registrations(slot);
-                self.begin(slot, votes).await;
+                self.work(slot).await;
+            } else {
+                self.routes.tick(slot).await;
             }
-            self.routes.tick(slot).await;
             next = slot.next();
+        }
+    }
+
+    /// A slot whose duties are taken on.
+    async fn work(&mut self, slot: Slot) {
+        let votes = self.prepare(slot).await;
+        self.send_registrations(slot);
+        self.begin(slot, votes).await;
+        self.routes.tick(slot).await;
+        self.add_last_preferences(slot).await;
+    }
+
+    /// The block of an epoch's last slot may bring a reorg that gives us the very next one. Its preferences cannot wait for the next slot.
+    async fn add_last_preferences(&mut self, slot: Slot) {
+        let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
+        if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
+            return;
+        }
+        for twelfths in LAST_LOOKS {
+            clock
+                .pause_until(slot, (clock.rules().network.slot_millis() / 12).saturating_mul(twelfths))
+                .await;
+            if clock.slot() != slot || self.is_unreal(slot) {
+                return;
+            }
+            let snapshot = self.snapshot();
+            let plans = self.plan_preferences(slot, &snapshot);
+            if !plans.is_empty() {
+                let share_marks = self.share_marks(slot, &snapshot).await;
+                self.hand_out(slot, plans, (&snapshot, &share_marks)).await;
+            }
         }
     }
 
@@ -232,17 +266,13 @@ impl Schedule {
     /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
     /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<(Mailbox, RunId)> {
-        let (mut votes, epoch) = (Vec::new(), self.epoch_of(slot));
-        let signer = &self.context.signer;
-        // Beacon nodes on this machine share its clock. Then only the lack of blocks shows it, and nothing slashable may be signed anyway.
-        let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
-        if is_invented || !signer.horizon().includes(slot) {
-            return votes;
+        if self.is_unreal(slot) {
+            return Vec::new();
         }
         let forks = self.context.beacon.fork_notices();
-        if let Some(fork) = forks.iter().find(|fork| fork.forbids(epoch)) {
+        if let Some(fork) = forks.iter().find(|fork| fork.forbids(self.epoch_of(slot))) {
             self.miss(slot, Some(&fork.to_string())).await;
-            return votes;
+            return Vec::new();
         }
         let snapshot = self.snapshot();
         let share_marks = self.share_marks(slot, &snapshot).await;
@@ -254,9 +284,29 @@ impl Schedule {
         }
         exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), &snapshot, &share_marks));
+        self.hand_out(slot, plans, (&snapshot, &share_marks)).await
+    }
+
+    /// Whether only our clock has reached this slot.
+    fn is_unreal(&self, slot: Slot) -> bool {
+        let signer = &self.context.signer;
+        // Beacon nodes on this machine share its clock. Then only the lack of blocks shows it, and nothing slashable may be signed anyway.
+        let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
+        is_invented || !signer.horizon().includes(slot)
+    }
+
+    /// Gives these plans to their committees; returns the votes, which wait.
+    async fn hand_out(
+        &self,
+        slot: Slot,
+        plans: BTreeMap<CommitteeId, Plan>,
+        (snapshot, share_marks): (&Snapshot, &ShareMarks),
+    ) -> Vec<(Mailbox, RunId)> {
+        let mut votes = Vec::new();
+        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_marks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
         self.record(slot, &mut assigned).await;
+        self.wait_for_peers_clocks(slot).await;
         for (id, Assigned { at_once, vote, refused }) in assigned {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
@@ -278,6 +328,11 @@ impl Schedule {
             votes.extend(waits.map(|vote| (mailbox, vote)));
         }
         votes
+    }
+
+    /// What begins with a slot is sent once, and peers drop it if it comes too early by their clocks.
+    async fn wait_for_peers_clocks(&self, slot: Slot) {
+        self.context.clock.pause_until(slot, self.context.guards.clock().lead_millis()).await;
     }
 
     /// One write before the first message of a slot: that the slot is used, and the start of each consensus in it. A standby group has its claims
@@ -376,7 +431,7 @@ impl Schedule {
         }
         let (context, known) = (Arc::clone(&self.context), self.context.statuses.all());
         let network = &context.clock.rules().network;
-        let ahead = self.epoch_of(slot).saturating_add(plan::REGISTRATION_EPOCHS);
+        let ahead = self.epoch_of(slot).saturating_add(REGISTRATION_EPOCHS);
         let directory = context.directory.load_full();
         let due = context.registrations.due(slot, network.slots_per_epoch(), |message| {
             is_current(&directory, message)

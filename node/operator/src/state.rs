@@ -9,6 +9,8 @@ pub(crate) mod exits;
 pub(crate) mod heads;
 pub(crate) mod inquiry;
 pub(crate) mod moment;
+pub(crate) mod preferences;
+pub(crate) mod recent_heads;
 pub(crate) mod registrations;
 pub(crate) mod registry_view;
 pub(crate) mod seats;

@@ -102,6 +102,11 @@ impl CastVotes {
         self.lock().get(&slot).copied()
     }
 
+    /// The head that was decided for each of the last slots.
+    pub(crate) fn heads(&self) -> Vec<(Slot, Root)> {
+        self.lock().iter().map(|(slot, cast)| (*slot, cast.head)).collect()
+    }
+
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, CastVote>> {
         self.votes.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -32,6 +32,7 @@ use crate::safety::identity::Identity;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::directory::Directory;
 use crate::state::exits::Exits;
+use crate::state::preferences::Preferences;
 use crate::state::registrations::Registrations;
 use crate::state::validator_statuses::ValidatorStatuses;
 
@@ -55,6 +56,7 @@ pub(crate) struct Context {
     pub drops: Drops,
     pub starts: ConsensusStarts,
     pub registrations: Registrations,
+    pub preferences: Preferences,
     pub authorisations: Authorisations,
     pub aggregates: SubmissionBatch<SignedAggregate>,
     pub contributions: SubmissionBatch<SignedContribution>,

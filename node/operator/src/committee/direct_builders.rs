@@ -4,7 +4,7 @@
 //! **Bound**: one authorisation for each configured builder and proposal to come; those of past slots leave when the next is kept.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use beacon::{BuilderConfig, BuilderEntry, BuilderPreferences};
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
@@ -86,17 +86,24 @@ impl Context {
                 auth: auth.clone(),
                 max_execution_payment: builder.max_execution_payment,
             }];
-            let (beacon, name) = (self.beacon.clone(), builder.name.clone());
-            // A builder that does not answer holds up no other.
+            let (beacon, clock, name) = (self.beacon.clone(), Arc::clone(&self.clock), builder.name.clone());
+            let url = builder.url.clone();
+            // A builder that does not answer holds up no other, and is told again in each slot until the proposal.
             tokio::spawn(async move {
-                let failure = match beacon.submit_builder_preferences(&told).await {
-                    Ok(done) => done.refused.first().map(|refused| refused.message.clone()),
-                    Err(error) => Some(error.to_string()),
-                };
-                // A beacon node may repeat the address, with its credentials.
-                if let (Some(error), [told]) = (failure, &told) {
-                    let error = error.replace(&told.url, &name);
-                    tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
+                for attempt in 0..clock.rules().network.slots_per_epoch().saturating_mul(2) {
+                    let (error, is_final) = match beacon.submit_builder_preferences(&told).await {
+                        Ok(done) => (done.refused.first().map(|refused| refused.message.clone()), true),
+                        Err(error) => (Some(error.to_string()), error.is_final()),
+                    };
+                    if let Some(error) = error.filter(|_| attempt == 0) {
+                        // A beacon node may repeat the address, with its credentials.
+                        let error = error.replace(&url, &name);
+                        tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
+                    }
+                    if is_final || clock.slot().next() >= slot {
+                        return;
+                    }
+                    clock.sleep_into_next_slot().await;
                 }
             });
         }

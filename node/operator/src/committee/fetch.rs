@@ -3,7 +3,7 @@
 //! * A block is asked for after the configured delay, and after a failure again in the first half of the slot: one that comes later is decided too late.
 //!   The best of all beacon nodes is taken, at the times of [`BlockTimes`]. No attempt begins once the committee has decided: a beacon
 //!   node that has the block of a slot refuses to build another, and would be taken for broken. An attempt that has begun goes on, so that its
-//!   offers are recorded.
+//!   offers are recorded. A node whose block pays a stranger is told the fee recipient again, and asked once more.
 //! * Aggregates are asked for at two thirds of the slot: then the votes are there. They are of the data that the committee voted for, and if it
 //!   has not decided yet, of what the own beacon node gives. Votes of the committee that are still under way are waited for. A contribution is of
 //!   the head of the same data. What cannot be had is left out.
@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use beacon::{BlockRequest, ProducedBlock};
+use duty::Warning;
 use duty::runner::{Aggregate, Fetch, Fetched};
 use futures::future::join_all;
 use tokio::time::{Instant, timeout};
@@ -20,13 +21,16 @@ use types::beacon::{AnyContribution, AttestationData};
 use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash};
 
 use crate::clock::unix_millis;
+use crate::committee::block_check::Claims;
 use crate::committee::block_record::note_offers;
 use crate::committee::block_times::BlockTimes;
 use crate::committee::cast_votes::{CastVote, CastVotes};
 use crate::committee::context::Context;
 use crate::committee::deadlines;
+use crate::committee::run::warn;
 use crate::committee::views::Note;
 use crate::ledger::scope::Scope;
+use crate::state::directory::OwnValidator;
 
 /// How long to wait before a block is asked for again.
 const RETRY: Duration = Duration::from_millis(100);
@@ -36,11 +40,11 @@ const VOTES_PATIENCE: u64 = 4;
 /// The same where contributions wait with them, which must reach the next slot's block: 1 s of 12 s.
 const SYNC_PATIENCE: u64 = 12;
 
-/// Asks; `None` if no beacon node gave anything in time. A block should pay `fee_recipient`.
+/// Asks; `None` if no beacon node gave anything in time. A block is for the validator `own`.
 pub(crate) async fn fetch(
     context: &Context,
     role: RunnerRole,
-    (scope, fee_recipient): (Scope, Option<Address>),
+    (scope, own): (Scope, Option<&OwnValidator>),
     question: Fetch,
     cast_votes: &CastVotes,
     is_decided: &AtomicBool,
@@ -48,7 +52,16 @@ pub(crate) async fn fetch(
 ) -> Option<Fetched> {
     match question {
         Fetch::Block { slot, randao_reveal } => {
-            block(context, (scope, fee_recipient), (slot, randao_reveal), is_decided, note).await
+            let fee_recipient = own.map(|own| own.fee_recipient);
+            let ask = || block(context, (scope, fee_recipient), (slot, randao_reveal), is_decided, note);
+            let first = ask().await?;
+            let stranger =
+                |own| Some((own, Claims::of_fetched(&first)?.stranger(&context.recipients_of(own, slot))?));
+            let Some((own, paid)) = own.and_then(stranger) else { return Some(first) };
+            context.guards.note_strange_block(own, slot, paid);
+            context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
+            context.beacon.tell_again();
+            after_reminder(context, scope, own, ask()).await.or(Some(first))
         }
         Fetch::Aggregates { slot, committees, subcommittees } => {
             let clock = &context.clock;
@@ -67,6 +80,27 @@ pub(crate) async fn fetch(
     }
 }
 
+/// Tells the beacon nodes whom this block pays, and then asks for it; `None` if that is not done when the first round must have its block.
+async fn after_reminder(
+    context: &Context,
+    Scope { slot, validator, .. }: Scope,
+    own: &OwnValidator,
+    ask: impl Future<Output = Option<Fetched>>,
+) -> Option<Fetched> {
+    let rules = context.clock.rules();
+    let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, &context.proposals);
+    let left = context.clock.start_of(slot).saturating_add(times.deadline).checked_sub(unix_millis())?;
+    let recipient = [(validator?, own.fee_recipient)];
+    let mut preferences = context.preferences.from(slot);
+    preferences.retain(|one| one.message.proposal_slot == slot);
+    let again = async {
+        // A spare that hangs is not waited for.
+        let _ = timeout(Duration::from_millis(times.hop), context.remind(&recipient, &preferences)).await;
+        ask.await
+    };
+    timeout(Duration::from_millis(left), again).await.ok()?
+}
+
 /// The best block of the own beacon nodes; `None` if none came in time, or the committee decided first.
 pub(crate) async fn block(
     context: &Context,
@@ -79,7 +113,8 @@ pub(crate) async fn block(
     let (start, rules) = (clock.start_of(slot), clock.rules());
     let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
     clock.sleep_until(start.saturating_add(times.delay)).await;
-    let is_wanted = || !is_decided.load(Ordering::Relaxed);
+    // The others may have decided unheard.
+    let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_of(slot);
     while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
         let asked = unix_millis().saturating_sub(start);
         let request = BlockRequest {

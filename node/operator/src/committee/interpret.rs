@@ -4,14 +4,14 @@
 //! [`Outbox`]. What takes time or waits for others runs as a task of its own and answers through the mailbox, so that a committee hears its
 //! messages while its beacon node is slow.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use duty::runner::{Fetch, Fetched, ShareRequest};
+use duty::runner::{Fetch, ShareRequest};
 use duty::{
-    Effect, End, FailureReason, Input, Milestone, OwnView, RecombineTask, SignRequest, Stage, Vote, Warning,
-    Withheld,
+    Effect, End, FailureReason, Input, Milestone, OwnView, RecombineTask, SignRequest, Stage, Vote, Withheld,
 };
 use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
@@ -22,6 +22,7 @@ use types::{BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, Ru
 use crate::batching::cohort::Expected;
 use crate::clock::{unix_micros, unix_millis};
 use crate::committee::CommitteeEvent;
+use crate::committee::block_watch::Steering;
 use crate::committee::broadcast::{Broadcaster, Outgoing};
 use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
@@ -135,6 +136,7 @@ impl Interpreter {
             Effect::Disagrees { operator, slot } => self.name_difference(run, operator, slot.root),
             Effect::Reached(Milestone::Decided { round }) => {
                 run.is_decided.store(true, Ordering::Relaxed);
+                run.report_blocks();
                 if id.role() == RunnerRole::Committee {
                     self.note_decision(run, round);
                 }
@@ -155,19 +157,39 @@ impl Interpreter {
         }
     }
 
-    /// Whether a block's first round goes on after its time, because the second has a silent leader. Its timer then runs out again soon.
-    pub(crate) fn prolongs(&self, id: RunId, round: Round) -> bool {
-        let (clock, now) = (&self.context.clock, unix_millis());
-        let slot_millis = clock.rules().network.slot_millis();
-        let goes_on = (id.role(), round) == (RunnerRole::Proposer, Round::FIRST)
-            && now < clock.start_of(id.slot).saturating_add(slot_millis / 2)
-            && Leaders::with_silent(&self.context, self.committee, id.slot)
-                .is_some_and(|all| all.has_no_second());
-        if goes_on {
-            let again = now.saturating_add(slot_millis / PROLONGATION);
-            self.tell_at(again, CommitteeEvent::Timeout { id, round });
+    /// The next input of a machine: what is queued and not held back, and then what follows from the state of its rounds.
+    pub(crate) fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
+        while let Some(input) = queued.pop_front() {
+            let Some(watch) = &mut run.block_watch else { return Some(input) };
+            if let Some(input) = watch.screen(input, &self.cast_votes) {
+                return Some(input);
+            }
         }
-        goes_on
+        self.skip_round(run).or_else(|| self.steer_block(run))
+    }
+
+    fn steer_block(&self, run: &mut Run) -> Option<Input> {
+        let round = run.round();
+        match run.block_watch.as_mut()?.steer(round) {
+            Steering::Feed(input) => return Some(input),
+            Steering::LookAgain(millis) if !run.looks_again => {
+                run.looks_again = true;
+                self.tell_after(millis, CommitteeEvent::LookAgain(run.id));
+            }
+            Steering::LookAgain(_) | Steering::Nothing => {}
+        }
+        None
+    }
+
+    /// Brings an event after so many milliseconds, whatever becomes of the wall clock.
+    pub(crate) fn tell_after(&self, millis: u64, event: CommitteeEvent) {
+        let mailbox = self.mailbox.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(Duration::from_millis(millis)).await;
+            if let Some(mailbox) = mailbox.upgrade() {
+                let _ = mailbox.send(event).await;
+            }
+        });
     }
 
     fn tell_at(&self, unix_millis: u64, event: CommitteeEvent) {
@@ -188,7 +210,7 @@ impl Interpreter {
     }
 
     /// What ends the round of a silent leader, if that may be done at once. If it may be done later, the mailbox is told then.
-    pub(crate) fn skip_round(&self, run: &mut Run) -> Option<Input> {
+    fn skip_round(&self, run: &mut Run) -> Option<Input> {
         let Skip { round, leader, from } = self.skippable(run).filter(|skip| skip.round > run.skipped)?;
         run.skipped = round;
         let id = run.id;
@@ -266,21 +288,16 @@ impl Interpreter {
             .find_map(|signer| self.context.directory.load().own(&signer.validator).cloned());
         self.answer_later(id, async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            let fee_recipient = own.as_ref().map(|own| own.fee_recipient);
-            let fetched =
-                fetch(&context, id.role(), (scope, fee_recipient), question, &cast_votes, &is_decided, &note)
-                    .await;
-            let pays_another = own.is_some_and(|own| match &fetched {
-                Some(Fetched::Block(block)) => context.guards.note_block(&own, block, None),
-                Some(Fetched::SelfBuilt(block, payload)) => {
-                    context.guards.note_block(&own, block, Some(payload))
-                }
-                Some(Fetched::Aggregates { .. }) | None => false,
-            });
-            if pays_another {
-                context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
-                context.beacon.tell_again();
-            }
+            let fetched = fetch(
+                &context,
+                id.role(),
+                (scope, own.as_deref()),
+                question,
+                &cast_votes,
+                &is_decided,
+                &note,
+            )
+            .await;
             Some(Input::Fetched(fetched))
         });
     }
@@ -296,19 +313,10 @@ impl Interpreter {
     fn arm_timer(&self, run: &mut Run, round: Round) {
         let id = run.id;
         let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
-        let end = match end {
-            // What is left of a round that was cut short goes to the next, or this operator would leave that when the others enter it.
-            RoundEnd::SinceRoundEntry(millis) if self.context.skips_silent_leaders => {
-                let left = run.round_ends.saturating_sub(unix_millis()).min(millis);
-                RoundEnd::SinceRoundEntry(millis.saturating_add(left))
-            }
-            RoundEnd::SinceRoundEntry(_) | RoundEnd::SinceSlotStart(_) => end,
-        };
         let at = match end {
             RoundEnd::SinceSlotStart(millis) => self.context.clock.start_of(id.slot).saturating_add(millis),
             RoundEnd::SinceRoundEntry(millis) => unix_millis().saturating_add(millis),
         };
-        run.round_ends = at;
         let micros = |unix_micros| self.context.clock.micros_into(id.slot, unix_micros);
         let span = RoundSpan::new(micros(unix_micros()), micros(at.saturating_mul(1_000)));
         self.context.ledger.enter_round(id.slot, &id.message_id, round, span);
@@ -490,8 +498,6 @@ async fn answer(mailbox: &WeakSender<CommitteeEvent>, id: RunId, input: Input) {
 
 /// The part of a slot for which the own view is waited for before consensus begins without it; what a healthy node takes is a tenth of it.
 const VIEW_PATIENCE: u64 = 48;
-/// The part of a slot after which a prolonged round is looked at again: 0.25 s of 12 s.
-const PROLONGATION: u64 = 48;
 
 /// Epochs for which a committee is recombined by itself after a signature that did not verify. Each validator votes once in each.
 const APART_EPOCHS: u64 = 64;

@@ -34,15 +34,14 @@ impl Machine {
         }
     }
 
-    /// Its consensus, while that waits for the proposal of a round.
-    pub(crate) fn awaiting_proposal(&self) -> Option<&qbft::Instance> {
+    /// Its consensus, once that has begun.
+    pub(crate) fn instance(&self) -> Option<&qbft::Instance> {
         let controller = match self {
             Self::Vote(machine) => machine.controller(),
             Self::SignOnly(_) => return None,
             Self::Runner(machine) => machine.controller(),
         };
-        let instance = controller.instance(self.slot())?;
-        (!instance.state().decided && instance.state().accepted_proposal.is_none()).then_some(instance)
+        controller.instance(self.slot())
     }
 
     /// The entries that end with an outcome each.

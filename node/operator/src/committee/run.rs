@@ -15,6 +15,7 @@ use types::{
 };
 
 use crate::clock::{SlotClock, unix_micros};
+use crate::committee::block_watch::BlockWatch;
 use crate::committee::consensus_starts::Speaker;
 use crate::committee::gas_poll::GasPoll;
 use crate::committee::machine::Machine;
@@ -84,8 +85,10 @@ pub(crate) struct Run {
     pub is_signing: bool,
     /// The last round that was skipped, or is about to be.
     pub skipped: Round,
-    /// When the round timer runs out, in Unix milliseconds.
-    pub round_ends: u64,
+    /// Of a proposal.
+    pub block_watch: Option<Box<BlockWatch>>,
+    /// A [`crate::committee::CommitteeEvent::LookAgain`] is on its way.
+    pub looks_again: bool,
     /// Its consensus has decided. Shared with the task that asks for its block.
     pub is_decided: Arc<AtomicBool>,
     machine: Machine,
@@ -113,7 +116,8 @@ impl Run {
             places: Places::default(),
             is_signing: false,
             skipped: Round::NONE,
-            round_ends: 0,
+            block_watch: None,
+            looks_again: false,
             is_decided: Arc::default(),
             machine,
             timer: None,
@@ -128,7 +132,22 @@ impl Run {
 
     /// Its consensus, while that waits for the proposal of a round.
     pub(crate) fn awaiting_proposal(&self) -> Option<&qbft::Instance> {
-        self.machine.awaiting_proposal()
+        self.machine
+            .instance()
+            .filter(|instance| !instance.state().decided && instance.state().accepted_proposal.is_none())
+    }
+
+    /// The round of its consensus, once that has begun.
+    pub(crate) fn round(&self) -> Option<Round> {
+        self.machine.instance().map(|instance| instance.state().round)
+    }
+
+    /// Has the ledger told what became of the leaders' blocks, if this is a proposal.
+    pub(crate) fn report_blocks(&mut self) {
+        if let Some(watch) = &mut self.block_watch {
+            watch
+                .report(self.machine.instance().and_then(|instance| instance.state().decided_value.as_ref()));
+        }
     }
 
     /// The shares of the attesters of this duty.

@@ -87,9 +87,9 @@ impl Leaders {
         self.end_of(rules, role, last).filter(|_| self.of(last.next()) == self.own)
     }
 
-    /// Whether a block's first round is its only chance.
-    pub(crate) fn has_no_second(&self) -> bool {
-        self.silent.contains(&self.of(Round::FIRST.next()))
+    /// The operators that have long been silent.
+    pub(crate) fn silent(&self) -> &[OperatorId] {
+        &self.silent
     }
 
     /// The second round of a block is its last, and the other clients time it from their entry: two of them that begin far apart would miss

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use beacon::{Attestations, BeaconError, BeaconNodes, Call, PayloadFacts};
@@ -174,18 +174,32 @@ pub(crate) async fn submit(
 
 /// Publishes a block. All operators do, and a node may refuse it: because it has it from another operator already, or because it was made by
 /// another operator's node, which alone has what a blinded block leaves out. So what counts is whether the chain has it by the end of
-/// its slot.
+/// its slot. Until then it is offered again, ever more seldom, to nodes that did not answer: this operator may be the only one with the payload.
 async fn block(
     context: &Context,
     slot: Slot,
     root: Root,
     proposal: &AnySignedProposal,
 ) -> Result<Refused, BeaconError> {
-    let knows = || async { context.beacon.block_votes(root).await.is_ok() };
+    let (looks, is_open) = (AtomicU32::new(0), AtomicBool::new(false));
+    let publish = || async {
+        let answer = context.beacon.publish_block(proposal).await;
+        is_open.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
+        answer
+    };
+    let knows = || async {
+        let is_turn = is_turn(&looks) && is_open.load(Ordering::Relaxed);
+        context.beacon.block_votes(root).await.is_ok() || is_turn && publish().await.is_ok()
+    };
     let wait = || pause_within(&context.clock, slot);
-    published(context.beacon.publish_block(proposal), knows, wait).await?;
+    published(publish(), knows, wait).await?;
     tracing::info!(%root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
+}
+
+/// Counts a look; true at the first, the second, the fourth, the eighth and so on.
+fn is_turn(looks: &AtomicU32) -> bool {
+    looks.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
 
 /// Waits for [`POLL_MILLIS`], at most until the end of the slot. True if the slot is not over then.
@@ -224,7 +238,7 @@ async fn payload(
     // A node that did not have the block yet takes the payload later. It may have megabytes, so it is offered ever more seldom.
     let looks = AtomicU32::new(0);
     let knows = || async {
-        let is_turn = looks.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two();
+        let is_turn = is_turn(&looks);
         context.beacon.has_payload(root).await
             || is_turn && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };
@@ -263,7 +277,10 @@ async fn objects_of_one_kind(
             ShareObject::PayloadAttestation(data) => {
                 votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
             }
-            ShareObject::Preferences(message) => preferences.push(message.sign(signature)),
+            ShareObject::Preferences(message) => {
+                context.preferences.hold(message.sign(signature));
+                preferences.push(message.sign(signature));
+            }
             ShareObject::RequestAuth(message) => context.authorise(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // Nobody submits these: they are for the way to a block or an aggregate.
@@ -288,7 +305,11 @@ async fn objects_of_one_kind(
         return context.beacon.submit_payload_attestations(&votes).await.map(|done| done.refused);
     }
     if !preferences.is_empty() {
-        return context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);
+        let done = context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);
+        if !done.as_ref().is_ok_and(|refused| refused.is_empty()) {
+            context.preferences.note_untaken();
+        }
+        return done;
     }
     if !contributions.is_empty() {
         return context.contributions.submit(fork, contributions).await;

@@ -1,7 +1,7 @@
 //! Our clock against those of the beacon nodes, and when that is worth an alarm.
 //!
-//! Slots are wall clock time. Other operators ignore what comes more than 50 ms before its slot
-//! ([`types::rules::ChainRules::CLOCK_TOLERANCE_MILLIS`]), and a node whose clock is behind begins every duty late. The dates of the beacon nodes'
+//! Slots are wall clock time. Other operators ignore what comes more than 1.05 s before its slot, and the Go node before 2.5.0 what comes more
+//! than 50 ms before it. A node whose clock is behind begins every duty late. The dates of the beacon nodes'
 //! answers tell how far ours is off ([`beacon::ClockOffset`]; why these: `decisions/0031-clock-offset.md`).
 //!
 //! * With several nodes the one in the middle counts, so that one node with a bad clock neither hides ours nor is taken for it; of two
@@ -59,6 +59,13 @@ impl ClockState {
             (true, false) => Some(Turn::Right),
             (true, true) | (false, false) => None,
         }
+    }
+
+    /// By how many milliseconds a slot's first messages are delayed, so that no peer takes them for too early: as far as our clock is
+    /// known to be ahead, and no further than a fit one can be.
+    pub(crate) fn lead_millis(self) -> u64 {
+        let ahead = self.ahead_millis.and_then(|ahead| u64::try_from(ahead).ok());
+        ahead.filter(|ahead| *ahead > self.error_millis).unwrap_or(0).min(micros(UNFIT) / 1_000)
     }
 
     /// Whether the clocks are certainly further apart than this.
@@ -173,5 +180,13 @@ mod tests {
             [right.turn(off), off.turn(off), off.turn(right), right.turn(right)],
             [Some(Turn::Off), None, Some(Turn::Right), None]
         );
+    }
+
+    #[test]
+    fn first_messages_wait_for_a_known_lead_only() {
+        let lead = |ahead, error_millis| {
+            ClockState { ahead_millis: Some(ahead), error_millis, is_off: false }.lead_millis()
+        };
+        assert_eq!([lead(200, 20), lead(200, 400), lead(-200, 20), lead(9_000, 20)], [200, 0, 0, 500]);
     }
 }

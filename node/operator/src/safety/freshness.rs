@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use registry::{Problem, RegistryStatus, Tip};
 use tokio::sync::watch;
-use types::{PublicKeyBytes, Slot};
+use types::{Address, PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
 
@@ -154,6 +154,17 @@ impl Freshness {
     #[must_use]
     pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
         self.reach(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
+    }
+
+    /// Whether this node has read every block that another operator can have applied by this slot: those lie the follow distance back.
+    pub(crate) fn is_abreast(&self, slot: Slot) -> bool {
+        let distance = self.clock.rules().network.follow_distance.max(LEAST_ROOM);
+        self.age_in(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
+    }
+
+    /// The owners and fee recipients in the blocks that are read and not applied yet.
+    pub(crate) fn coming_recipients(&self) -> Vec<(Address, Address)> {
+        self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
     /// How old the registry is in the current slot.

@@ -8,10 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
-use beacon::{BeaconNodes, PayloadFacts};
-use types::beacon::AnyProposedBlock;
+use beacon::BeaconNodes;
 use types::beacon::gloas::preferences::ProposerPreferences;
-use types::beacon::gloas::proposal::OwnPayload;
 use types::rules::ChainRules;
 use types::{BeaconDomainType, CommitteeId, OperatorId, PublicKeyBytes, Root, Slot};
 
@@ -21,10 +19,12 @@ use crate::safety::doppelganger::{Question, Tick, Watch};
 use crate::safety::freshness::Freshness;
 use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
-use crate::safety::registration_mismatch::{Disagreements, Guess, Recipients};
+use crate::safety::recipients::Recipients;
+use crate::safety::registration_mismatch::{Disagreements, Guess};
 use crate::safety::results::ResultWatch;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
+use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
 
 /// Why a beacon node may not answer.
@@ -39,6 +39,7 @@ pub(crate) struct Guards {
     pub watch: Watch,
     pub disagreements: Disagreements,
     pub recipients: Recipients,
+    pub heads: RecentHeads,
     pub quorums: QuorumWatch,
     pub conditions: Conditions,
     pub results: ResultWatch,
@@ -114,7 +115,7 @@ impl Guards {
         slot: Slot,
     ) -> Guess {
         let owner = own.map(|own| own.owner);
-        let former = owner.map(|owner| self.recipients.of(owner)).unwrap_or_default();
+        let former = owner.map(|owner| self.recipients.since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
         Guess {
             recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
@@ -123,26 +124,14 @@ impl Guards {
         }
     }
 
-    /// A block that the own beacon node made: its fees should go where the owner says. A builder's block pays the builder, who pays the
-    /// proposer in it, so only local blocks are looked at. True if they do not.
-    pub(crate) fn note_block(
-        &self,
-        own: &OwnValidator,
-        block: &AnyProposedBlock,
-        payload: Option<&OwnPayload>,
-    ) -> bool {
-        let paid = PayloadFacts::with_payload(block, payload).fee_recipient.unwrap_or_default();
-        let wanted = own.fee_recipient;
-        if block.is_blinded() || wanted == paid {
-            return false;
-        }
+    /// The own beacon node has built a block that pays somebody whom the owner has not named.
+    pub(crate) fn note_strange_block(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
         self.strange_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
-            slot = %block.slot(), validator = %own.public_key, %wanted, %paid,
+            %slot, validator = %own.public_key, wanted = %own.fee_recipient, %paid,
             "wrong fee recipient in the beacon node's block: the beacon node did not receive the fee recipients \
              (prepare_beacon_proposer), or overrides them"
         );
-        true
     }
 
     /// Local blocks whose fees go elsewhere.
@@ -170,7 +159,11 @@ impl Monitors {
         loop {
             self.look_at_clock();
             was_too_old = self.look_at_registry(was_too_old);
-            self.guards.recipients.notice(&self.directory.load());
+            self.guards.recipients.notice(
+                &self.directory.load(),
+                &self.freshness.coming_recipients(),
+                self.clock.slot(),
+            );
             self.look_at_conditions();
             short = self.look_at_quorums(&short);
             if let Some(slot) = self.clock.now() {

@@ -9,7 +9,7 @@
 //! **Bound**: [`KEPT`] entries of an operator and what differs; with more of them the oldest leaves. The search tries some hundred
 //! messages, once for each operator of a duty.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -17,8 +17,6 @@ use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;
 use types::{Address, BeaconDomain, OperatorId, PublicKeyBytes, Root, Slot, TreeHash};
-
-use crate::state::directory::Directory;
 
 /// Gas limits that nodes register with, or have registered with.
 pub(crate) const GAS_LIMITS: [u64; 7] =
@@ -29,8 +27,6 @@ const ROUND: (u64, u64) = (500_000, 400);
 const EPOCHS: u64 = 3;
 /// Entries that are held.
 const KEPT: usize = 256;
-/// Recipients of an owner that are remembered.
-const FORMER: usize = 4;
 
 /// What differs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -157,40 +153,6 @@ fn instead(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRe
     }
 }
 
-/// The fee recipients that owners have set, as far as this run of the node has seen them.
-///
-/// **Bound**: the last [`FORMER`] of each owner of validators of ours; other owners leave.
-#[derive(Debug, Default)]
-pub(crate) struct Recipients(Mutex<BTreeMap<Address, Vec<Address>>>);
-
-impl Recipients {
-    /// Takes note of what the registry says now.
-    pub(crate) fn notice(&self, directory: &Directory) {
-        let mut seen = self.lock();
-        let owners: BTreeSet<_> = directory.own_validators().map(|own| own.owner).collect();
-        seen.retain(|owner, _| owners.contains(owner));
-        for own in directory.own_validators() {
-            let recipients = seen.entry(own.owner).or_default();
-            if recipients.last() != Some(&own.fee_recipient) {
-                recipients.retain(|known| *known != own.fee_recipient);
-                recipients.push(own.fee_recipient);
-            }
-            if recipients.len() > FORMER {
-                recipients.remove(0);
-            }
-        }
-    }
-
-    /// Those of an owner.
-    pub(crate) fn of(&self, owner: Address) -> Vec<Address> {
-        self.lock().get(&owner).cloned().unwrap_or_default()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Address, Vec<Address>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 /// An operator's registrations differ from ours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Disagreement {
@@ -310,18 +272,6 @@ mod tests {
             held.all().iter().map(|one| (one.operator.get(), one.slot.get(), one.count)).collect();
         assert_eq!(all, [(2, 20, 1), (3, 20, 2), (3, 20, 1)]);
         assert_eq!(held.all()[1].difference, gas(2), "the last one is shown");
-    }
-
-    #[test]
-    fn the_last_recipients_of_an_owner_are_remembered_while_it_has_a_validator_of_ours() {
-        let recipients = Recipients::default();
-        for recipient in [5, 6, 7, 7, 8, 6, 9] {
-            recipients.notice(&Directory::paying(Address::repeat_byte(recipient)));
-        }
-        let owner = Directory::PAYING_OWNER;
-        assert_eq!(recipients.of(owner), [7, 8, 6, 9].map(Address::repeat_byte));
-        recipients.notice(&Directory::default());
-        assert!(recipients.of(owner).is_empty());
     }
 
     #[test]

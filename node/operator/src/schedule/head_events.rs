@@ -7,14 +7,20 @@ use tokio::sync::{Notify, mpsc, watch};
 use types::Slot;
 
 use crate::clock::SlotClock;
+use crate::safety::guards::Guards;
 use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
+use crate::state::recent_heads::RecentHead;
+
+/// The part of a slot by which a timely block comes before attestations are due, for other nodes that get it later: 1 s of 12 s.
+const TIMELY_MARGIN: u64 = 12;
 
 /// The task that listens.
 pub(crate) struct HeadEvents {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
     pub bell: Arc<Notify>,
+    pub guards: Arc<Guards>,
     pub heads: watch::Sender<Option<SeenHead>>,
 }
 
@@ -39,6 +45,11 @@ impl HeadEvents {
                         first_byte_unix_micros: event.first_byte_unix_micros,
                         head_source: Some(event.node),
                     };
+                    self.guards.heads.note(RecentHead {
+                        slot: seen.slot,
+                        root: seen.block,
+                        is_timely: self.is_timely(&seen),
+                    });
                     // The first head of a slot starts its duties; a second one does not start them again.
                     self.heads.send_if_modified(|newest| {
                         let news = is_news(newest.map(|head| head.slot), seen.slot, now);
@@ -60,6 +71,13 @@ impl HeadEvents {
                 EventKind::Finalized(finalized) => tracing::info!(epoch = %finalized.epoch, "finalized"),
             }
         }
+    }
+
+    fn is_timely(&self, head: &SeenHead) -> bool {
+        let rules = self.clock.rules();
+        let due = rules.network.votes_due_millis(rules.forks_at(head.slot).beacon);
+        let came = self.clock.micros_into(head.slot, head.first_byte_unix_micros) / 1_000;
+        came.saturating_add(rules.network.slot_millis() / TIMELY_MARGIN) <= due
     }
 }
 

@@ -55,13 +55,11 @@ impl Schedule {
             if is_held
                 && own.claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared() }).await
             {
-                let votes = self.prepare(slot).await;
-                self.send_registrations(slot);
-                self.begin(slot, votes).await;
+                self.work(slot).await;
             } else {
                 self.stand_by(slot, recent).await;
+                self.routes.tick(slot).await;
             }
-            self.routes.tick(slot).await;
         }
     }
 

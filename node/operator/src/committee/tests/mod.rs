@@ -6,6 +6,7 @@ mod bounds;
 mod gas_limit;
 mod heard;
 mod late_block;
+mod leaders_block;
 mod leaving;
 mod observed;
 mod old_registry;
@@ -14,6 +15,7 @@ mod preferences;
 mod promise;
 mod redirected;
 mod registered;
+mod reminded;
 mod results;
 mod second_copy;
 mod submitted;
@@ -232,6 +234,7 @@ impl World {
             directory,
             drops: Drops::default(),
             registrations: Registrations::default(),
+            preferences: crate::state::preferences::Preferences::default(),
             authorisations: Authorisations::default(),
             aggregates,
             contributions,
@@ -424,6 +427,7 @@ impl World {
                 | CommitteeEvent::Message { .. }
                 | CommitteeEvent::Timeout { .. }
                 | CommitteeEvent::MaySkip { .. }
+                | CommitteeEvent::LookAgain(_)
                 | CommitteeEvent::GasLimit { .. }
                 | CommitteeEvent::Tick { .. }
                 | CommitteeEvent::Done(_)

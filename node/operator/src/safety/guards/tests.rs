@@ -1,11 +1,11 @@
-//! Whose block and whose registration is strange.
+//! Whose registration is strange.
 
 use std::collections::BTreeMap;
 
-use types::beacon::{BeaconFork, ValidatorRegistration};
+use types::beacon::ValidatorRegistration;
 use types::rules::{BeaconGenesis, BeaconSpec, NetworkRules};
 use types::signing::{compute_domain, signing_root};
-use types::{Address, CommitteeId, PresetName, PublicKeyBytes, TreeHash};
+use types::{Address, CommitteeId, PublicKeyBytes, TreeHash};
 
 use super::*;
 
@@ -23,22 +23,6 @@ fn own(fee_recipient: Address) -> OwnValidator {
         liquidated: false,
         joined: None,
     }
-}
-
-fn block(blinded: bool) -> AnyProposedBlock {
-    const FULL: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella.ssz");
-    let full = AnyProposedBlock::of_ssz(PresetName::Mainnet, BeaconFork::Capella, false, FULL).unwrap();
-    if blinded { full.to_blinded() } else { full }
-}
-
-#[test]
-fn a_local_block_pays_the_owners_recipient_and_a_builders_the_builder() {
-    let guards = Guards::default();
-    assert!(!guards.note_block(&own(block(false).fee_recipient()), &block(false), None));
-    assert!(!guards.note_block(&own(Address::repeat_byte(9)), &block(true), None));
-    assert_eq!(guards.strange_blocks(), 0);
-    assert!(guards.note_block(&own(Address::repeat_byte(9)), &block(false), None));
-    assert_eq!(guards.strange_blocks(), 1);
 }
 
 fn rules() -> ChainRules {
@@ -85,7 +69,7 @@ fn paying(recipient: u8) -> Directory {
 fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
     let guards = Guards::default();
     for recipient in [8, 9, 1] {
-        guards.recipients.notice(&paying(recipient));
+        guards.recipients.notice(&paying(recipient), &[], Slot(1));
     }
     let named = |number: u64, recipient| {
         let theirs = (OperatorId(number), root_paying(recipient, registration()));

@@ -1,0 +1,274 @@
+//! Stands between a proposal's inputs and its machine. It notes who says what, holds back a wrong block of the first round, carries out
+//! the verdicts of [`FirstRound`], and names the leaders of wrong blocks in the ledger.
+//!
+//! **Bound**: one held block, and [`MOST_PROPOSALS`] proposals, for each running proposal.
+
+use std::sync::Arc;
+
+use duty::Input;
+use journal::BlockFault;
+use qbft::Value;
+use types::consensus_data::ProposerConsensusData;
+use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
+
+use crate::clock::unix_millis;
+use crate::committee::block_check::{Claims, Objection};
+use crate::committee::block_times::BlockTimes;
+use crate::committee::cast_votes::CastVotes;
+use crate::committee::context::Context;
+use crate::committee::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+use crate::committee::silent_leaders::Leaders;
+use crate::ledger::scope::Scope;
+use crate::state::directory::{Committee, OwnValidator};
+
+/// Two rounds, and gossip passes on two versions of a message.
+const MOST_PROPOSALS: usize = 4;
+
+/// A block that a leader has proposed.
+struct Proposed {
+    leader: OperatorId,
+    value: Value,
+    claims: Claims,
+    objection: Option<Objection>,
+}
+
+/// What the machine is to be told.
+pub(crate) enum Steering {
+    Nothing,
+    /// Nothing now, but something may follow from the time: look again after so many milliseconds.
+    LookAgain(u64),
+    Feed(Input),
+}
+
+/// The watch over one proposal.
+pub(crate) struct BlockWatch {
+    context: Arc<Context>,
+    scope: Scope,
+    validator: Arc<OwnValidator>,
+    committee: Arc<Committee>,
+    heard: Heard,
+    own_block: OwnBlock,
+    /// The parent of the own block, if that is sound.
+    own_parent: Option<Root>,
+    held: Option<(Held, Input)>,
+    proposed: Vec<Proposed>,
+    is_overdue: bool,
+    /// The first round was left or decided.
+    is_over: bool,
+    is_reported: bool,
+}
+
+impl BlockWatch {
+    /// `None` if the validator has left this operator meanwhile.
+    pub(crate) fn new(
+        context: &Arc<Context>,
+        scope: Scope,
+        validator: types::PublicKeyBytes,
+    ) -> Option<Self> {
+        let directory = context.directory.load();
+        Some(Self {
+            context: Arc::clone(context),
+            scope,
+            validator: Arc::clone(directory.own(&validator)?),
+            committee: Arc::clone(directory.committee(scope.committee)?),
+            heard: Heard::default(),
+            own_block: OwnBlock::Missing,
+            own_parent: None,
+            held: None,
+            proposed: Vec::new(),
+            is_overdue: false,
+            is_over: false,
+            is_reported: false,
+        })
+    }
+
+    /// Notes an input, and gives it back unless it is held.
+    pub(crate) fn screen(&mut self, input: Input, votes: &CastVotes) -> Option<Input> {
+        let objection = if let Input::Message(message) = &input {
+            self.hear(message)
+        } else if let Input::Fetched(Some(fetched)) = &input {
+            Claims::of_fetched(fetched).and_then(|claims| self.judge_own(claims, votes))
+        } else {
+            None
+        };
+        let Some(objection) = objection.filter(|_| self.held.is_none() && !self.is_over) else {
+            return Some(input);
+        };
+        self.held = Some((Held { objection, since: self.now() }, input));
+        None
+    }
+
+    /// The first round's timer has run out. True if the watch decides what follows from that.
+    pub(crate) const fn take_timeout(&mut self) -> bool {
+        self.is_overdue = true;
+        !self.is_over
+    }
+
+    /// What follows from all that was heard. `round` is that of consensus, once it has begun.
+    pub(crate) fn steer(&mut self, round: Option<Round>) -> Steering {
+        self.is_over |= round > Some(Round::FIRST);
+        // Consensus refuses a proposal of a round that it has left, and takes the own block for the next.
+        if self.is_over || self.is_vouched_for() {
+            return self.release();
+        }
+        if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
+            return Steering::Nothing;
+        }
+        let (context, slot) = (&self.context, self.scope.slot);
+        let rules = context.clock.rules();
+        let leaders = Leaders::with_silent(context, self.scope.committee, slot);
+        let first = FirstRound {
+            members: &self.committee.members,
+            own: context.identity.id,
+            leader: self.leader(Round::FIRST),
+            next_leader: self.leader(Round::FIRST.next()),
+            silent: leaders.as_ref().map_or(&[], Leaders::silent),
+            heard: &self.heard,
+            own_block: self.own_block,
+            held: self.held.as_ref().map(|(held, _)| *held),
+            is_overdue: self.is_overdue,
+            now: self.now(),
+            times: BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, &context.proposals),
+        };
+        match first.verdict() {
+            Verdict::Stay if first.depends_on_time() => Steering::LookAgain(first.times.hop / 2),
+            Verdict::Stay => Steering::Nothing,
+            Verdict::Release => self.release(),
+            Verdict::Leave => {
+                if let Some(Held { objection, .. }) = first.held {
+                    tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
+                }
+                self.is_over = true;
+                Steering::Feed(Input::Pass)
+            }
+        }
+    }
+
+    /// Writes down whose block was decided and whom it owes, and names the leaders of wrong blocks. `None` if the duty ends undecided.
+    pub(crate) fn report(&mut self, decided: Option<&Value>) {
+        self.is_over = true;
+        if std::mem::replace(&mut self.is_reported, true) {
+            return;
+        }
+        let (ledger, proposed) = (&self.context.ledger, std::mem::take(&mut self.proposed));
+        if let Some(decided) = decided {
+            let proposed_by = proposed.iter().find(|one| one.value == *decided).map(|one| one.leader);
+            let owed_to = self.context.owed_to(&self.validator, self.scope.slot);
+            ledger.note(self.scope, |record| {
+                let block = record.block.get_or_insert_default();
+                (block.proposed_by, block.owed_to) = (proposed_by, owed_to.clone());
+            });
+        }
+        for Proposed { leader, value, claims, objection } in proposed {
+            let was_signed = decided == Some(&value);
+            let is_proven = |objection: &Objection| match objection {
+                Objection::Payee => true,
+                Objection::OldParent => self.own_parent != Some(claims.parent),
+                // This node may be the one on another branch, unless the committee has preferred another block.
+                Objection::UnknownParent => {
+                    decided.is_some() && !was_signed && self.own_parent != Some(claims.parent)
+                }
+            };
+            if let Some(objection) = objection.filter(is_proven) {
+                let fault =
+                    BlockFault { leader, flaw: objection.flaw(), was_signed, fee_recipient: claims.payee };
+                ledger.note_wrong_block(self.scope, fault);
+            }
+        }
+    }
+
+    /// Notes a message; what speaks against it if it is another operator's proposal of the first round.
+    fn hear(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
+        let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
+        self.heard.alive.extend(signers.clone());
+        let data = Some(&message.ssv_message).filter(|message| message.msg_type == MsgType::Consensus)?;
+        let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&data.data).ok()?;
+        let is_first = round == Round::FIRST;
+        match msg_type {
+            QbftMessageType::Proposal if message.operator_ids.as_slice() == [self.leader(round)] => {
+                let is_new = is_first && !std::mem::replace(&mut self.heard.has_proposal, true);
+                let objection = self.judge_proposed(self.leader(round), &message.full_data);
+                return objection.filter(|_| is_new && self.leader(round) != self.context.identity.id);
+            }
+            QbftMessageType::Prepare if is_first => self.heard.prepared.extend(signers),
+            QbftMessageType::Commit if is_first => {
+                self.heard.committed.extend(signers);
+                // A decision carries its block, whose proposal may have been lost.
+                if self.thresholds().has_quorum(message.operator_ids.len()) {
+                    self.judge_proposed(self.leader(round), &message.full_data);
+                }
+            }
+            QbftMessageType::RoundChange if !is_first => self.heard.left.extend(signers),
+            QbftMessageType::Proposal
+            | QbftMessageType::Prepare
+            | QbftMessageType::Commit
+            | QbftMessageType::RoundChange
+            | QbftMessageType::Other(_) => {}
+        }
+        None
+    }
+
+    /// A block that the second leader proposes again stays the first one's.
+    fn judge_proposed(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
+        if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
+            return known.objection;
+        }
+        let (context, slot) = (&self.context, self.scope.slot);
+        let block = ProposerConsensusData::from_ssz_bytes(value)
+            .ok()?
+            .block(context.clock.rules().network.preset)
+            .ok()?;
+        let claims = Claims::of(&block, None);
+        let payee = claims.stranger(&context.owed_to(&self.validator, slot)).map(|_| Objection::Payee);
+        let objection = match context.parent_objection(claims.parent, slot) {
+            Some(Objection::OldParent) => Some(Objection::OldParent),
+            parent => payee.or(parent),
+        };
+        if self.proposed.len() < MOST_PROPOSALS {
+            self.proposed.push(Proposed { leader, value: value.clone(), claims, objection });
+        }
+        objection
+    }
+
+    /// Notes the own block; what speaks against it if this operator is to propose it in the first round.
+    fn judge_own(&mut self, claims: Claims, votes: &CastVotes) -> Option<Objection> {
+        let (context, slot) = (&self.context, self.scope.slot);
+        let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
+            tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");
+            Some(Objection::OldParent)
+        } else {
+            claims.stranger(&context.recipients_of(&self.validator, slot)).map(|_| Objection::Payee)
+        };
+        self.own_block = if objection.is_some() { OwnBlock::Wrong } else { OwnBlock::Sound };
+        self.own_parent = (objection != Some(Objection::OldParent)).then_some(claims.parent);
+        objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
+    }
+
+    /// Whether the held proposal is objected to for a parent that the own beacon node has chosen too: that knows more than its head events tell.
+    fn is_vouched_for(&self) -> bool {
+        let is_of_parent = |one: &Proposed| {
+            one.objection.is_some_and(|objection| objection != Objection::Payee)
+                && self.own_parent == Some(one.claims.parent)
+        };
+        matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
+    }
+
+    fn release(&mut self) -> Steering {
+        self.held.take().map_or(Steering::Nothing, |(_, input)| Steering::Feed(input))
+    }
+
+    fn leader(&self, round: Round) -> OperatorId {
+        let (slot, members) = (self.scope.slot, &self.committee.members);
+        types::leader(self.context.clock.rules().network.fork_at(slot), members, slot, round)
+            .unwrap_or_default()
+    }
+
+    fn thresholds(&self) -> types::Thresholds {
+        types::Thresholds::of_size(self.committee.members.len())
+    }
+
+    /// Milliseconds after the start of the slot.
+    fn now(&self) -> u64 {
+        unix_millis().saturating_sub(self.context.clock.start_of(self.scope.slot))
+    }
+}

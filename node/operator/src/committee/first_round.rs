@@ -1,0 +1,172 @@
+//! Whether to stay in the first round of a block: a function of who was heard, without a clock or a question
+//! (`decisions/0144-the-leaders-block.md`).
+//!
+//! A block has two rounds, and there is no way back from the second. So the first is left only for a second that can do better. To
+//! consensus, every verdict is a timer that runs out early or late, or a message that is delayed: safety does not depend on it.
+
+use std::collections::BTreeSet;
+
+use types::{OperatorId, Thresholds};
+
+use crate::committee::block_check::Objection;
+use crate::committee::block_times::BlockTimes;
+
+/// Who has said what about one block.
+#[derive(Debug, Default)]
+pub(crate) struct Heard {
+    /// Anything at all. Whoever takes part sends its RANDAO signature as the slot begins.
+    pub alive: BTreeSet<OperatorId>,
+    /// Whether the first round has a proposal.
+    pub has_proposal: bool,
+    /// A prepare in the first round.
+    pub prepared: BTreeSet<OperatorId>,
+    /// A commit in the first round.
+    pub committed: BTreeSet<OperatorId>,
+    /// A round change: they have left the first round.
+    pub left: BTreeSet<OperatorId>,
+}
+
+/// A block that is kept from consensus: the leader's proposal, or this operator's own block if it leads.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Held {
+    pub objection: Objection,
+    /// Milliseconds after the start of the slot.
+    pub since: u64,
+}
+
+/// What this operator could propose in the second round.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum OwnBlock {
+    #[default]
+    Missing,
+    Wrong,
+    Sound,
+}
+
+/// What to do now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Stay,
+    /// Give the held block to consensus.
+    Release,
+    /// Ask for the second round.
+    Leave,
+}
+
+/// The first round as one operator sees it at one moment.
+pub(crate) struct FirstRound<'a> {
+    pub members: &'a [OperatorId],
+    pub own: OperatorId,
+    pub leader: OperatorId,
+    /// The leader of the second round.
+    pub next_leader: OperatorId,
+    /// Those that have been silent for many slots.
+    pub silent: &'a [OperatorId],
+    pub heard: &'a Heard,
+    pub own_block: OwnBlock,
+    pub held: Option<Held>,
+    /// The round timer has run out.
+    pub is_overdue: bool,
+    /// Milliseconds after the start of the slot.
+    pub now: u64,
+    pub times: BlockTimes,
+}
+
+impl FirstRound<'_> {
+    pub(crate) fn verdict(&self) -> Verdict {
+        match self.held.map_or(Verdict::Stay, |held| self.of_held(held)) {
+            Verdict::Stay if self.is_lost() || self.has_run_out() => Verdict::Leave,
+            verdict @ (Verdict::Stay | Verdict::Release | Verdict::Leave) => verdict,
+        }
+    }
+
+    /// Whether time alone can still change the verdict.
+    pub(crate) fn depends_on_time(&self) -> bool {
+        let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
+        waits && self.now < self.times.attestations_due.max(self.times.round)
+    }
+
+    fn of_held(&self, Held { objection, since }: Held) -> Verdict {
+        let thresholds = self.thresholds();
+        let is_next_no_better = self.own == self.next_leader && self.own_block == OwnBlock::Wrong;
+        if !self.is_present(self.next_leader)
+            || is_next_no_better
+            || thresholds.has_quorum(self.heard.prepared.len())
+        {
+            return Verdict::Release;
+        }
+        // A block on an old parent is lost anyway. Any other earns the consensus reward, which a late second round would forfeit.
+        let is_worthless = objection == Objection::OldParent;
+        if !is_worthless && self.now > self.times.deadline {
+            return Verdict::Release;
+        }
+        if self.own == self.leader {
+            return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
+        }
+        let is_ready = self.is_next_ready() || self.heard.prepared.contains(&self.next_leader);
+        if is_worthless {
+            return if is_ready { Verdict::Leave } else { Verdict::Stay };
+        }
+        // Fewer than f + 1 draw nobody along: the others would wait for their timers. And they may all be in error.
+        let objectors = self.count(|one| one != self.leader && !self.heard.prepared.contains(&one));
+        let waited = self.now.saturating_sub(since);
+        if !thresholds.has_partial_quorum(objectors) || waited > self.times.patience {
+            return Verdict::Release;
+        }
+        let are_counted = waited >= self.times.hop
+            || thresholds.has_partial_quorum(self.heard.left.len().saturating_add(1));
+        if is_ready && are_counted { Verdict::Leave } else { Verdict::Stay }
+    }
+
+    /// Whether the round cannot decide any more, and the next one can.
+    fn is_lost(&self) -> bool {
+        if self.heard.left.contains(&self.leader) && !self.heard.has_proposal && self.is_next_ready() {
+            return true;
+        }
+        let remaining =
+            self.count(|one| !self.heard.left.contains(&one) || self.heard.committed.contains(&one));
+        let thresholds = self.thresholds();
+        !thresholds.has_quorum(remaining)
+            && thresholds.has_quorum(self.count(|_| true))
+            && self.is_present(self.next_leader)
+    }
+
+    /// Whether the round's time is over, and waiting longer would not help.
+    fn has_run_out(&self) -> bool {
+        // Without an operator to spare, the second round needs the leader too, so that it cannot begin before the leader has its block.
+        let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
+        let is_leader_at_work = self.own != self.leader
+            && self.is_present(self.leader)
+            && !self.heard.left.contains(&self.leader);
+        let last = if self.heard.has_proposal { self.times.attestations_due } else { self.times.deadline };
+        let waits_for_leader = is_needed && is_leader_at_work && self.now < last;
+        self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
+    }
+
+    /// The next leader shows that it has its block by asking first.
+    fn is_next_ready(&self) -> bool {
+        if self.own == self.next_leader {
+            return self.own_block != OwnBlock::Missing;
+        }
+        self.heard.left.contains(&self.next_leader)
+    }
+
+    /// Whether an operator takes part, or may yet: clocks differ, so everybody is given a round to be heard in.
+    fn is_present(&self, operator: OperatorId) -> bool {
+        operator == self.own
+            || self.heard.alive.contains(&operator)
+            || (self.now < self.times.round && !self.silent.contains(&operator))
+    }
+
+    /// Those that are present, and of which this holds.
+    fn count(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
+        self.members.iter().filter(|one| self.is_present(**one) && holds(**one)).count()
+    }
+
+    fn thresholds(&self) -> Thresholds {
+        Thresholds::of_size(self.members.len())
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,143 @@
+//! A committee of four on the main network, before Gloas. Operator 1 leads the first round, operator 2 the second.
+
+use types::BeaconFork;
+use types::rules::NetworkRules;
+
+use super::Verdict::{Leave, Release, Stay};
+use super::*;
+use crate::committee::block_check::Objection::{OldParent, Payee, UnknownParent};
+use crate::committee::proposals::Proposals;
+
+#[derive(Clone, Copy)]
+struct Scene {
+    own: u64,
+    alive: &'static [u64],
+    has_proposal: bool,
+    prepared: &'static [u64],
+    committed: &'static [u64],
+    left: &'static [u64],
+    own_block: OwnBlock,
+    held: Option<Objection>,
+    is_overdue: bool,
+}
+
+const CALM: Scene = Scene {
+    own: 3,
+    alive: &[1, 2, 3, 4],
+    has_proposal: false,
+    prepared: &[],
+    committed: &[],
+    left: &[],
+    own_block: OwnBlock::Sound,
+    held: None,
+    is_overdue: false,
+};
+
+/// A block has been held since this moment.
+const HELD: u64 = 500;
+
+fn at(now: u64, scene: Scene) -> Verdict {
+    let set = |numbers: &[u64]| numbers.iter().copied().map(OperatorId).collect();
+    let heard = Heard {
+        alive: set(scene.alive),
+        has_proposal: scene.has_proposal,
+        prepared: set(scene.prepared),
+        committed: set(scene.committed),
+        left: set(scene.left),
+    };
+    let network = NetworkRules::builtin("mainnet").unwrap();
+    let round = FirstRound {
+        members: &[1, 2, 3, 4].map(OperatorId),
+        own: OperatorId(scene.own),
+        leader: OperatorId(1),
+        next_leader: OperatorId(2),
+        silent: &[],
+        heard: &heard,
+        own_block: scene.own_block,
+        held: scene.held.map(|objection| Held { objection, since: HELD }),
+        is_overdue: scene.is_overdue,
+        now,
+        times: BlockTimes::of(&network, BeaconFork::Fulu, &Proposals::default()),
+    };
+    round.verdict()
+}
+
+const fn holding(objection: Objection) -> Scene {
+    Scene { held: Some(objection), has_proposal: true, prepared: &[1], ..CALM }
+}
+
+#[test]
+fn the_round_ends_with_its_timer_while_an_operator_can_be_spared_or_the_leader_is_dead() {
+    assert_eq!(at(1_600, CALM), Stay);
+    assert_eq!(at(1_600, Scene { is_overdue: true, ..CALM }), Leave);
+    assert_eq!(at(1_600, Scene { is_overdue: true, alive: &[2, 3, 4], ..CALM }), Leave);
+}
+
+#[test]
+fn the_quickest_of_a_bare_quorum_waits_for_a_living_leader() {
+    let bare = Scene { is_overdue: true, alive: &[1, 2, 3], ..CALM };
+    assert_eq!([at(1_600, bare), at(2_499, bare), at(2_500, bare)], [Stay, Stay, Leave]);
+    let proposed = Scene { has_proposal: true, ..bare };
+    assert_eq!([at(2_500, proposed), at(4_000, proposed)], [Stay, Leave]);
+    assert_eq!(at(1_600, Scene { own: 1, ..proposed }), Leave, "the leader waits for nobody");
+}
+
+#[test]
+fn nobody_leaves_for_a_round_whose_leader_is_dead() {
+    let scene = Scene { is_overdue: true, alive: &[1, 3, 4], ..CALM };
+    assert_eq!([at(1_600, scene), at(9_000, scene), at(9_000, Scene { left: &[4], ..scene })], [Stay; 3]);
+}
+
+#[test]
+fn a_round_that_has_lost_its_quorum_is_left_at_once() {
+    let scene = Scene { alive: &[1, 2, 3], left: &[2], ..CALM };
+    assert_eq!([at(1_000, scene), at(1_500, scene)], [Stay, Leave], "the fourth may have a slow clock");
+    assert_eq!(at(1_500, Scene { committed: &[2], ..scene }), Stay, "its commit counts");
+    assert_eq!(at(1_500, Scene { left: &[2], ..CALM }), Stay, "one liar ends no round");
+}
+
+#[test]
+fn a_leader_that_passes_is_followed_when_the_next_has_its_block() {
+    let passed = Scene { left: &[1], ..CALM };
+    assert_eq!(at(300, passed), Stay);
+    assert_eq!(at(300, Scene { own: 2, own_block: OwnBlock::Missing, ..passed }), Stay);
+    assert_eq!(at(300, Scene { own: 2, ..passed }), Leave);
+    assert_eq!(at(300, Scene { own: 2, has_proposal: true, ..passed }), Stay);
+}
+
+#[test]
+fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
+    let own = |objection| Scene { own: 1, own_block: OwnBlock::Wrong, held: Some(objection), ..CALM };
+    assert_eq!([at(HELD, own(Payee)), at(2_501, own(Payee))], [Leave, Release]);
+    assert_eq!(at(2_501, own(OldParent)), Leave);
+    let alone = Scene { alive: &[1, 3, 4], ..own(Payee) };
+    assert_eq!([at(HELD, alone), at(1_500, alone)], [Stay, Release]);
+}
+
+#[test]
+fn a_block_on_an_old_parent_is_refused_by_whoever_knows_it() {
+    assert_eq!(at(HELD, holding(OldParent)), Stay);
+    assert_eq!(at(HELD, Scene { own: 2, ..holding(OldParent) }), Leave);
+    assert_eq!(at(3_000, Scene { prepared: &[1, 2], alive: &[1, 2, 3], ..holding(OldParent) }), Leave);
+    assert_eq!(
+        at(HELD, Scene { prepared: &[1, 2, 4], ..holding(OldParent) }),
+        Release,
+        "it is decided anyway"
+    );
+}
+
+#[test]
+fn a_block_that_may_be_worth_something_takes_two_objectors_and_a_ready_successor() {
+    for objection in [Payee, UnknownParent] {
+        let held = holding(objection);
+        let next = Scene { own: 2, ..held };
+        assert_eq!([at(HELD, next), at(HELD + 250, next)], [Stay, Leave]);
+        assert_eq!([at(HELD + 250, held), at(HELD, Scene { left: &[2], ..held })], [Stay, Leave]);
+        // Another client leads the second round. It prepares every block, once it has its own.
+        assert_eq!(at(HELD + 250, Scene { prepared: &[1, 2], ..held }), Leave);
+        assert_eq!(at(HELD + 250, Scene { prepared: &[2, 4], ..held }), Release, "alone");
+        assert_eq!(at(HELD + 1_251, held), Release, "the successor has no block");
+        assert_eq!(at(1_500, Scene { alive: &[1, 3, 4], ..held }), Release, "it is dead");
+        assert_eq!(at(HELD, Scene { own_block: OwnBlock::Wrong, ..next }), Release, "it has no better one");
+    }
+}

@@ -1,0 +1,49 @@
+//! What a beacon node may miss or forget is told again.
+
+use duty::collector::SignatureSlot;
+use duty::runner::{ShareObject, SignedShareObject, Submission};
+use test_support::beacon_node::Answer;
+use types::beacon::gloas::preferences::ProposerPreferences;
+use types::{Address, SignatureBytes};
+
+use super::*;
+use crate::committee::submit::submit;
+use crate::ledger::scope::Scope;
+use crate::schedule::reminders::Reminders;
+use crate::state::duty_fetcher::tests::beacon_node;
+
+const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_may_have_forgotten() {
+    let node = beacon_node(public(50)).await;
+    node.on(PREFERENCES, Answer::Json(503, r#"{"message":"busy"}"#.to_owned()));
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, Watch::default()).await;
+    world.context.beacon.chain().await.unwrap();
+    let slot = world.slot.saturating_add(1_000);
+    let object = ShareObject::Preferences(ProposerPreferences {
+        dependent_root: Root::repeat_byte(1),
+        proposal_slot: slot,
+        validator_index: VALIDATOR,
+        fee_recipient: Address::repeat_byte(1),
+        target_gas_limit: 36_000_000,
+    });
+    let scope =
+        Scope { slot, committee: id(), role: RunnerRole::ProposerPreferences, validator: Some(VALIDATOR) };
+    let signed = SignedShareObject {
+        slot: SignatureSlot { validator: VALIDATOR, root: Root::ZERO },
+        object,
+        signature: SignatureBytes([1; 96]),
+    };
+    assert!(submit(&world.context, scope, Submission::Objects(vec![signed])).await[0].1.is_err());
+
+    node.on(PREFERENCES, Answer::ok(""));
+    let refused = node.seen(PREFERENCES).len();
+    let reminders =
+        tokio::spawn(Reminders { context: Arc::clone(&world.context), duty_cache: Arc::default() }.run());
+    node.wait_for(PREFERENCES, refused + 1).await;
+    world.context.beacon.tell_again();
+    let seen = node.wait_for(PREFERENCES, refused + 2).await;
+    assert!(seen.iter().all(|one| one.body == seen[0].body));
+    reminders.abort();
+}

@@ -1,0 +1,78 @@
+//! The fee recipients that owners have set, as far as this run of the node has seen them. Operators learn of a change at different times,
+//! and beacon nodes and relays later still.
+//!
+//! **Bound**: the last [`KEPT`] of each owner of validators of ours; other owners leave.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use types::{Address, Slot};
+
+use crate::state::directory::Directory;
+
+/// Recipients of an owner that are remembered.
+const KEPT: usize = 4;
+
+/// By owner, the present one last; each with the last slot in which it was in force or about to be.
+type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
+
+/// The recipients of the owners of our validators.
+#[derive(Debug, Default)]
+pub(crate) struct Recipients(Mutex<Seen>);
+
+impl Recipients {
+    /// Takes note of what the registry says now, and of the owners and recipients in the blocks that it has not applied yet.
+    pub(crate) fn notice(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
+        let present: BTreeMap<_, _> =
+            directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
+        let mut seen = self.lock();
+        for (owner, recipient) in
+            coming.iter().copied().chain(present.iter().map(|(owner, recipient)| (*owner, *recipient)))
+        {
+            let recipients = seen.entry(owner).or_default();
+            recipients.retain(|(known, _)| *known != recipient);
+            recipients.push((recipient, now));
+            if recipients.len() > KEPT {
+                recipients.remove(0);
+            }
+        }
+        seen.retain(|owner, _| present.contains_key(owner));
+    }
+
+    /// Those of an owner that were seen in this slot or later.
+    pub(crate) fn since(&self, owner: Address, first: Slot) -> Vec<Address> {
+        let seen = self.lock();
+        let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);
+        recent.map(|(recipient, _)| *recipient).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Seen> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_recipients_of_an_owner_are_remembered_while_it_has_a_validator_of_ours() {
+        let recipients = Recipients::default();
+        for (slot, recipient) in (0..).zip([5, 6, 7, 7, 8, 6, 9]) {
+            recipients.notice(&Directory::paying(Address::repeat_byte(recipient)), &[], Slot(slot));
+        }
+        let owner = Directory::PAYING_OWNER;
+        assert_eq!(recipients.since(owner, Slot(0)), [7, 8, 6, 9].map(Address::repeat_byte));
+        assert_eq!(recipients.since(owner, Slot(5)), [6, 9].map(Address::repeat_byte));
+        recipients.notice(&Directory::default(), &[], Slot(7));
+        assert!(recipients.since(owner, Slot(0)).is_empty());
+    }
+
+    #[test]
+    fn a_recipient_counts_before_it_is_applied() {
+        let (recipients, owner) = (Recipients::default(), Directory::PAYING_OWNER);
+        let [present, coming] = [1, 2].map(Address::repeat_byte);
+        recipients.notice(&Directory::paying(present), &[(owner, coming)], Slot(3));
+        assert_eq!(recipients.since(owner, Slot(3)), [coming, present]);
+    }
+}

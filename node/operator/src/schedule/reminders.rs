@@ -1,0 +1,95 @@
+//! Tells the beacon nodes again whom our next blocks pay. A node forgets that when it restarts, and a proxy may put another in its place
+//! without a sign.
+//!
+//! * In the slot before a proposal: its fee recipient and its signed preferences. The payload is prepared after that.
+//! * When a node may have forgotten, or none took them: the preferences of all proposals to come.
+
+use std::sync::Arc;
+
+use types::beacon::gloas::preferences::SignedProposerPreferences;
+use types::{Address, Slot, ValidatorIndex};
+
+use crate::clock::unix_millis;
+use crate::committee::context::Context;
+use crate::state::duty_cache::DutyCache;
+
+/// When in each slot, in twelfths of it. Beacon nodes prepare the next payload from 8/12 on; the second look is for one that was away.
+const LOOKS: [u64; 2] = [6, 11];
+
+/// The task that reminds.
+pub(crate) struct Reminders {
+    pub context: Arc<Context>,
+    pub duty_cache: Arc<DutyCache>,
+}
+
+impl Reminders {
+    /// Runs for ever.
+    pub(crate) async fn run(self) {
+        let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
+        let (mut known, mut reminded) = (*uninformed.borrow(), None);
+        loop {
+            let (now, twelfth) = (unix_millis(), clock.rules().network.slot_millis() / 12);
+            let looks =
+                |slot| LOOKS.map(|part| clock.start_of(slot).saturating_add(twelfth.saturating_mul(part)));
+            let slot = clock.slot();
+            let next = [slot, slot.next()].into_iter().flat_map(looks).find(|at| *at > now).unwrap_or(now);
+            if !clock.reach(next).await {
+                continue;
+            }
+            let (count, slot) = (*uninformed.borrow(), clock.slot());
+            let is_forgotten =
+                (std::mem::replace(&mut known, count) != count) | self.context.preferences.take_untaken();
+            if is_forgotten || reminded != Some(slot) {
+                reminded = Some(slot);
+                self.remind(slot, is_forgotten);
+            }
+        }
+    }
+
+    /// A beacon node that hangs holds up no later look.
+    fn remind(&self, now: Slot, of_all: bool) {
+        let (context, slot) = (Arc::clone(&self.context), now.next());
+        let (directory, epoch) = (context.directory.load(), context.clock.rules().network.epoch_of(slot));
+        let recipient = |duty: beacon::ProposerDuty| {
+            let own = directory.own(&duty.public_key).filter(|own| !own.liquidated)?;
+            Some((duty.validator_index, own.fee_recipient))
+        };
+        let recipients: Vec<_> =
+            self.duty_cache.proposers(epoch, slot).into_iter().filter_map(recipient).collect();
+        let mut preferences = context.preferences.from(now);
+        preferences
+            .retain(|one| one.message.proposal_slot == slot || (of_all && one.message.proposal_slot > slot));
+        if !recipients.is_empty() || !preferences.is_empty() {
+            tokio::spawn(async move { context.remind(&recipients, &preferences).await });
+        }
+    }
+}
+
+impl Context {
+    /// Tells the beacon nodes these fee recipients and preferences.
+    pub(crate) async fn remind(
+        &self,
+        recipients: &[(ValidatorIndex, Address)],
+        preferences: &[SignedProposerPreferences],
+    ) {
+        let tell_recipients = async {
+            if !recipients.is_empty()
+                && let Err(error) = self.beacon.remind_proposers(recipients).await
+            {
+                tracing::debug!(%error, "fee recipient not taken before the proposal");
+            }
+        };
+        let tell_preferences = async {
+            if !preferences.is_empty()
+                && let Err(error) = self.beacon.submit_proposer_preferences(preferences).await
+            {
+                tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
+                // A node that has them already may refuse them.
+                if !error.is_refused() {
+                    self.preferences.note_untaken();
+                }
+            }
+        };
+        tokio::join!(tell_recipients, tell_preferences);
+    }
+}
