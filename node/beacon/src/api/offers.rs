@@ -118,7 +118,8 @@ struct AppraisalJson {
 impl Appraisal {
     /// From the headers, and from the body of an answer in JSON where they are missing.
     pub fn of(reply: &Reply) -> Self {
-        let json = reply.payload_wei.is_none() && reply.encoding == crate::http::Encoding::Json;
+        let lacks_value = reply.payload_wei.is_none() || reply.consensus_wei.is_none();
+        let json = lacks_value && reply.encoding == crate::http::Encoding::Json;
         let json: Option<AppraisalJson> = json.then(|| serde_json::from_slice(&reply.body).ok()).flatten();
         let json = json.unwrap_or_default();
         let wei = |text: Option<String>| text?.parse().ok();
@@ -157,13 +158,16 @@ impl BlockOffer {
         let facts = PayloadFacts::with_payload(block, payload);
         let untrusted =
             facts.promised_wei.saturating_sub(u128::from(max_execution_payment).saturating_mul(WEI_PER_GWEI));
+        let is_builders = facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local);
+        // Prysm says 0 for what it has not computed. A local payload without tips is worth that, but no builder offers it.
+        let payload_wei = said.payload_wei.filter(|wei| *wei > 0 || !is_builders);
         Self {
             node,
             facts,
             boost,
-            is_builders: facts.is_builders.unwrap_or(block.is_blinded() && !said.is_local),
-            payload_wei: said.payload_wei.or(facts.bid_wei.map(|wei| wei.saturating_sub(untrusted))),
-            consensus_wei: said.consensus_wei,
+            is_builders,
+            payload_wei: payload_wei.or(facts.bid_wei.map(|wei| wei.saturating_sub(untrusted))),
+            consensus_wei: said.consensus_wei.filter(|wei| *wei > 0),
         }
     }
 

@@ -177,6 +177,23 @@ async fn the_block_that_pays_most_is_taken_and_each_node_builds_one() {
 }
 
 #[tokio::test]
+async fn a_value_of_zero_that_no_block_can_have_is_not_told() {
+    let (plain, relayed) = (FakeNode::start().await, FakeNode::start().await);
+    plain.on(PATH, full());
+    let nodes = connect(&[&plain, &relayed]).await;
+    for (payload, consensus, told) in [("13", "0", (Some(13), None)), ("0", "34", (None, Some(34)))] {
+        let values =
+            serde_json::json!({ "execution_payload_value": payload, "consensus_block_value": consensus });
+        relayed.on(PATH, builders(&values));
+        let best = nodes.produce_block(&patiently()).await.unwrap().offers.remove(0);
+        assert_eq!(
+            (best.node.as_str(), (best.payload_wei, best.consensus_wei)),
+            (relayed.url.as_str(), told)
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_block_for_another_recipient_is_passed_over_and_all_nodes_are_told_again() {
     let (plain, relayed) = (FakeNode::start().await, FakeNode::start().await);
     plain.on(PATH, full());
