@@ -11,6 +11,7 @@ pub(crate) mod liveness;
 pub(crate) mod offers;
 pub(crate) mod payload_votes;
 pub(crate) mod payloads;
+pub(crate) mod payout;
 pub(crate) mod preferences;
 pub(crate) mod queues;
 pub(crate) mod registrations;

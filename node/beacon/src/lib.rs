@@ -7,6 +7,7 @@
 //!
 //! * Forks that the nodes announce and this program cannot follow are told, and from when on nothing may be signed (`forks`).
 //! * Nothing to be signed is taken from an optimistic node, or names a block that no execution client has verified (`optimism`).
+//! * A node that may have forgotten the fee recipients is told again (`informed`), and each node's relay has a state (`relay`).
 //! * Every node has a score, one integer (`score`); the order of asking follows it.
 //! * Reads go to the best node first and to the next one after a short patience; the first good answer wins (`failover`).
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
@@ -34,6 +35,7 @@ pub use api::duties::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty
 pub use api::finality::Finality;
 pub use api::offers::{BlockOffer, PayloadFacts};
 pub use api::payload_votes::{PtcDuties, PtcDuty};
+pub use api::payout::{Paid, Payout};
 pub use api::preferences::BuilderPreferences;
 pub use api::queues::{PendingConsolidation, PendingDeposit, PendingWithdrawal};
 pub use api::registrations::ITEMS_PER_CALL;
@@ -50,6 +52,7 @@ pub use http::error::{BeaconError, CallError, ChainError, ItemFailure, NodeName,
 pub use http::event::{BeaconEvent, EventKind, Finalized, Head, NodeId, Reorg};
 pub use node::agreement::Expectations;
 pub use node::forks::{ForkNotice, ForkProblem, LAST_KNOWN_FORK};
+pub use node::relay::RelayState;
 pub use node::requests::RequestKind;
 pub use node::score::Score;
 pub use node::set::{NodeSet, ReplaceError};

@@ -5,6 +5,7 @@ pub(crate) mod chain;
 pub(crate) mod forks;
 pub(crate) mod heads;
 pub(crate) mod health;
+pub(crate) mod informed;
 pub(crate) mod lookup;
 pub(crate) mod optimism;
 pub(crate) mod relay;
@@ -43,6 +44,10 @@ pub(crate) struct Node {
     usable: watch::Sender<bool>,
     /// Notified when a call failed through the node's fault: its supervisor looks at once instead of at the next probe.
     pub trouble: Notify,
+    /// Notified when it may have forgotten the fee recipients.
+    pub forgot: Notify,
+    /// Notified when it did not take them.
+    pub refused: Notify,
     /// The slot of the head that its event stream told last.
     pub told: watch::Sender<Option<Slot>>,
 }
@@ -58,6 +63,8 @@ impl Node {
             health,
             usable: watch::Sender::new(false),
             trouble: Notify::new(),
+            forgot: Notify::new(),
+            refused: Notify::new(),
             told: watch::Sender::new(None),
         }
     }
@@ -124,8 +131,8 @@ impl Node {
     /// Remembers a failure, if it is the node's fault, and wakes its supervisor.
     pub fn note_failure(&self, call: Call, error: &CallError) {
         let is_answer = matches!(error, CallError::Status { .. });
-        // No duty needs stakes or earnings, and they are slow on healthy nodes too.
-        let is_needed = !matches!(call, Call::Stakes | Call::Earnings);
+        // No duty needs these, and they are slow on healthy nodes too.
+        let is_needed = !matches!(call, Call::Stakes | Call::Earnings | Call::Payout | Call::SyncCommittee);
         if is_needed && error.blames_node() && !(is_answer && call.is_refused_with_any_status()) {
             self.health().note_failure(format!("{call}: {error}"));
             self.trouble.notify_one();

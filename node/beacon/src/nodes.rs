@@ -75,7 +75,7 @@ impl BeaconNodes {
     pub fn start(settings: &Settings, expected: Expectations) -> Result<Self, SettingsError> {
         let nodes = build_nodes(settings)?;
         let supervision = Supervision::new(settings, expected, nodes.len());
-        let set = watch::Sender::new(NodeSet::start(nodes, settings.agreement, &supervision));
+        let set = watch::Sender::new(NodeSet::start(nodes, settings, &supervision));
         let forks = tokio::spawn(watch_forks(Arc::clone(&supervision), set.subscribe())).abort_handle();
         let events_dropped = Arc::new(AtomicU64::new(0));
         let inner = Inner {
@@ -198,8 +198,8 @@ impl BeaconNodes {
         self.submit(call, Batch::new(call, path, fork.map(BeaconFork::name), items)?).await
     }
 
-    /// Counts up whenever a node may not know what all were told of duties to come (fee recipients, subscriptions): it came back, perhaps from
-    /// a restart, or did not take it. Then it is to be told again.
+    /// Counts up whenever a node may not know what all were told of duties to come (fee recipients, preferences, subscriptions): it came back, perhaps
+    /// from a restart, its event stream was opened again, or it did not take it. Then it is to be told again.
     #[must_use]
     pub fn uninformed(&self) -> watch::Receiver<u64> {
         self.supervision().uninformed.subscribe()
@@ -310,11 +310,6 @@ impl BeaconNodes {
     /// The preset of the chain.
     pub(crate) fn preset(&self, call: Call) -> Result<PresetName, BeaconError> {
         Ok(self.spec(call)?.preset)
-    }
-
-    /// The fork in which the chain is now.
-    pub(crate) fn fork_now(&self, call: Call) -> Result<BeaconFork, BeaconError> {
-        self.fork_of(call, self.slot_now(call)?)
     }
 
     /// The slot that our clock shows.

@@ -18,6 +18,7 @@ use crate::http::event::NodeId;
 use crate::http::{Encoding, Reply, Request};
 use crate::node::Node;
 use crate::node::optimism::Named;
+use crate::node::relay::RelayState;
 use crate::node::supervise::Query;
 use crate::nodes::BeaconNodes;
 use futures::future::select_ok;
@@ -185,7 +186,16 @@ impl BeaconNodes {
                 |entry: &&BuilderEntry| built.builder_url.as_ref().is_some_and(|url| *url == entry.url);
             let entry = request.builders.builders.iter().find(is_its);
             let terms = entry.map_or((request.boost, 0), |entry| (entry.boost, entry.max_execution_payment));
-            BlockOffer::new(node.name.clone(), (&built.proposal, built.payload.as_ref()), built.said, terms)
+            let offer = BlockOffer::new(
+                node.name.clone(),
+                (&built.proposal, built.payload.as_ref()),
+                built.said,
+                terms,
+            );
+            if offer.is_builders && built.proposal.is_blinded() {
+                node.note_relay(RelayState::Working);
+            }
+            offer
         };
         let mut all: Vec<_> = all.collect();
         all.sort_by_key(|(node, _)| node.id.0);

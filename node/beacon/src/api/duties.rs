@@ -2,7 +2,7 @@
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::json::{encode, read_json};
+use crate::http::json::{Data, encode, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
 use crate::nodes::BeaconNodes;
@@ -164,6 +164,18 @@ impl BeaconNodes {
         Ok(answer.into())
     }
 
+    /// All members of the sync committee in the period of `epoch`, seat by seat.
+    ///
+    /// # Errors
+    /// See [`BeaconError`].
+    pub async fn sync_committee(&self, epoch: Epoch) -> Result<Vec<ValidatorIndex>, BeaconError> {
+        let request = Request::get(format!("/eth/v1/beacon/states/head/sync_committees?epoch={}", epoch.0));
+        // A committee has 512 seats, each named twice.
+        let request = request.up_to(64 * 1024);
+        let answer: Data<SyncCommitteeJson> = self.read(Call::SyncCommittee, request, read_json).await?;
+        Ok(answer.data.validators.into_iter().map(|index| ValidatorIndex(index.0)).collect())
+    }
+
     /// The proposers of an epoch (at most one ahead), whoever they belong to. Asked for in the first form of the call, as in the
     /// reference node, and in the second where a node does not have the first any more and no other has answered.
     ///
@@ -270,6 +282,11 @@ impl From<DutiesJson<AttesterDutyJson>> for AttesterDuties {
             duties: duties.collect(),
         }
     }
+}
+
+#[derive(Deserialize)]
+struct SyncCommitteeJson {
+    validators: Vec<Quoted>,
 }
 
 #[derive(Deserialize)]

@@ -30,7 +30,8 @@ fn quoted<S: Serializer>(number: &u64, serializer: S) -> Result<S::Ok, S::Error>
 }
 
 impl BeaconNodes {
-    /// Submits signed preferences to every node.
+    /// Submits signed preferences to every node. Those that a node has already count as taken. If one node does not take them,
+    /// [`Self::uninformed`] counts up.
     ///
     /// # Errors
     /// See [`BeaconError`]. A batch that is accepted in part is no error: look at [`Submission::refused`].

@@ -11,15 +11,17 @@ use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, ItemFailure};
 use crate::http::json::encode;
 use crate::http::quoted::Quoted;
+use crate::node::Node;
+use crate::node::relay::PATH_REGISTER;
 use crate::nodes::BeaconNodes;
+use futures::future::join_all;
 use serde::Serialize;
+use tokio::time::Instant;
 use types::beacon::{SignedValidatorRegistration, SignedVoluntaryExit};
 use types::{Address, ValidatorIndex};
 
 /// Registrations or preparations in one call, as in the reference node.
 pub const ITEMS_PER_CALL: usize = 500;
-
-const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
 
 #[derive(Serialize)]
 struct PreparationJson {
@@ -40,11 +42,9 @@ impl BeaconNodes {
         self.submit_each(call, batches(call, PATH_REGISTER, registrations)?).await
     }
 
-    /// Whether a node says that it has no relay, when it is given an empty list of registrations. Not every client that has none says so.
-    pub async fn lacks_relay(&self) -> bool {
-        let request = Request::post(PATH_REGISTER.into(), "[]".into());
-        let answer = self.read(Call::RegisterValidators, request, |_| Ok(())).await;
-        answer.is_err_and(|error| error.failures().any(CallError::says_no_relay))
+    /// Asks every usable node now whether its relay answers; [`crate::NodeStatus::relay`] has the result.
+    pub async fn check_relays(&self) {
+        join_all(self.all().iter().map(|node| self.supervision().check_relay(node))).await;
     }
 
     /// Submits a signed voluntary exit to every node.
@@ -67,20 +67,54 @@ impl BeaconNodes {
         &self,
         recipients: &[(ValidatorIndex, Address)],
     ) -> Result<(), BeaconError> {
-        let items: Vec<PreparationJson> = recipients
-            .iter()
-            .map(|(index, address)| PreparationJson {
-                validator_index: Quoted(index.0),
-                fee_recipient: *address,
-            })
-            .collect();
-        let call = Call::PrepareProposers;
-        let batches = batches(call, "/eth/v1/validator/prepare_beacon_proposer", &items)?;
+        let (call, batches) = (Call::PrepareProposers, preparations(recipients)?);
         self.supervision().remember(batches.iter().map(Batch::whole).collect());
-        match self.submit_each(call, batches).await.map(|refused| warn_of_refused(call, &refused)) {
-            Err(error) if error.is_unknown_call() && self.fork_now(call)?.is_gloas() => Ok(()),
-            answer => answer,
-        }
+        self.unless_obsolete(
+            self.submit_each(call, batches).await.map(|refused| warn_of_refused(call, &refused)),
+        )
+    }
+
+    /// Tells every node a few of the fee recipients once more, and waits until all have answered or the budget is over. What is remembered for
+    /// all stays, and [`Self::uninformed`] does not count up; a node that does not take these is told all of them again.
+    ///
+    /// # Errors
+    /// As [`Self::prepare_proposers`].
+    pub async fn remind_proposers(
+        &self,
+        recipients: &[(ValidatorIndex, Address)],
+    ) -> Result<(), BeaconError> {
+        let (call, supervision) = (Call::PrepareProposers, self.supervision());
+        let (batches, budget) = (preparations(recipients)?, self.budget(call).total);
+        let (deadline, round) = (Instant::now() + budget, supervision.remembered().round);
+        let tell = async |node: &Node| {
+            for batch in batches.iter().map(Batch::whole) {
+                let send = || node.ask(call, &batch, deadline, |_| Ok(()));
+                match send().await {
+                    // A connection that lay open to a node which is gone.
+                    Err(CallError::Broken(_)) => send().await?,
+                    outcome => outcome?,
+                }
+            }
+            Ok(())
+        };
+        let nodes = self.usable(call)?;
+        let outcomes = join_all(nodes.iter().map(|node| async {
+            let outcome = tell(node).await;
+            if supervision.note_recipients(node, round, &outcome) {
+                node.forgot.notify_one();
+            }
+            Some((node.name.clone(), outcome.err()?))
+        }));
+        let failures: Option<Vec<_>> = outcomes.await.into_iter().collect();
+        self.unless_obsolete(
+            failures.map_or(Ok(()), |attempts| Err(BeaconError::AllFailed { call, budget, attempts })),
+        )
+    }
+
+    fn unless_obsolete(&self, told: Result<(), BeaconError>) -> Result<(), BeaconError> {
+        told.or_else(|error| {
+            if error.is_unknown_call() && self.supervision().is_gloas() { Ok(()) } else { Err(error) }
+        })
     }
 
     /// The items that no node took, by their place among all.
@@ -95,6 +129,15 @@ impl BeaconNodes {
         }
         failure.map_or(Ok(refused), Err)
     }
+}
+
+fn preparations(recipients: &[(ValidatorIndex, Address)]) -> Result<Vec<Batch>, BeaconError> {
+    let item = |&(index, fee_recipient): &(ValidatorIndex, Address)| PreparationJson {
+        validator_index: Quoted(index.0),
+        fee_recipient,
+    };
+    let items: Vec<_> = recipients.iter().map(item).collect();
+    batches(Call::PrepareProposers, "/eth/v1/validator/prepare_beacon_proposer", &items)
 }
 
 fn batches<T: Serialize>(call: Call, path: &str, items: &[T]) -> Result<Vec<Batch>, BeaconError> {

@@ -92,8 +92,7 @@ pub(crate) async fn to_all(
     let request = Arc::new(request);
     let (tell, mut outcomes) = mpsc::channel(nodes.len().max(1));
     let is_any_there = nodes.iter().any(|node| !node.health().is_lost());
-    let at_work = nodes.iter().filter(|node| node.health().verified_head().is_some());
-    let at_work: Vec<_> = at_work.map(|node| node.name.clone()).collect();
+    let round = supervision.remembered().round;
     for node in nodes {
         // One attempt is enough for a node that is known to be down, unless all are.
         let is_spared = is_any_there && node.health().is_lost();
@@ -106,37 +105,30 @@ pub(crate) async fn to_all(
             } else {
                 sending.await
             };
-            // What a node finds fault with, it would refuse again.
-            if call.is_for_every_node() && outcome.as_ref().is_err_and(|error| !error.is_final()) {
-                supervision.note_untold(&node);
-            }
-            // Nobody else would tell, when another node takes it. From Gloas on nodes may not know the call for fee recipients.
-            if let Err(error) = &outcome
-                && call.is_for_every_node()
-                && error.is_turned_away()
-                && !error.is_unknown_call()
-            {
-                tracing::warn!(
-                    node = %node.name, %call, %error,
-                    "duty preparation request rejected: this beacon node's blocks may pay the wrong fee recipient. If it is behind a proxy, allow this endpoint"
-                );
+            if call.is_for_every_node() {
+                supervision.note_told(&node, call, round, &outcome);
             }
             // The caller is gone when another node was faster: nobody is left to tell.
-            let _ = tell.try_send((node.name.clone(), outcome));
+            let _ = tell.try_send((node, outcome));
         });
     }
     drop(tell);
     let mut attempts = Vec::new();
     while let Some((node, outcome)) = outcomes.recv().await {
         match outcome {
-            Ok(()) => return Ok(Submission { node, refused: Vec::new() }),
+            Ok(()) => return Ok(Submission { node: node.name.clone(), refused: Vec::new() }),
             Err(error) => attempts.push((node, error)),
         }
     }
     if call == Call::RegisterValidators && attempts.iter().any(|(_, error)| error.takes_no_registrations()) {
-        // The failure of a node that is down or catches up says nothing about relays.
-        attempts.retain(|(node, error)| error.takes_no_registrations() || at_work.contains(node));
+        // The failure of a node that is down or catches up says nothing about relays, unless it is known to have one.
+        attempts.retain(|(node, error)| {
+            let health = node.health();
+            let is_at_work = health.verified_head().is_some() && !error.is_transport();
+            error.takes_no_registrations() || is_at_work || health.relay.is_there()
+        });
     }
+    let attempts: Vec<_> = attempts.into_iter().map(|(node, error)| (node.name.clone(), error)).collect();
     match refused_by_all(&attempts).filter(|_| has_items) {
         Some((node, refused)) => Ok(Submission { node, refused }),
         None => Err(BeaconError::AllFailed { call, budget: budget.total, attempts }),
@@ -187,6 +179,7 @@ fn refused_by_all(attempts: &[(NodeName, CallError)]) -> Option<(NodeName, Vec<I
         | CallError::FirstUntold
         | CallError::Optimistic
         | CallError::Unverified { .. }
+        | CallError::LacksTarget
         | CallError::Busy
         | CallError::AnotherChain => None,
     });

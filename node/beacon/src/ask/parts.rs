@@ -70,7 +70,9 @@ impl Batch {
         while !parts.is_empty() {
             let answers = join_all(parts.iter().map(|part| send(self.request(part.clone())))).await;
             for (part, answer) in std::mem::take(&mut parts).into_iter().zip(answers) {
-                let Err(error) = answer else { continue };
+                let Some(error) = answer.err().and_then(|error| unless_known(call, part.len(), error)) else {
+                    continue;
+                };
                 if part.len() > 1 && halves < MAX_HALVES && may_be_about_one(call, &error) {
                     let middle = part.start.midpoint(part.end);
                     parts.extend([part.start..middle, middle..part.end]);
@@ -86,6 +88,22 @@ impl Batch {
 
 fn listed(error: &CallError) -> &[ItemFailure] {
     if let CallError::Status { failures, .. } = error { failures } else { &[] }
+}
+
+/// A refusal of `count` items, without the preferences that the node has already: they are sent again whenever it may have lost them.
+fn unless_known(call: Call, count: usize, mut error: CallError) -> Option<CallError> {
+    let is_known = |message: &str| {
+        let letters = message.to_lowercase().replace([' ', '_'], "");
+        ["alreadyknown", "alreadyseen", "duplicate"].iter().any(|words| letters.contains(words))
+    };
+    let (Call::SubmitPreferences, CallError::Status { message, failures, .. }) = (call, &mut error) else {
+        return Some(error);
+    };
+    if failures.is_empty() {
+        return (count > 1 || !is_known(message)).then_some(error);
+    }
+    failures.retain(|item| !is_known(&item.message));
+    (!failures.is_empty()).then_some(error)
 }
 
 /// Whether a smaller batch may fare better.

@@ -85,11 +85,15 @@ pub enum Call {
     Rewards,
     /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for the accounts of what validators earned
     Earnings,
+    /// `GET /eth/v2/beacon/blocks/{block_root}`, from Gloas on its envelope, to see whom an own block has paid
+    Payout,
+    /// `GET /eth/v1/beacon/states/head/sync_committees`
+    SyncCommittee,
 }
 
 impl Call {
     /// Every kind, in the order of the enum: for tables and metrics.
-    pub const ALL: [Self; 38] = [
+    pub const ALL: [Self; 40] = [
         Self::Genesis,
         Self::Spec,
         Self::Version,
@@ -128,6 +132,8 @@ impl Call {
         Self::Stakes,
         Self::Rewards,
         Self::Earnings,
+        Self::Payout,
+        Self::SyncCommittee,
     ];
 
     /// The label used in logs, errors and metrics.
@@ -172,13 +178,21 @@ impl Call {
             Self::Stakes => "stakes",
             Self::Rewards => "rewards",
             Self::Earnings => "earnings",
+            Self::Payout => "payout",
+            Self::SyncCommittee => "sync_committee",
         }
     }
 
-    /// Whether each node must take it for itself: it prepares for duties, and the others do not pass it on.
+    /// Whether each node must take it for itself: it prepares for duties, and the others do not pass it on, or only once.
     #[must_use]
     pub const fn is_for_every_node(self) -> bool {
-        matches!(self, Self::PrepareProposers | Self::CommitteeSubscriptions | Self::SyncSubscriptions)
+        matches!(
+            self,
+            Self::PrepareProposers
+                | Self::SubmitPreferences
+                | Self::CommitteeSubscriptions
+                | Self::SyncSubscriptions
+        )
     }
 
     /// Whether a batch of this kind can be accepted in part: a refusal then says which items it is about.
@@ -254,6 +268,8 @@ impl Call {
             | Self::Events
             | Self::Stakes
             | Self::Earnings
+            | Self::Payout
+            | Self::SyncCommittee
             | Self::Rewards => false,
         }
     }
@@ -364,6 +380,7 @@ impl Budgets {
             Call::AttesterDuties | Call::SyncDuties | Call::ProposerDuties | Call::PtcDuties => self.duties,
             Call::Validators | Call::Committees | Call::Liveness | Call::Stakes | Call::Rewards => self.bulk,
             Call::Earnings => self.bulk,
+            Call::Payout | Call::SyncCommittee => self.common,
             Call::AttestationData | Call::Header | Call::Aggregate | Call::Contribution => self.data,
             Call::PayloadAttestationData | Call::Payload => self.data,
             Call::ProduceBlock => self.block,

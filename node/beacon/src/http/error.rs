@@ -217,6 +217,9 @@ pub enum CallError {
         /// The block.
         block: Root,
     },
+    /// The node was not asked, since it could not agree with the others yet.
+    #[error("has not imported the first block of the epoch yet")]
+    LacksTarget,
     /// As many requests as allowed are already under way at this node.
     #[error("too many requests in flight")]
     Busy,
@@ -237,6 +240,7 @@ impl CallError {
             | Self::Malformed(_) => true,
             Self::Status { status, .. } => *status >= 500,
             Self::Busy | Self::Outvoted { .. } | Self::Disputed { .. } | Self::AnotherChain => false,
+            Self::LacksTarget => false,
             Self::ToldLater { .. } | Self::FirstUntold | Self::Optimistic | Self::Unverified { .. } => false,
         }
     }
@@ -294,6 +298,18 @@ impl CallError {
         self.says_no_relay() || self.is_unknown_call()
     }
 
+    /// Whether this answer to registrations comes from a relay that has looked at them: it has taken some, or does not know a validator.
+    pub(crate) fn is_about_some_registrations(&self) -> bool {
+        matches!(self, Self::Status { failures, .. } if !failures.is_empty())
+            || self.mentions(&["not a known validator", "not an active validator", "unknown validator"])
+    }
+
+    /// Whether this answer to registrations, by a node that is at work, means that they do not reach a relay. Some clients pass its failure on as 400.
+    pub(crate) fn blames_relay(&self) -> bool {
+        matches!(self, Self::Timeout | Self::Status { status: 500 | 502 | 504, .. })
+            || !self.is_unknown_call() && (self.is_turned_away() || self.mentions(&["relay", "builder"]))
+    }
+
     /// An answer that a decoder refused.
     pub(crate) fn malformed(error: impl fmt::Display) -> Self {
         Self::Malformed(error.to_string())
@@ -331,6 +347,7 @@ impl CallError {
             | Self::FirstUntold
             | Self::Optimistic
             | Self::Unverified { .. }
+            | Self::LacksTarget
             | Self::Busy
             | Self::AnotherChain => false,
         }
@@ -433,12 +450,11 @@ impl BeaconError {
         self.is_everywhere(CallError::is_final)
     }
 
-    /// Whether registrations were not taken because no node that is at work has a relay.
+    /// Whether registrations were not taken because no node has a relay, as far as that is known of those that are down.
     #[must_use]
     pub fn is_without_relay(&self) -> bool {
         matches!(self, Self::AllFailed { call: Call::RegisterValidators, .. })
-            && self.failures().any(CallError::takes_no_registrations)
-            && self.failures().all(|error| error.takes_no_registrations() || error.is_transport())
+            && self.is_everywhere(CallError::takes_no_registrations)
     }
 
     /// Whether some node that was asked said that there is no such thing (404), whatever the others did.

@@ -3,7 +3,9 @@
 use crate::http::call::Call;
 use crate::http::error::{CallError, ChainError};
 use crate::node::forks::Schedule;
+use crate::node::informed::Untold;
 use crate::node::lookup::Lookup;
+use crate::node::relay::Relay;
 use crate::node::sightings::Sightings;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -87,10 +89,10 @@ pub struct Health {
     pub finality_fails_since: Option<Instant>,
     /// Calls that it refused as syncing or optimistic, by name: until when they are not made again, and the refusal.
     pub resting: BTreeMap<&'static str, (Instant, CallError)>,
-    /// When it said last that it has no relay, and in which words.
-    pub no_relay: Option<(Instant, CallError)>,
-    /// It missed fee recipients or subscriptions while it was catching up.
-    pub is_untold: bool,
+    /// What is known of its relay.
+    pub(crate) relay: Relay,
+    /// What it may not know of duties to come.
+    pub(crate) untold: Untold,
     /// Event streams in a row that did not tell of a head which it had.
     pub deaf_streams: u32,
     /// When it said last that it was far behind the clock.
@@ -122,8 +124,8 @@ impl Default for Health {
             justified: None,
             finality_fails_since: None,
             resting: BTreeMap::new(),
-            no_relay: None,
-            is_untold: false,
+            relay: Relay::default(),
+            untold: Untold::default(),
             deaf_streams: 0,
             behind_at: None,
             version: None,

@@ -1,34 +1,218 @@
-//! Whether a node has a relay to pass registrations on to. Many have none, and build every block themselves.
+//! Whether a node has a relay, and whether that answers. Many have none, and build every block themselves.
+//!
+//! The API has no question for that, so it is told by the answers to registrations, and to an empty list of them. Neither is plain:
+//!
+//! * mev-boost says the same of dead relays and of a validator that they do not know. So a failure counts only if none was taken for an epoch,
+//!   in which every registration is sent once.
+//! * Some clients take an empty list without asking their relay, and some relays refuse one. So its success heals only what its failure has
+//!   shown, and its failure counts no more once registrations were taken in spite of it.
 
+use crate::http::Request;
+use crate::http::call::Call;
 use crate::http::error::CallError;
 use crate::node::Node;
+use crate::node::health::Health;
+use crate::node::supervise::Supervision;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::time::sleep;
+
+pub(crate) const PATH_REGISTER: &str = "/eth/v1/validator/register_validator";
 
 /// What to tell of a node that has none.
-pub(crate) const NO_RELAY: &str = "no relay: builder registrations are rejected, blocks are built locally. For MEV, connect it to mev-boost; either way leave \
+const NO_RELAY: &str = "no relay: builder registrations are rejected, blocks are built locally. For MEV, connect it to mev-boost; either way leave \
  proposals.builder on, because the other operators need this node's signature";
+/// What to do about one that fails.
+const ADVICE: &str = "its blocks are built locally, without MEV. Check mev-boost and its relays";
+
+/// Health probes for each question about the relay: a minute on the main network.
+const PROBES: u32 = 5;
+/// Epochs after which a state that nothing has confirmed is not known any more.
+const EPOCHS_VALID: u32 = 4;
+
+/// Whether a beacon node can get builders' blocks.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum RelayState {
+    /// Nothing has told lately, the node is down, or the chain is in Gloas and needs no relay.
+    #[default]
+    Unknown,
+    /// A relay has answered through the node.
+    Working,
+    /// The node says that it has none.
+    None,
+    /// Nothing gets through to a relay; holds the node's answer.
+    Failing(String),
+}
+
+impl RelayState {
+    /// What is wrong, and what to do.
+    pub(crate) fn problem(&self) -> Option<String> {
+        match self {
+            Self::None => Some(NO_RELAY.to_owned()),
+            Self::Failing(why) => Some(format!("relay failing ({why}): {ADVICE}")),
+            Self::Unknown | Self::Working => None,
+        }
+    }
+}
+
+/// What is remembered of one node's relay.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Relay {
+    /// What was found last, and when.
+    found: Option<(Instant, RelayState)>,
+    /// When it said last to a registration that it has none, and in which words.
+    pub refusal: Option<(Instant, CallError)>,
+    /// When it last took a registration.
+    taken_at: Option<Instant>,
+    empty_list: EmptyList,
+}
+
+/// What became of the last empty list.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum EmptyList {
+    #[default]
+    Fine,
+    Failed,
+    /// It failed, and registrations were taken all the same.
+    Misleads,
+}
+
+impl Relay {
+    /// The state, unless it is too old to be believed.
+    pub fn state(&self, epoch: Duration) -> RelayState {
+        let fresh = self.found.as_ref().filter(|(at, _)| at.elapsed() / EPOCHS_VALID < epoch);
+        fresh.map(|(_, state)| state.clone()).unwrap_or_default()
+    }
+
+    /// Whether the node had one when it last told, however long ago.
+    pub const fn is_there(&self) -> bool {
+        matches!(self.found, Some((_, RelayState::Working | RelayState::Failing(_))))
+    }
+
+    fn is_failing(&self, epoch: Duration) -> bool {
+        matches!(self.state(epoch), RelayState::Failing(_))
+    }
+}
+
+impl Health {
+    fn is_client(&self, name: &str) -> bool {
+        self.version.as_ref().is_some_and(|version| version.starts_with(name))
+    }
+
+    /// What the answer to some registrations shows, if anything.
+    fn judge_registrations(
+        &mut self,
+        outcome: &Result<(), CallError>,
+        epoch: Duration,
+    ) -> Option<RelayState> {
+        match outcome {
+            Err(error) if error.takes_no_registrations() => {
+                self.relay.refusal = Some((Instant::now(), error.clone()));
+                Some(RelayState::None)
+            }
+            Err(error) if !error.is_about_some_registrations() => {
+                let takes_others = self.relay.taken_at.is_some_and(|at| at.elapsed() < epoch);
+                let counts = !takes_others && self.verified_head().is_some() && error.blames_relay();
+                counts.then(|| RelayState::Failing(error.to_string()))
+            }
+            Ok(()) | Err(_) => {
+                (self.relay.refusal, self.relay.taken_at) = (None, Some(Instant::now()));
+                if self.relay.empty_list == EmptyList::Failed {
+                    self.relay.empty_list = EmptyList::Misleads;
+                }
+                // These take registrations without a relay too.
+                if !self.is_client("Nimbus") && !self.is_client("Grandine") {
+                    return Some(RelayState::Working);
+                }
+                (self.relay.state(epoch) != RelayState::Working).then_some(RelayState::Unknown)
+            }
+        }
+    }
+
+    /// What the answer to an empty list shows, if anything.
+    fn judge_empty_list(&mut self, outcome: &Result<(), CallError>, epoch: Duration) -> Option<RelayState> {
+        match outcome {
+            Ok(()) => {
+                let has_failed = std::mem::take(&mut self.relay.empty_list) != EmptyList::Fine;
+                self.relay.refusal = None;
+                // Lodestar passes an empty list on, and so does a node at which one has failed.
+                if has_failed || self.is_client("Lodestar") && !self.relay.is_failing(epoch) {
+                    return Some(RelayState::Working);
+                }
+                (self.relay.state(epoch) == RelayState::None).then_some(RelayState::Unknown)
+            }
+            Err(error) if error.says_no_relay() => Some(RelayState::None),
+            Err(error) => {
+                let counts = self.relay.empty_list != EmptyList::Misleads && self.verified_head().is_some();
+                (counts && error.blames_relay()).then(|| {
+                    (self.relay.refusal, self.relay.empty_list) = (None, EmptyList::Failed);
+                    RelayState::Failing(error.to_string())
+                })
+            }
+        }
+    }
+}
 
 impl Node {
-    /// Awaits the `sending` of registrations, unless the node has said within `rest` that it takes none.
+    /// Awaits the `sending` of registrations, unless the node has said within an `epoch` that it takes none.
     pub async fn register(
         &self,
-        rest: Duration,
+        epoch: Duration,
         sending: impl Future<Output = Result<(), CallError>>,
     ) -> Result<(), CallError> {
-        let said = self.health().no_relay.clone();
-        if let Some((_, refusal)) = said.filter(|(at, _)| at.elapsed() < rest) {
+        let said = self.health().relay.refusal.clone();
+        if let Some((_, refusal)) = said.filter(|(at, _)| at.elapsed() < epoch) {
             return Err(refusal);
         }
         let outcome = sending.await;
-        match &outcome {
-            Ok(()) => self.health().no_relay = None,
-            Err(error) if error.takes_no_registrations() => {
-                if self.health().no_relay.replace((Instant::now(), error.clone())).is_none() {
-                    tracing::info!(node = %self.name, %error, "the beacon node has {NO_RELAY}");
-                }
-            }
-            Err(_) => {}
+        let found = self.health().judge_registrations(&outcome, epoch);
+        if let Some(state) = found {
+            self.note_relay(state);
         }
         outcome
+    }
+
+    /// Remembers the state of its relay, and logs a change.
+    pub fn note_relay(&self, state: RelayState) {
+        let before = self.health().relay.found.replace((Instant::now(), state.clone()));
+        match (before.map(|(_, state)| state), state) {
+            (Some(RelayState::None), RelayState::None)
+            | (Some(RelayState::Failing(_)), RelayState::Failing(_)) => {}
+            (_, RelayState::None) => tracing::info!(node = %self.name, "the beacon node has {NO_RELAY}"),
+            (_, RelayState::Failing(error)) => {
+                tracing::warn!(node = %self.name, %error, "the beacon node's relay is failing: {ADVICE}");
+            }
+            (Some(RelayState::Failing(_)), RelayState::Working) => {
+                tracing::info!(node = %self.name, "the beacon node's relay works again");
+            }
+            (_, RelayState::Working | RelayState::Unknown) => {}
+        }
+    }
+}
+
+impl Supervision {
+    /// Gives a node an empty list of registrations. What comes of it says nothing about the node's own health.
+    pub async fn check_relay(&self, node: &Node) {
+        if self.is_gloas() || !self.may_ask(node) || node.health().is_lost() {
+            return;
+        }
+        let deadline = tokio::time::Instant::now() + self.budgets.of(Call::RegisterValidators).total;
+        let outcome = node.http.send(&Request::post(PATH_REGISTER.into(), "[]".into()), deadline).await;
+        let found = node.health().judge_empty_list(&outcome.map(drop), self.budgets.keep_up);
+        if let Some(state) = found {
+            node.note_relay(state);
+        }
+    }
+}
+
+/// Asks about the relay of `node` for ever.
+pub(crate) async fn watch_relay(supervision: Arc<Supervision>, node: Arc<Node>) {
+    loop {
+        let is_at_work = node.health().verified_head().is_some();
+        if is_at_work {
+            supervision.check_relay(&node).await;
+        }
+        let budgets = &supervision.budgets;
+        sleep(if is_at_work { budgets.probe.saturating_mul(PROBES) } else { budgets.retry }).await;
     }
 }

@@ -3,7 +3,9 @@
 use crate::http::error::{ChainError, SettingsError};
 use crate::node::Node;
 use crate::node::health::Identity;
+use crate::node::informed::keep_informed;
 use crate::node::optimism::review;
+use crate::node::relay::watch_relay;
 use crate::node::settings::{Settings, build_nodes};
 use crate::node::supervise::{Supervision, supervise};
 use crate::node::timekeeper::keep_time;
@@ -38,14 +40,18 @@ pub struct NodeSet {
 }
 
 impl NodeSet {
-    pub(crate) fn start(nodes: Vec<Arc<Node>>, agreement: usize, supervision: &Arc<Supervision>) -> Self {
+    pub(crate) fn start(nodes: Vec<Arc<Node>>, settings: &Settings, supervision: &Arc<Supervision>) -> Self {
         let mut tasks = JoinSet::new();
         for node in &nodes {
             tasks.spawn(supervise(Arc::clone(supervision), Arc::clone(node)));
             tasks.spawn(review(Arc::clone(supervision), Arc::clone(node)));
+            tasks.spawn(keep_informed(Arc::clone(supervision), Arc::clone(node)));
+            if settings.watches_relays {
+                tasks.spawn(watch_relay(Arc::clone(supervision), Arc::clone(node)));
+            }
             tasks.spawn(keep_time(supervision.budgets.clone(), Arc::clone(node)));
         }
-        Self { nodes: nodes.into(), agreement, _tasks: tasks }
+        Self { nodes: nodes.into(), agreement: settings.agreement, _tasks: tasks }
     }
 
     /// Starts a set and waits until all of its nodes are ready. After `patience`, as many as must agree are enough.
@@ -54,7 +60,7 @@ impl NodeSet {
         supervision: &Arc<Supervision>,
         patience: Duration,
     ) -> Result<Self, ReplaceError> {
-        let set = Self::start(build_nodes(settings)?, settings.agreement, supervision);
+        let set = Self::start(build_nodes(settings)?, settings, supervision);
         let began = Instant::now();
         while !set.problems(supervision)?.is_empty() && began.elapsed() < patience {
             sleep(POLL).await;

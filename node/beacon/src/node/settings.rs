@@ -24,13 +24,21 @@ pub struct Settings {
     pub agreement: usize,
     /// Connections kept open at each node beside those in use, so that no submission waits for a handshake.
     pub spare_connections: usize,
+    /// Whether each node is asked from time to time if its relay answers: for those who want builders' blocks.
+    pub watches_relays: bool,
 }
 
 impl Settings {
     /// The usual settings of a network with this slot length.
     #[must_use]
     pub fn new(urls: Vec<String>, slot: Duration) -> Self {
-        Self { urls, budgets: Budgets::for_slot(slot), agreement: 1, spare_connections: 3 }
+        Self {
+            urls,
+            budgets: Budgets::for_slot(slot),
+            agreement: 1,
+            spare_connections: 3,
+            watches_relays: false,
+        }
     }
 }
 

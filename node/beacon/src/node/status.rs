@@ -3,7 +3,8 @@
 use crate::http::clock_offset::{ClockOffset, unix_micros};
 use crate::http::error::NodeName;
 use crate::node::Node;
-use crate::node::relay::NO_RELAY;
+use crate::node::informed::WRONG_RECIPIENT;
+use crate::node::relay::RelayState;
 use crate::node::score::Score;
 use crate::node::sightings::Times;
 use crate::node::stream::NO_EVENTS;
@@ -51,8 +52,10 @@ pub struct NodeStatus {
     pub wrong_date: Option<ClockOffset>,
     /// That it lacks a fork which is followed, and what to do.
     pub outdated: Option<String>,
-    /// It has lately refused registrations because it has no relay.
-    pub lacks_relay: bool,
+    /// Whether it can get builders' blocks.
+    pub relay: RelayState,
+    /// Why it did not take the fee recipients last time; `None` once it has, and while it is down or syncing.
+    pub fee_recipients_refused: Option<String>,
     /// Its event stream does not tell of its heads, whichever topics are asked for.
     pub lacks_events: bool,
 }
@@ -63,6 +66,8 @@ impl NodeStatus {
         let not_ready_because = supervision.why_not_ready(node);
         let outdated = supervision.lack(node).map(|lack| lack.to_string());
         let (spec, offset) = (supervision.agreement.spec(), node.http.clock_offset());
+        let (is_gloas, fee_recipients_refused) =
+            (supervision.is_gloas(), supervision.recipients_refused(node));
         let health = node.health();
         let times = spec.map(|spec| Times::new(&spec, Instant::now(), unix_micros()));
         let wrong_date =
@@ -80,11 +85,13 @@ impl NodeStatus {
             clock: offset.filter(|_| wrong_date.is_none()),
             wrong_date,
             outdated,
-            // Registrations end with Gloas, and so must this.
-            lacks_relay: health
-                .no_relay
-                .as_ref()
-                .is_some_and(|(at, _)| at.elapsed() / 4 < supervision.budgets.keep_up),
+            relay: if is_gloas || health.sync.is_none() {
+                RelayState::Unknown
+            } else {
+                health.relay.state(supervision.budgets.keep_up)
+            },
+            fee_recipients_refused: fee_recipients_refused
+                .filter(|_| health.sync.is_some_and(|sync| sync.is_synced())),
             lacks_events: health.lacks_events(),
         }
     }
@@ -116,16 +123,19 @@ impl Status {
         self.nodes.iter().filter(|node| node.not_ready_because.is_none()).count() >= self.agreement
     }
 
-    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future, no events, no relay.
+    /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future, no events, no relay
+    /// or a failing one, refused fee recipients.
     #[must_use]
     pub fn notes(&self) -> Vec<String> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
         for node in &self.nodes {
             let spare = node.outdated.clone().or_else(|| node.execution_problem()).filter(|_| is_ready);
             let problems = spare.into_iter().chain(node.date_problem()).chain(self.future_block(node));
-            let lacks = [(node.lacks_events, NO_EVENTS), (node.lacks_relay, NO_RELAY)];
+            let refused = node.fee_recipients_refused.as_ref();
             let problems = problems
-                .chain(lacks.into_iter().filter(|(is_so, _)| *is_so).map(|(_, what)| what.to_owned()));
+                .chain(node.lacks_events.then(|| NO_EVENTS.to_owned()))
+                .chain(node.relay.problem())
+                .chain(refused.map(|why| format!("fee recipients refused ({why}): {WRONG_RECIPIENT}")));
             notes.extend(problems.map(|problem| format!("beacon node {}: {problem}", node.name)));
         }
         notes

@@ -16,6 +16,7 @@ use crate::http::error::CallError;
 use crate::http::event::{BeaconEvent, EventKind, FORMER_TOPICS, Head, TOPICS, says_verified};
 use crate::http::sse::Parser;
 use crate::node::Node;
+use crate::node::informed::note_reopened;
 use crate::node::set::NodeSet;
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
@@ -133,9 +134,10 @@ pub(crate) async fn follow(
 async fn keep_open(node: &Node, supervision: &Supervision, sink: &Sink) {
     node.until_usable().await;
     let (mut topics, mut watch) = ([TOPICS, FORMER_TOPICS], StreamWatch::new(node.health().head_slot));
+    let mut was_open = false;
     loop {
         node.until_usable().await;
-        let ended = read_stream(node, supervision, sink, topics, &mut watch).await;
+        let ended = read_stream(node, supervision, sink, topics, (&mut watch, &mut was_open)).await;
         tracing::debug!(node = %node.name, reason = %ended, "event stream ended; reconnecting");
         if watch.has_failed {
             if !watch.has_heard {
@@ -219,7 +221,7 @@ async fn read_stream(
     supervision: &Supervision,
     sink: &Sink,
     topics: [&str; 2],
-    watch: &mut StreamWatch,
+    (watch, was_open): (&mut StreamWatch, &mut bool),
 ) -> CallError {
     let budgets = &supervision.budgets;
     let deadline = Instant::now() + budgets.of(Call::Events).total;
@@ -257,6 +259,9 @@ async fn read_stream(
         }
     };
     tracing::debug!(node = %node.name, "event stream open");
+    if std::mem::replace(was_open, true) {
+        note_reopened(supervision, node);
+    }
     let mut parser = Parser::default();
     let mut frames = Vec::new();
     loop {

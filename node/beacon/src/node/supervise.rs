@@ -19,13 +19,15 @@ use crate::node::chain::{self, Reported};
 use crate::node::forks::{self, Lack};
 use crate::node::heads::Heads;
 use crate::node::health::{Identity, SyncState};
+use crate::node::informed::Preparations;
 use crate::node::settings::Settings;
 use crate::node::state;
 use crate::node::verdicts::Verdicts;
 use common::Backoff;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
+use types::Epoch;
 
 /// What the supervisors of all nodes share.
 #[derive(Debug)]
@@ -36,8 +38,8 @@ pub(crate) struct Supervision {
     pub verdicts: Verdicts,
     /// Connections that lie open at each node after a probe.
     pub spare_connections: usize,
-    /// What every node was told last of the fee recipients, batch by batch.
-    pub preparations: Mutex<Arc<[Request]>>,
+    /// What every node was told last of the fee recipients.
+    pub preparations: Mutex<Preparations>,
     /// Counts the nodes that may not know what all are to know: they came back, or did not take it.
     pub uninformed: watch::Sender<u64>,
 }
@@ -51,14 +53,17 @@ impl Supervision {
             heads: Arc::default(),
             verdicts: Verdicts::default(),
             spare_connections: settings.spare_connections,
-            preparations: Mutex::new(Arc::from([])),
+            preparations: Mutex::default(),
             uninformed: watch::Sender::new(0),
         })
     }
 
-    /// Remembers what nodes that come back are to be told.
-    pub fn remember(&self, preparations: Vec<Request>) {
-        *self.preparations.lock().unwrap_or_else(PoisonError::into_inner) = preparations.into();
+    /// Whether the chain is in Gloas by our clock.
+    pub fn is_gloas(&self) -> bool {
+        self.agreement.spec().is_some_and(|spec| {
+            let epoch = chain::slot_now(&spec).0.checked_div(spec.preset.slots_per_epoch());
+            spec.forks.at(Epoch(epoch.unwrap_or_default())).is_gloas()
+        })
     }
 
     /// Asks a node, and before that who it is if it was lost: another chain may have been started at its address, and what it says of
@@ -136,33 +141,6 @@ impl Supervision {
             Err(error) => Identity::Refused(error),
         });
     }
-
-    /// A node may not know what all are to know: whoever tells it tells all again.
-    pub fn note_uninformed(&self) {
-        self.uninformed.send_modify(|count| *count = count.wrapping_add(1));
-    }
-
-    /// A node did not take what all are to know. One that is lost or catches up is told when that is over: it would refuse in every slot until then.
-    pub fn note_untold(&self, node: &Node) {
-        let mut health = node.health();
-        if health.is_syncing() || health.is_optimistic() {
-            health.is_untold = true;
-        } else if !health.is_lost() {
-            self.note_uninformed();
-        }
-    }
-
-    /// Tells a node that came back the fee recipients at once. What else it is to know, and what it does not take, is told to all nodes again.
-    async fn prepare(&self, node: &Node) {
-        let call = Call::PrepareProposers;
-        let batches = Arc::clone(&self.preparations.lock().unwrap_or_else(PoisonError::into_inner));
-        for batch in batches.iter() {
-            let deadline = Instant::now() + self.budgets.of(call).total;
-            if node.ask(call, batch, deadline, |_| Ok(())).await.is_err() {
-                return;
-            }
-        }
-    }
 }
 
 /// A request, and its older form for nodes that do not know the newer one.
@@ -238,14 +216,11 @@ pub(crate) async fn supervise(supervision: Arc<Supervision>, node: Arc<Node>) {
         supervision.agreement.note_attempt(node.id);
         if round == Round::Verified && verified_at.is_none() && node.health().is_usable() {
             // It may have been restarted in order to get one.
-            node.health().no_relay = None;
+            node.health().relay.refusal = None;
             supervision.prepare(&node).await;
             supervision.note_uninformed();
         }
-        let has_caught_up = node.health().verified_head().is_some();
-        if has_caught_up && std::mem::take(&mut node.health().is_untold) {
-            supervision.note_uninformed();
-        }
+        supervision.tell_if_owed(&node);
         verified_at = match round {
             Round::Verified => Some(Instant::now()),
             Round::Answered => verified_at,

@@ -15,12 +15,8 @@ async fn connect(nodes: &[&FakeNode]) -> BeaconNodes {
     BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0
 }
 
-fn refusal(status: u16, message: &str) -> Answer {
-    Answer::Json(status, serde_json::json!({ "code": status, "message": message }).to_string())
-}
-
 /// Each has its place for a timestamp.
-fn registrations(count: u64) -> Vec<SignedValidatorRegistration> {
+pub fn registrations(count: u64) -> Vec<SignedValidatorRegistration> {
     let pubkey = PublicKeyBytes([6; 48]);
     let one =
         |timestamp| ValidatorRegistration { fee_recipient: Address::ZERO, gas_limit: 1, timestamp, pubkey };
@@ -76,9 +72,6 @@ async fn a_node_without_a_relay_is_a_note_and_is_not_asked_again_at_once() {
     assert_eq!(node.seen(REGISTER).len(), 1);
     let status = nodes.status();
     assert!(status.is_ready() && status.notes()[0].contains("no relay"), "{status:?}");
-    assert!(nodes.lacks_relay().await);
-    node.on(REGISTER, refusal(400, "Validator registration request is empty"));
-    assert!(!nodes.lacks_relay().await);
 }
 
 #[tokio::test]

@@ -138,7 +138,7 @@ async fn whoever_was_not_told_is_counted_until_all_know() {
     other.on(PATH_SYNCING, Answer::Json(503, "{}".into()));
     other.on(PATH_PREPARE, Answer::Json(503, "{}".into()));
     nodes.prepare_proposers(&recipients).await.unwrap();
-    other.wait_for(PATH_PREPARE, 3).await;
+    until("it is missed", async || nodes.status().nodes.iter().any(|node| node.syncing.is_none())).await;
     other.on(PATH_PREPARE, taken());
     other.on(PATH_SYNCING, Answer::Json(200, SYNCING.into()));
     uninformed.wait_for(|count| *count >= 4).await.unwrap();

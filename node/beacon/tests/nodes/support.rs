@@ -57,7 +57,7 @@ pub fn settings(nodes: &[&FakeNode]) -> Settings {
 
 pub fn settings_of(urls: Vec<String>) -> Settings {
     install_tls();
-    Settings { urls, budgets: budgets(), agreement: 1, spare_connections: 4 }
+    Settings { urls, budgets: budgets(), agreement: 1, spare_connections: 4, watches_relays: false }
 }
 
 pub fn install_tls() {
@@ -86,4 +86,9 @@ pub async fn probed(nodes: &[&FakeNode], agreement: usize) -> BeaconNodes {
 /// Waits until a node that is [`probed`] has given a sync report from now on, and that was read.
 pub async fn next_report(node: &FakeNode) {
     node.wait_for(PATH_SYNCING, node.seen(PATH_SYNCING).len() + 3).await;
+}
+
+/// An error in the form of the API.
+pub fn refusal(status: u16, message: &str) -> Answer {
+    Answer::Json(status, serde_json::json!({ "code": status, "message": message }).to_string())
 }

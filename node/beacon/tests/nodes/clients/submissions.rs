@@ -151,7 +151,13 @@ pub async fn a_node_without_a_relay_says_so_and_is_no_worse_for_it(client: &str)
         let answer = nodes.register_validators(&[message.sign(GOOD), message.sign(GOOD)]).await;
         let expected = if says_so { Err(true) } else { Ok(Vec::new()) };
         assert_eq!(answer.map_err(|error| error.is_without_relay()), expected);
-        assert_eq!(nodes.status().nodes[0].lacks_relay, says_so);
+        // A client that takes registrations without a relay tells nothing by taking them.
+        let state = match (node.has_habit("no_relay_registration"), has_relay) {
+            (true, true) => beacon::RelayState::Working,
+            (true, false) => beacon::RelayState::None,
+            (false, _) => beacon::RelayState::Unknown,
+        };
+        assert_eq!(nodes.status().nodes[0].relay, state);
         assert_eq!(node.seen(PATH_REGISTER).len(), 1);
         assert_not_blamed(&nodes);
     }
