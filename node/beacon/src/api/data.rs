@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use types::beacon::AttestationData;
-use types::{CommitteeIndex, Epoch, Slot};
+use types::{BeaconFork, CommitteeIndex, Epoch, Slot};
 
 impl BeaconNodes {
     /// The attestation data of a slot; fetched once, however many ask. `index` is 0 from Electra on; what Gloas answers in its place says
@@ -56,31 +56,45 @@ impl BeaconNodes {
         // A head of a later slot is not what is asked for.
         let newest = self.best_head().map(|head| head.min(slot));
         let supervision = Arc::clone(self.supervision());
-        let has_block = |node: &Arc<Node>| node.health().head_slot >= Some(slot);
-        let source = head_source.filter(|id| nodes.iter().any(|node| node.id == *id && has_block(node)));
-        let held = if source.is_some() { self.longest_hold(slot)? } else { Duration::ZERO };
-        let agreement = self.agreement();
-        let hold = Hold::new(slot, Instant::now() + held, source.filter(|_| agreement == 1));
+        let (hold, agreement) = (self.hold(slot, &nodes, head_source)?, self.agreement());
         Ok(Fetcher { nodes, supervision, heads, asked, agreement, newest, wait, hold })
     }
 
     /// How long nodes that lack the block of a slot are not asked.
-    fn longest_hold(&self, slot: Slot) -> Result<Duration, BeaconError> {
-        let (budgets, spec) = (self.budgets(), self.spec(Call::AttestationData)?);
-        if self.agreement() == 1 {
-            return Ok(budgets.data.patience);
+    fn hold(
+        &self,
+        slot: Slot,
+        nodes: &[Arc<Node>],
+        head_source: Option<NodeId>,
+    ) -> Result<Hold, BeaconError> {
+        let (call, now) = (Call::AttestationData, Instant::now());
+        let (budgets, spec, agreement) = (self.budgets(), self.spec(call)?, self.agreement());
+        let has_block = |node: &Arc<Node>| node.health().head_slot >= Some(slot);
+        let source = head_source.filter(|id| nodes.iter().any(|node| node.id == *id && has_block(node)));
+        let heads: Vec<_> = nodes.iter().filter_map(|node| node.health().verified_head()).collect();
+        let is_target = slot.get().is_multiple_of(spec.preset.slots_per_epoch()) && heads.contains(&slot);
+        if agreement == 1 || !is_target {
+            let sole = source.filter(|_| agreement == 1);
+            let held = if sole.is_some() { budgets.data.patience } else { budgets.choice };
+            return Ok(Hold::new(slot, if source.is_some() { now + held } else { now }, sole));
         }
-        if !slot.get().is_multiple_of(spec.preset.slots_per_epoch()) {
-            return Ok(budgets.choice);
+        // The rest of the budget is for the question.
+        let longest = (budgets.data.total / 4).saturating_mul(3);
+        if heads.iter().filter(|head| **head < slot).count() < agreement {
+            return Ok(Hold::for_target(slot, now + longest));
         }
-        // This block is the target, so whoever lacks it cannot agree: it is waited for until the vote is due.
-        let length = Duration::from_secs(spec.seconds_per_slot);
+        // Those that lack it can agree on the block before, which is better than a late vote.
         let start =
             spec.genesis.genesis_time.saturating_add(slot.get().saturating_mul(spec.seconds_per_slot));
-        let due = Duration::from_secs(start).saturating_add(length / 3);
-        let left = due.saturating_sub(Duration::from_micros(unix_micros()));
-        Ok(left.min((budgets.data.total / 4).saturating_mul(3)).max(budgets.choice))
+        let into_slot = Duration::from_micros(unix_micros()).saturating_sub(Duration::from_secs(start));
+        let due = votes_due(Duration::from_secs(spec.seconds_per_slot), self.fork_of(call, slot)?);
+        Ok(Hold::new(slot, now + due.saturating_sub(into_slot).min(longest).max(budgets.choice), None))
     }
+}
+
+/// How far into a slot of this length attestations are due.
+fn votes_due(slot: Duration, fork: BeaconFork) -> Duration {
+    slot / if fork.is_gloas() { 4 } else { 3 }
 }
 
 /// What was asked for.
@@ -209,6 +223,15 @@ mod tests {
 
     const JSON: &[u8] = include_bytes!("../../tests/answers/attestation_data.json");
     const SSZ: &[u8] = test_support::beacon_node::DATA_SSZ;
+
+    #[test]
+    fn the_hold_ends_when_the_fork_has_votes_due() {
+        let network = test_support::rules::mainnet();
+        for fork in [BeaconFork::Fulu, BeaconFork::Gloas] {
+            let due = votes_due(Duration::from_millis(network.slot_millis()), fork);
+            assert_eq!(due, Duration::from_millis(network.votes_due_millis(fork)));
+        }
+    }
 
     #[test]
     fn recorded_json_and_ssz_are_the_same_data() {

@@ -98,3 +98,38 @@ async fn a_second_voice_without_events_is_asked_when_it_reports_the_block() {
     tokio::time::timeout(Duration::from_secs(20), believed(&nodes)).await.expect("no event will come");
     assert!(second.seen(PATH_SYNCING).len() >= before + 2, "it was asked before it had the block");
 }
+
+/// Nodes of which two must agree; the first has the block of an epoch's first slot, whose vote is due, and the others lack it.
+async fn late_for_a_target<const N: usize>(total: Duration) -> ([FakeNode; N], BeaconNodes) {
+    let data = AttestationData { slot: Slot(16), ..AttestationData::from_ssz_bytes(DATA_SSZ).unwrap() };
+    let mut all = Vec::new();
+    for place in 0..N {
+        let node = FakeNode::start().await;
+        node.on(PATH_SYNCING, report(if place == 0 { 16 } else { 15 }, 0, &[]));
+        node.on(PATH_DATA, Answer::Ssz(data.as_ssz_bytes()));
+        all.push(node);
+    }
+    let mut settings = Settings { agreement: 2, ..settings(&all.iter().collect::<Vec<_>>()) };
+    settings.budgets.data = beacon::Budget { total, patience: Duration::from_millis(10) };
+    settings.budgets.choice = Duration::from_millis(10);
+    (all.try_into().ok().unwrap(), BeaconNodes::connect(&settings, ANYTHING).await.unwrap().0)
+}
+
+#[tokio::test]
+async fn a_voice_that_cannot_agree_without_the_target_is_not_asked_before_it_has_it() {
+    for source in [Some(NodeId(0)), None] {
+        let ([_, late], nodes) = late_for_a_target(Duration::from_millis(400)).await;
+        let ask = || nodes.attestation_data(Slot(16), CommitteeIndex(0), source);
+        let error = ask().await.unwrap_err();
+        assert!(late.seen(PATH_DATA).is_empty() && !error.is_final(), "{error}");
+        late.on(PATH_SYNCING, report(16, 0, &[]));
+        until("both agree", async || ask().await.is_ok()).await;
+    }
+}
+
+#[tokio::test]
+async fn voices_that_can_agree_without_the_target_are_asked_when_the_vote_is_due() {
+    let ([first, ..], nodes) = late_for_a_target::<3>(Duration::from_secs(60)).await;
+    first.on(PATH_DATA, refusal(500, "no"));
+    nodes.attestation_data(Slot(16), CommitteeIndex(0), Some(NodeId(0))).await.unwrap();
+}
