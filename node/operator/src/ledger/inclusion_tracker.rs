@@ -1,23 +1,26 @@
 //! Looks at every block of the chain for what came of our duties, and closes their accounts an epoch later.
 //!
-//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`BURIED`] blocks.
+//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`BURIED`] blocks. Of one that is in
+//! the chain, [`payments`] checks whom it has paid.
 //!
 //! This is the first thing that is left out under load: blocks are looked at one at a time, and nobody waits for it. A tracker that
 //! falls behind walks back from the newest head; **bound**: [`DEPTH`] blocks. What lies further back is left out and counted, and the
 //! duties whose blocks were not seen say so. The beacon committees of the [`COMMITTEES`] slots that were asked for last are kept.
+
+mod payments;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use beacon::{Aggregate, BeaconNodes, BlockVotes};
+use beacon::{Aggregate, BeaconNodes, BlockVotes, Payout};
 use duty::Warning;
 use journal::{DutyRecord, DutyRole, Outcome};
 use tokio::sync::watch;
 use types::beacon::AttestationElectra;
 use types::preset::{ByPreset, Preset};
-use types::{CommitteeId, CommitteeIndex, Root, Slot};
+use types::{Address, CommitteeId, CommitteeIndex, Root, Slot};
 
 use crate::clock::{SlotClock, unix_micros};
 use crate::drops::{DropReason, Drops};
@@ -45,6 +48,14 @@ pub(crate) trait Blocks: Send + Sync + 'static {
 
     /// The beacon committees of a slot.
     fn committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
+
+    /// Whether the payload of a block pays one of these addresses.
+    fn payout(
+        &self,
+        root: Root,
+        slot: Slot,
+        owed_to: &[Address],
+    ) -> impl Future<Output = Option<Payout>> + Send;
 }
 
 impl Blocks for BeaconNodes {
@@ -62,6 +73,15 @@ impl Blocks for BeaconNodes {
         let committees = BeaconNodes::committees(self, slot).await;
         committees
             .inspect_err(|error| tracing::debug!(%slot, %error, "the beacon committees are not known"))
+            .ok()
+    }
+
+    async fn payout(&self, root: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
+        let payout = BeaconNodes::payout(self, root, slot, owed_to).await;
+        payout
+            .inspect_err(
+                |error| tracing::debug!(%slot, %error, "cannot fetch a payload for the payment check"),
+            )
             .ok()
     }
 }
@@ -114,6 +134,7 @@ pub(crate) struct InclusionTracker<B> {
     committees: VecDeque<(Slot, Committees)>,
     /// Duties up to this slot are closed.
     closed: Option<Slot>,
+    unchecked: payments::Unchecked,
 }
 
 impl<B: Blocks> InclusionTracker<B> {
@@ -126,6 +147,7 @@ impl<B: Blocks> InclusionTracker<B> {
             window: CanonicalChain::default(),
             committees: VecDeque::new(),
             closed: None,
+            unchecked: payments::Unchecked::new(),
         }
     }
 
@@ -144,6 +166,7 @@ impl<B: Blocks> InclusionTracker<B> {
                     }
                 }
                 _ = self.clock.reach(next) => {
+                    self.recheck_payments().await;
                     for (slot, committee) in self.tick(self.clock.slot()) {
                         journal.write(slot, committee);
                     }
@@ -210,6 +233,7 @@ impl<B: Blocks> InclusionTracker<B> {
             slots.extend(recent);
         }
         let seen = unix_micros();
+        self.check_payment(block).await;
         for slot in slots.into_iter().map(Slot) {
             self.learn_committees(slot, block).await;
             let judge = Judge {
@@ -285,7 +309,9 @@ impl<B: Blocks> InclusionTracker<B> {
         for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_buried(*slot)) {
             self.ledger.review(slot, |entry, _| mark_lost(&mut entry.record));
         }
-        self.ledger.unwritten(now.saturating_sub(SETTLED))
+        let mut unwritten = self.ledger.unwritten(now.saturating_sub(SETTLED));
+        unwritten.retain(|(slot, committee)| !self.awaits_payment(*slot, *committee));
+        unwritten
     }
 
     /// Whether the chain was seen at this slot and for [`BURIED`] blocks after it.

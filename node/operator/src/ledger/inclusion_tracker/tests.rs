@@ -3,17 +3,22 @@
 use std::collections::HashMap;
 use std::sync::Mutex;
 
+use beacon::Paid;
 use duty::End;
+use journal::{BlockFault, BlockRecord, Flaw, Origin};
 use test_support::rules::chain_rules;
 use types::beacon::AttestationData;
 use types::{
-    BeaconRole, Checkpoint, Epoch, List, NetworkRules, PublicKeyBytes, ValidatorDuty, ValidatorIndex,
+    BeaconRole, Checkpoint, Epoch, List, NetworkRules, OperatorId, PublicKeyBytes, ValidatorDuty,
+    ValidatorIndex,
 };
 
 use super::*;
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 const VALIDATOR: ValidatorIndex = ValidatorIndex(7);
+const OWNER: Address = Address::repeat_byte(0xab);
+const STRANGER: Address = Address::repeat_byte(0xbd);
 /// Slots of an epoch of the minimal preset.
 const EPOCH: u64 = 8;
 
@@ -22,6 +27,8 @@ const EPOCH: u64 = 8;
 struct Shelf {
     blocks: HashMap<Root, Block>,
     committees: Option<Committees>,
+    /// What every payload does, once one is given.
+    paid: Mutex<Option<Paid>>,
     asked: Mutex<Vec<String>>,
 }
 
@@ -36,15 +43,25 @@ impl Blocks for Arc<Shelf> {
         self.asked.lock().unwrap().push(format!("committees {slot}"));
         self.committees.clone()
     }
+
+    async fn payout(&self, _: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
+        assert_eq!(owed_to, [OWNER]);
+        self.asked.lock().unwrap().push(format!("payout {slot}"));
+        self.paid.lock().unwrap().map(|paid| Payout { fee_recipient: STRANGER, paid })
+    }
 }
 
 fn clock() -> Arc<SlotClock> {
+    clock_with(&[1, 2, 3, 4, 5])
+}
+
+fn clock_with(forks: &[u64]) -> Arc<SlotClock> {
     let network = NetworkRules::from_toml(
         "name = \"local\"\npreset = \"minimal\"\nchain_id = 1\ndeploy_block = 1\nfollow_distance = 0\n\
          contract = \"0x00000000000000000000000000000000000000c0\"\nseconds_per_slot = 3\n\
          [domains]\nalan = \"0x00000402\"\n",
     );
-    let chain = chain_rules(network.unwrap(), 1_700_000_000, Root::repeat_byte(9), &[1, 2, 3, 4, 5], &[]);
+    let chain = chain_rules(network.unwrap(), 1_700_000_000, Root::repeat_byte(9), forks, &[]);
     Arc::new(SlotClock::new(Arc::new(chain)))
 }
 
@@ -104,7 +121,7 @@ fn tracker(
     committees: Option<Committees>,
 ) -> InclusionTracker<Arc<Shelf>> {
     let blocks = blocks.into_iter().map(|block| (block.root, block)).collect();
-    let shelf = Arc::new(Shelf { blocks, committees, asked: Mutex::default() });
+    let shelf = Arc::new(Shelf { blocks, committees, ..Shelf::default() });
     InclusionTracker::new(Arc::clone(ledger), clock(), Drops::default(), shelf)
 }
 
@@ -326,4 +343,125 @@ async fn no_proposal_is_lost_that_failed_or_whose_slot_was_not_seen() {
         tracker.tick(Slot(106));
         assert_eq!(warnings(&ledger, 102), "");
     }
+}
+
+/// What is reported of the block that [`signed`] makes, if it is unpaid.
+const UNPAID: BlockFault =
+    BlockFault { leader: OperatorId(3), flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(STRANGER) };
+
+/// Our block of branch `b`, which names a stranger.
+fn signed() -> BlockRecord {
+    BlockRecord {
+        root: Some(root('b', 102)),
+        fee_recipient: Some(STRANGER),
+        proposed_by: Some(UNPAID.leader),
+        owed_to: vec![OWNER],
+        ..BlockRecord::default()
+    }
+}
+
+fn decide(ledger: &Ledger, block: BlockRecord) {
+    ledger.note_one(Slot(102), (VALIDATOR, BeaconRole::Proposer), |record| record.block = Some(block.into()));
+}
+
+fn faults(ledger: &Ledger) -> Vec<BlockFault> {
+    ledger.of_slot(Slot(102)).unwrap().remove(0).block.unwrap_or_default().faults
+}
+
+/// A tracker that has just seen this block of ours, whose payload does that.
+async fn has_seen(
+    clock: Arc<SlotClock>,
+    block: BlockRecord,
+    paid: Option<Paid>,
+) -> InclusionTracker<Arc<Shelf>> {
+    let ledger = proposed(End::Submitted);
+    decide(&ledger, block);
+    let mut tracker = InclusionTracker { clock, ..tracker(&ledger, two_branches(), None) };
+    *tracker.blocks.paid.lock().unwrap() = paid;
+    tracker.follow(Slot(101), root('a', 101)).await;
+    tracker.follow(Slot(102), root('b', 102)).await;
+    assert_eq!(included(&ledger, 102), Some(102));
+    tracker
+}
+
+fn payloads_asked(tracker: &InclusionTracker<Arc<Shelf>>) -> usize {
+    asked(tracker).iter().filter(|what| *what == "payout 102").count()
+}
+
+#[tokio::test]
+async fn a_block_that_has_not_paid_names_its_leader_once() {
+    let told = BlockFault { flaw: Flaw::FeeRecipient, ..UNPAID };
+    let refused = BlockFault { leader: OperatorId(2), was_signed: false, ..told };
+    for (block, paid, questions, expected) in [
+        (signed(), Paid::No, 1, vec![UNPAID]),
+        (signed(), Paid::Yes, 1, vec![]),
+        (signed(), Paid::Perhaps, 1, vec![]),
+        (BlockRecord { fee_recipient: Some(OWNER), ..signed() }, Paid::No, 0, vec![]),
+        (BlockRecord { faults: vec![told], ..signed() }, Paid::No, 0, vec![told]),
+        (BlockRecord { faults: vec![refused], ..signed() }, Paid::No, 1, vec![refused, UNPAID]),
+        (BlockRecord { root: Some(root('x', 102)), ..signed() }, Paid::No, 0, vec![]),
+        (BlockRecord::default(), Paid::No, 0, vec![]),
+    ] {
+        let mut tracker = has_seen(clock(), block.clone(), Some(paid)).await;
+        assert_eq!(faults(&tracker.ledger), expected, "{block:?}, {paid:?}");
+        tracker.recheck_payments().await;
+        assert_eq!(payloads_asked(&tracker), questions);
+        assert_eq!(tracker.tick(Slot(104)), [(Slot(102), COMMITTEE)]);
+    }
+}
+
+#[tokio::test]
+async fn from_gloas_on_a_bid_is_judged_by_whom_it_names_and_an_own_payload_is_read() {
+    for (origin, named, questions, expected) in [
+        (Some(Origin::Builder), Some(OWNER), 0, vec![]),
+        (Some(Origin::Builder), Some(STRANGER), 0, vec![UNPAID]),
+        (Some(Origin::Local), None, 1, vec![UNPAID]),
+        (Some(Origin::Local), Some(OWNER), 1, vec![UNPAID]),
+        (None, None, 0, vec![]),
+    ] {
+        let block = BlockRecord { origin, fee_recipient: named, ..signed() };
+        let tracker = has_seen(clock_with(&[1, 2, 3, 4, 5, 6, 7]), block, Some(Paid::No)).await;
+        assert_eq!((payloads_asked(&tracker), faults(&tracker.ledger)), (questions, expected), "{origin:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_payload_that_comes_late_is_checked_before_the_inclusion_is_written() {
+    let mut tracker = has_seen(clock(), signed(), None).await;
+    tracker.recheck_payments().await;
+    assert!(tracker.tick(Slot(104)).is_empty() && faults(&tracker.ledger).is_empty());
+    *tracker.blocks.paid.lock().unwrap() = Some(Paid::No);
+    tracker.recheck_payments().await;
+    assert_eq!(
+        (tracker.tick(Slot(105)), faults(&tracker.ledger)),
+        (vec![(Slot(102), COMMITTEE)], vec![UNPAID])
+    );
+}
+
+#[tokio::test]
+async fn a_payload_that_never_comes_or_leaves_the_chain_is_given_up_without_an_alarm() {
+    for (head, questions) in [(('b', 106), payments::ATTEMPTS), (('a', 105), 1)] {
+        let mut tracker = has_seen(clock(), signed(), None).await;
+        tracker.follow(Slot(head.1), root(head.0, head.1)).await;
+        for _ in 0..2 * payments::ATTEMPTS {
+            tracker.recheck_payments().await;
+        }
+        assert_eq!(payloads_asked(&tracker), usize::try_from(questions).unwrap());
+        assert_eq!(
+            (tracker.tick(Slot(107)), faults(&tracker.ledger)),
+            (vec![(Slot(102), COMMITTEE)], vec![])
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_block_that_is_seen_before_its_decision_is_checked_after_it() {
+    let ledger = Arc::new(Ledger::default());
+    ledger.schedule(Epoch(102 / EPOCH), COMMITTEE, &[duty(102, BeaconRole::Proposer)]);
+    let mut tracker = tracker(&ledger, two_branches(), None);
+    *tracker.blocks.paid.lock().unwrap() = Some(Paid::No);
+    tracker.follow(Slot(102), root('b', 102)).await;
+    decide(&ledger, signed());
+    tracker.recheck_payments().await;
+    assert_eq!(faults(&ledger), [UNPAID]);
 }

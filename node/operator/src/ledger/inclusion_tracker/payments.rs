@@ -1,0 +1,132 @@
+//! Whether an own block that is in the chain has paid its owner. Only its payload shows that, which nobody sees before signing a builder's block.
+//!
+//! **Bound**: one block for each slot, asked for [`ATTEMPTS`] times.
+
+use std::collections::BTreeMap;
+
+use beacon::{Paid, Payout};
+use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Origin, Outcome};
+use types::{Address, CommitteeId, Root, RunnerRole, Slot, ValidatorIndex};
+
+use super::{Blocks, InclusionTracker};
+use crate::ledger::inclusion::Block;
+use crate::ledger::scope::Scope;
+
+/// How often a payment is looked for: when its block is seen, and then once in a slot.
+pub(super) const ATTEMPTS: u64 = 8;
+
+/// An own block whose payment is not known yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Open {
+    root: Root,
+    proposer: ValidatorIndex,
+    committee: CommitteeId,
+    attempts: u64,
+}
+
+/// Those by their slot.
+pub(super) type Unchecked = BTreeMap<Slot, Open>;
+
+/// What one look has brought.
+enum Finding {
+    /// Paid, reported before signing, or not to be judged by this node.
+    Nothing,
+    NotKnown,
+    /// Its fees went to this address.
+    Unpaid(Address),
+}
+
+impl<B: Blocks> InclusionTracker<B> {
+    /// Checks a block that has joined the chain, if it is of a validator of ours.
+    pub(super) async fn check_payment(&mut self, block: &Block) {
+        let mut committee = None;
+        self.ledger.review(block.slot, |entry, _| {
+            if is_proposal_of(&entry.record, block.proposer) {
+                committee = Some(entry.record.committee_id);
+            }
+            false
+        });
+        if let Some(committee) = committee {
+            self.attempt(
+                block.slot,
+                Open { root: block.root, proposer: block.proposer, committee, attempts: 0 },
+            )
+            .await;
+        }
+    }
+
+    /// Looks again for the payments that are not known, of blocks that are still in the chain.
+    pub(super) async fn recheck_payments(&mut self) {
+        for (slot, open) in std::mem::take(&mut self.unchecked) {
+            if self.window.holds(open.root) {
+                self.attempt(slot, open).await;
+            }
+        }
+    }
+
+    /// Whether these records wait for a check: the journal is not to have a block's inclusion without its fault.
+    pub(super) fn awaits_payment(&self, slot: Slot, committee: CommitteeId) -> bool {
+        self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
+    }
+
+    async fn attempt(&mut self, slot: Slot, open: Open) {
+        let mut records = self.ledger.of_slot(slot).into_iter().flatten();
+        let Some(record) = records.find(|record| is_proposal_of(record, open.proposer)) else { return };
+        let attempts = open.attempts.saturating_add(1);
+        match self.find(&record, open.root).await {
+            Finding::Nothing => {}
+            Finding::NotKnown if attempts < ATTEMPTS => {
+                self.unchecked.insert(slot, Open { attempts, ..open });
+            }
+            Finding::NotKnown => tracing::warn!(
+                %slot, validator = %open.proposer,
+                "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
+            ),
+            Finding::Unpaid(paid) => {
+                let leader =
+                    record.block.and_then(|block| block.proposed_by).or(record.leader).unwrap_or_default();
+                let (committee, validator) = (open.committee, Some(open.proposer));
+                self.ledger.note_wrong_block(
+                    Scope { slot, committee, role: RunnerRole::Proposer, validator },
+                    BlockFault { leader, flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(paid) },
+                );
+            }
+        }
+    }
+
+    async fn find(&self, record: &DutyRecord, root: Root) -> Finding {
+        // The other operators may have published the block before this one has heard of the decision.
+        let undecided = if record.outcome == Outcome::Running { Finding::NotKnown } else { Finding::Nothing };
+        let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
+            return undecided;
+        };
+        let is_reported =
+            block.faults.iter().any(|fault| fault.flaw == Flaw::FeeRecipient && fault.was_signed);
+        if is_reported || block.root.is_some_and(|signed| signed != root) {
+            return Finding::Nothing;
+        }
+        let has_bid = self.clock.rules().forks_at(record.slot).beacon.is_gloas();
+        let is_owed = block.fee_recipient.is_some_and(|named| block.owed_to.contains(&named));
+        match (has_bid, block.origin) {
+            (false, _) | (true, Some(Origin::Builder)) if is_owed => return Finding::Nothing,
+            // The protocol pays whom a builder's bid names.
+            (true, Some(Origin::Builder)) => return Finding::Unpaid(block.fee_recipient.unwrap_or_default()),
+            (true, None) => return undecided,
+            // Nothing holds a self-built payload to what its bid names.
+            (false, _) | (true, Some(Origin::Local)) => {}
+        }
+        match self.blocks.payout(root, record.slot, &block.owed_to).await {
+            None => Finding::NotKnown,
+            Some(Payout { paid: Paid::No, fee_recipient }) => Finding::Unpaid(fee_recipient),
+            Some(Payout { paid: Paid::Perhaps, .. }) => {
+                tracing::info!(slot = %record.slot, validator = %record.validator_index, "payment not checked: the builder seems to pay through a contract");
+                Finding::Nothing
+            }
+            Some(Payout { paid: Paid::Yes, .. }) => Finding::Nothing,
+        }
+    }
+}
+
+fn is_proposal_of(record: &DutyRecord, validator: ValidatorIndex) -> bool {
+    (record.role, record.validator_index) == (DutyRole::Proposer, validator)
+}
