@@ -7,6 +7,7 @@
 
 mod statuses;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -367,18 +368,24 @@ impl DutyFetcher {
         Ok(())
     }
 
+    /// Our validators that can sit in the sync committee of this epoch.
+    fn syncing_in(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+        let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
+        self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
+    }
+
     async fn period_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let rules = self.clock.rules();
-        let (period, per_period) =
-            (rules.network.sync_period_of(epoch), rules.network.preset.epochs_per_sync_committee_period());
-        let asked =
-            self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period));
+        let (period, asked) = (self.clock.rules().network.sync_period_of(epoch), self.syncing_in(epoch));
         if asked.is_empty() || self.duty_cache.has_period(period, &asked) {
             return Ok(());
         }
+        self.fetch_period(epoch, asked).await
+    }
+
+    async fn fetch_period(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>) -> Result<(), BeaconError> {
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.sync_duties(epoch, &indices).await?;
-        self.duty_cache.put_period(period, asked, duties.duties);
+        self.duty_cache.put_period(self.clock.rules().network.sync_period_of(epoch), asked, duties.duties);
         Ok(())
     }
 }

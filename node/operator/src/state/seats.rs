@@ -1,5 +1,6 @@
 //! Who of all that we hear sits in a sync committee: validation has to know. A committee never changes, so each validator is named once for a
-//! period: ahead of it in portions, and at once when it is near or the validator is new.
+//! period: ahead of it in portions, and at once when it is near or the validator is new. What an answer leaves out is found by the duty fetcher,
+//! which reads the list of all members once in an epoch.
 //!
 //! **Bound**: the indices that were not yet named, for this period and the next.
 

@@ -1,10 +1,12 @@
 //! The questions about validators: the status of our own, that of strangers, and the seats of all. None waits for another kind's answer but
 //! the strangers' for our own, and what grows with the registry is worked out off the runtime's threads.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use beacon::BeaconError;
 use tokio::task::spawn_blocking;
+use types::Epoch;
 
 use super::{Due, DutyFetcher};
 use crate::clock::unix_millis;
@@ -117,14 +119,40 @@ impl DutyFetcher {
     }
 
     pub(super) async fn keep_seats(&self, due: &Due) {
-        let mut seats = Seats::default();
+        let (mut seats, mut checked) = (Seats::default(), None);
         loop {
             due.seats.notified().await;
             if let Err(error) = self.ask_for_seats(&mut seats).await {
                 // Our own are asked for apart, and their failure is a warning.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
+            let now = self.now();
+            if now.is_for_strangers()
+                && checked.replace(now.epoch) != Some(now.epoch)
+                && let Err(error) = self.check_seats(now.epoch).await
+            {
+                tracing::debug!(%error, "the sync committee could not be checked");
+            }
         }
+    }
+
+    /// Adds the members of the sync committee that earlier answers have left out, ours too: each validator is named only once for a period.
+    async fn check_seats(&self, epoch: Epoch) -> Result<(), BeaconError> {
+        let period = self.clock.rules().network.sync_period_of(epoch);
+        let members = self.beacon.sync_committee(epoch).await?;
+        let mut missing: BTreeSet<_> = members.into_iter().collect();
+        let own = self.syncing_in(epoch);
+        let planned: BTreeSet<_> =
+            self.duty_cache.sync_members(period).iter().map(|duty| duty.validator_index).collect();
+        if own.intersection(&missing).any(|index| !planned.contains(index)) {
+            self.fetch_period(epoch, own).await?;
+        }
+        missing.retain(|index| !self.duty_cache.sits_in(period, *index));
+        if !missing.is_empty() {
+            let seated = self.beacon.sync_duties(epoch, &Vec::from_iter(missing)).await?;
+            self.duty_cache.add_seated(period, &seated.duties);
+        }
+        Ok(())
     }
 
     async fn ask_for_seats(&self, seats: &mut Seats) -> Result<(), BeaconError> {

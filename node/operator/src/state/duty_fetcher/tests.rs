@@ -1,7 +1,5 @@
 //! Duties are asked for when they are due, whatever else is being asked for.
 
-use std::collections::BTreeSet;
-
 use super::*;
 
 use beacon::{AttesterDuties, Expectations, Head, Settings};
@@ -262,6 +260,46 @@ async fn a_seat_that_is_refused_for_good_is_announced_once_in_an_epoch() {
         fetcher.subscribe(epoch, &mut sent).await.unwrap();
     }
     assert_eq!(node.seen(SEATS).len(), 2);
+}
+
+#[tokio::test]
+async fn seats_that_an_answer_has_left_out_are_found() {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let own = secret(50).public_key().to_bytes();
+    let node = beacon_node(own).await;
+    let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(120));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    let mut fetcher = fetcher_of(own, beacon);
+    // Slots of a second, so that the quiet part of one is soon there.
+    let mut network = mainnet();
+    network.seconds_per_slot = 1;
+    let rules = chain_rules(network, unix_millis() / 1_000 - 10 * 32 - 2, Root::repeat_byte(9), &[], &[]);
+    fetcher.clock = Arc::new(SlotClock::new(Arc::new(rules)));
+    let path = "/eth/v1/validator/duties/sync/";
+    node.on(path, Answer::ok(r#"{"data":[]}"#));
+    fetcher.statuses.add(&fetcher.beacon.validators(&[own]).await.unwrap());
+    fetcher.period_page(Epoch(10)).await.unwrap();
+
+    let seated = move |seen: &Seen| {
+        let seat = |index: &str| {
+            format!(
+                r#"{{"pubkey":"{own}","validator_index":"{index}","validator_sync_committee_indices":["3"]}}"#
+            )
+        };
+        let body = String::from_utf8_lossy(&seen.body);
+        let asked = body.split('"').skip(1).step_by(2);
+        Answer::ok(&format!(r#"{{"data":[{}]}}"#, asked.map(seat).collect::<Vec<_>>().join(",")))
+    };
+    node.on(path, Answer::By(Arc::new(seated)));
+    node.on(
+        "/eth/v1/beacon/states/head/sync_committees",
+        Answer::ok(r#"{"data":{"validators":["7","99"]}}"#),
+    );
+    let cache = Arc::clone(&fetcher.duty_cache);
+    let running = tokio::spawn(fetcher.run());
+    until("the stranger is seated", async || cache.sits_in(0, ValidatorIndex(99))).await;
+    assert_eq!(cache.sync_members(0).len(), 1, "and ours has its duties");
+    running.abort();
 }
 
 #[test]
