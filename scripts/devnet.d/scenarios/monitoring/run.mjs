@@ -2,7 +2,7 @@
 // CAPSTAN_SSV_STACK may name a checkout of ssvlabs/ssv-stack: its dashboard and alert rules are then judged too.
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { request } from "../../lib/http.mjs";
+import { post, request } from "../../lib/http.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { STATUSES, range } from "../../lib/plans.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
@@ -139,6 +139,17 @@ class Run {
     await net.restart(operator);
   }
 
+  async refusals() {
+    const { net } = this;
+    const operator = 5;
+    net.report.section("a beacon node that has a dead relay and refuses fee recipients");
+    await net.stopOperator(operator);
+    net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "has a dead relay and refuses fee recipients") } });
+    await this.claimAlerts({ CapstanRelayFailing: operator, CapstanFeeRecipientsRefused: operator });
+    await net.stopOperator(operator);
+    await net.restart(operator);
+  }
+
   async funds() {
     const { net } = this;
     net.report.section("a garbled share, a cluster that cannot pay for its stake and is liquidated, and one with little runway");
@@ -166,13 +177,17 @@ class Run {
     await startWithWrongClock(net, { operator: 6, seconds: 2 });
     await net.ready(3);
     await net.stopOperator(4, "SIGKILL");
-    const overridden = JSON.stringify(range(FUNDED).map((index) => ({ validator_index: String(index), fee_recipient: address(1) })));
-    const expected = { CapstanDown: 4, SSVNodeDown: 4, CapstanCommitteeNeedsEveryone: 1, CapstanClockOff: 6, CapstanFeesGoElsewhere: 1, CapstanRegistrationsDiffer: 1 };
+    // Every leader's block is wrong, so the committee signs one all the same.
+    const misdirect = `${net.layout.beaconUrl}/devnet/misdirect`;
+    await post(misdirect, { feeRecipient: address(1) });
+    const overridden = range(FUNDED).map((index) => ({ validator_index: String(index), fee_recipient: address(1) }));
+    await request(`${net.layout.beaconUrl}/eth/v1/validator/prepare_beacon_proposer`, { method: "POST", body: JSON.stringify(overridden) });
+    const expected = { CapstanDown: 4, SSVNodeDown: 4, CapstanCommitteeNeedsEveryone: 1, CapstanClockOff: 6, CapstanFeesGoElsewhere: 1, CapstanWrongBlock: 1, CapstanOwnerNotPaid: 1, CapstanRegistrationsDiffer: 1 };
     await this.claimAlerts(expected, async (waiting) => {
-      await request(`${net.layout.beaconUrl}/eth/v1/validator/prepare_beacon_proposer`, { method: "POST", body: overridden });
       // a new fee recipient has all validators registered with builders again
       if (waiting.has("CapstanRegistrationsDiffer") && net.slot % 8 === 0) await send(net, { account: FUNDED.account, data: wordCalldata("setFeeRecipientAddress", net.slot), name: "fee recipient" });
     });
+    await post(misdirect, {});
   }
 
   async noQuorum() {
@@ -229,10 +244,10 @@ class Run {
     await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
     startObserverNode(net, [address(1)]);
     await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
-    // This network has no standby group and no remote signer: the scenario `standby` fires those alerts.
-    const expected = prometheus.alerts.filter((name) => !/^Capstan(Standby|Signer)/.test(name));
+    // This network has no standby group and no remote signer: the scenario `standby` fires those alerts. Nor has it Gloas, and so no preferences.
+    const expected = prometheus.alerts.filter((name) => !/^Capstan(Standby|Signer|Preferences)/.test(name));
     const left = expected.filter((name) => !this.#claimed.has(name));
-    net.report.check("every alert had its cause, except those of standby groups and remote signers", left.length === 0, left.join(", ") || `${expected.length} alerts`);
+    net.report.check("every alert had its cause, except those of standby groups, remote signers and proposer preferences", left.length === 0, left.join(", ") || `${expected.length} alerts`);
   }
 }
 
@@ -242,6 +257,7 @@ export async function runMonitoring(net) {
   await run.well();
   await run.subscribers();
   await run.badDay();
+  await run.refusals();
   await run.funds();
   await run.oneDead();
   await run.noQuorum();
