@@ -1,5 +1,6 @@
 //! The bounded set for CI: the tests of the simulator itself, the fixtures, and the first seeds.
 
+mod blocks;
 mod builders;
 mod exemptions;
 mod leaders;
@@ -15,7 +16,8 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::edits::DEFECTS;
 use crate::injection::Injection;
 use crate::invariants::Invariant;
-use crate::scenario::{Change, Choice, Kind, Scenario};
+use crate::invariants::possible::Owed;
+use crate::scenario::{Change, Choice, Fault, Kind, Reorg, Scenario, Setup};
 use crate::search::{Search, seeds_with};
 use crate::{executor, fixture, history, injection, theory};
 
@@ -50,7 +52,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 31] = [
+const NEEDS: [(&str, &[&str]); 41] = [
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
     ("exits-repeated-together", &[r#""Exit","slot":5,"validator":0"#]),
@@ -82,11 +84,21 @@ const NEEDS: [(&str, &[&str]); 31] = [
     ("shared-rows-not-merged", &["Standby"]),
     ("unproven-share-signs", &["FormerShares"]),
     ("second-registration-signs", &["IgnoredRegistration"]),
+    ("early-messages-dropped", &[r#""clock_ms":-"#]),
+    ("slot-begun-by-a-fast-clock", &["OldGo"]),
+    ("last-round-times-out", &[r#""building_ms":1"#]),
+    ("first-round-left-by-the-timer", &[r#""building_ms":1"#]),
+    ("old-parent-signed", &["BeaconStalled"]),
+    ("wrong-payee-proposed", &["BeaconSwitched", r#""gloas": "Never""#]),
+    ("stranger-in-a-bid-signed", &["PaysStranger"]),
+    ("preferences-sent-once", &["BeaconRestart"]),
+    ("next-proposers-kept", &["reorg"]),
+    ("payload-left-to-the-leader", &[r#""building_ms":1"#]),
 ];
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 19] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 20] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -105,6 +117,7 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("a slow leader keeps its round if the next one is dead", &leaders::slow_leader),
         ("a leader that is back leads again", &leaders::leads_again),
         ("the leader after a dead one waits for its own head", &leaders::waits_for_its_head),
+        ("blocks are owed and judged as worked out on paper", &blocks::fates),
         ("the first seeds pass, with every kind of duty and few exemptions", &|| first_seeds(search)),
     ];
     let tests: Vec<_> = tests.into_iter().filter(|(name, _)| name.contains(only)).collect();
@@ -163,7 +176,7 @@ fn validation(fixtures: &Path) -> Result<()> {
     let sound = fixture::read(&fixtures.join("exit-not-repeated.json"))?;
     const REMOVAL: Change = Change { slot: 2, validator: 1, to: None, undone: None };
     type Mistake = fn(&mut Scenario);
-    let mistakes: [(Mistake, &str); 9] = [
+    let mistakes: [(Mistake, &str); 13] = [
         (|it| it.incidents[0].operators.push(5), "operators must"),
         (|it| it.incidents[0].operators.clear(), "operators must"),
         (|it| it.links.loss_percent = 101, "loss_percent"),
@@ -173,6 +186,10 @@ fn validation(fixtures: &Path) -> Result<()> {
         (|it| it.registry = vec![Change { validator: 3, ..REMOVAL }], "validator must"),
         (|it| it.registry = vec![Change { undone: Some(2), ..REMOVAL }], "undone must"),
         (|it| it.registry = vec![REMOVAL, Change { slot: 1, ..REMOVAL }], "order"),
+        (|it| it.setups = vec![Setup::default()], "each setup"),
+        (|it| it.setups = vec![Setup { operator: 1, clock_ms: 501, ..Setup::default() }], "clock_ms"),
+        (|it| it.reorg = Some(Reorg { slot: 4, former: None }), "a reorg must"),
+        (|it| it.new_recipient = Some(0), "new_recipient"),
     ];
     for (mistake, expected) in mistakes {
         let mut scenario = sound.clone();
@@ -209,7 +226,13 @@ fn lower_bound() -> Result<()> {
 fn shrinking(search: Search) -> Result<()> {
     let search = Search { injection: Injection::of(&["speaks-after-failed-write"]), ..search };
     // Regular votes are no listed duties, so a scenario that has them would shrink to none.
-    let listed = (0..DEFECT_SEEDS).filter(|seed| !Scenario::of_seed(*seed).has(Choice::EveryEpoch));
+    // A wrong clock may be what moves the write into the failure.
+    let is_plain = |it: Scenario| {
+        !it.has(Choice::EveryEpoch)
+            && it.has_uniform_timing()
+            && !it.any_incident(|fault| matches!(fault, Fault::Clock { .. }))
+    };
+    let listed = (0..DEFECT_SEEDS).filter(|seed| is_plain(Scenario::of_seed(*seed)));
     let (seed, violation) = search.run(listed).violations.pop_first().context("nothing fails")?;
     let small = fixture::parse(&fixture::text(&search.shrink(seed, violation.invariant))?)?;
     ensure!(
@@ -222,6 +245,9 @@ fn shrinking(search: Search) -> Result<()> {
 
 /// Any change of the product shifts the schedule, so each fixture runs with other noise too. One that is named after a defect must fail with it.
 fn fixtures_pass(folder: &Path) -> Result<()> {
+    for defect in injection::defects().filter(|defect| defect.rule == "blocks") {
+        ensure!(folder.join(defect.name).with_extension("json").exists(), "{} has no fixture", defect.name);
+    }
     for path in fixture::all(folder)? {
         let scenario = fixture::read(&path)?;
         let failure = |injection| {
@@ -287,5 +313,10 @@ fn first_seeds(search: Search) -> Result<()> {
         bail!("{violation}; shrink it with: scripts/simulate --seeds {seed}");
     }
     ensure!(found.totals.submitted.len() == 9, "one of the nine kinds of duty never reached the chain");
+    let possible = found.totals.blocks.iter().filter(|((owed, _), _)| *owed == Owed::Paid);
+    ensure!(
+        possible.map(|(_, count)| count).sum::<u64>() * 2 >= found.totals.blocks.values().sum(),
+        "fewer than half of the proposals were possible blocks, so little was asked of them"
+    );
     found.totals.check_exemptions()
 }

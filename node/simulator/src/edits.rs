@@ -52,6 +52,7 @@ pub const GO_HABITS: &[(&str, &str)] = &[
     ("last-round-times-out", "is_go"),
     ("first-round-left-by-the-timer", "is_go"),
     ("wrong-payee-proposed", "is_go"),
+    ("payload-left-to-the-leader", "is_go"),
 ];
 
 pub const PROBES: &[Probe] = &[
@@ -586,6 +587,14 @@ pub const DEFECTS: &[Defect] = &[
         is_masked: false,
     },
     Defect {
+        name: "early-messages-dropped",
+        rule: "blocks",
+        file: "duty/src/runner/accept.rs",
+        sound: "self.begun && self.plan.role() == RunnerRole::Proposer",
+        broken: "false",
+        is_masked: false,
+    },
+    Defect {
         name: "slot-begun-by-a-fast-clock",
         rule: "blocks",
         file: "operator/src/schedule.rs",
@@ -655,6 +664,22 @@ pub const DEFECTS: &[Defect] = &[
         file: "operator/src/committee/submit.rs",
         sound: "context.preferences.hold(message.sign(signature))",
         broken: "()",
+        is_masked: false,
+    },
+    Defect {
+        name: "payload-left-to-the-leader",
+        rule: "blocks",
+        file: "duty/src/runner/accept.rs",
+        sound: "self.sign_decided(decision, out)",
+        broken: "self.own_block.take_if(|_| self.setup.leader.leader(decided.height, decided.round) != self.setup.committee.own()); self.sign_decided(decision, out)",
+        is_masked: false,
+    },
+    Defect {
+        name: "next-proposers-kept",
+        rule: "blocks",
+        file: "operator/src/state/duty_cache.rs",
+        sound: "pages.proposers.mark_stale(next, &[current])",
+        broken: "false",
         is_masked: false,
     },
 ];

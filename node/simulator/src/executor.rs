@@ -3,7 +3,8 @@
 //! An event is one poll of a task or one timed action. The seed chooses among the tasks that are ready; time moves only when none is.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
@@ -49,8 +50,11 @@ struct State {
     tasks: Vec<Task>,
     woken: Vec<TaskId>,
     ready: Vec<TaskId>,
-    /// By moment, then in the order in which they were set.
-    timers: BTreeMap<(u64, u64), Timer>,
+    /// By moment, then in the order in which they were set; each with its place in `pending`.
+    timers: BinaryHeap<Reverse<(u64, u64, usize)>>,
+    pending: Vec<Option<Timer>>,
+    /// The places of `pending` that hold nothing.
+    vacant: Vec<usize>,
     timers_set: u64,
     /// Until when hosts get no time.
     frozen: BTreeMap<Host, u64>,
@@ -175,10 +179,9 @@ pub fn step(end: u64) -> bool {
             }
             return true;
         }
-        let next = STATE.with_borrow_mut(|state| {
-            Some(state.timers.first_entry().filter(|timer| timer.key().0 < end)?.remove_entry())
-        });
-        let Some(((moment, _), timer)) = next else { return false };
+        let Some((moment, timer)) = STATE.with_borrow_mut(|state| state.next_timer(end)) else {
+            return false;
+        };
         NOW.set(moment);
         match timer {
             Timer::Wake(waker) => waker.wake(),
@@ -194,7 +197,20 @@ pub fn step(end: u64) -> bool {
 impl State {
     fn set(&mut self, moment: u64, timer: Timer) {
         self.timers_set += 1;
-        self.timers.insert((moment.max(now()), self.timers_set), timer);
+        let place = self.vacant.pop().unwrap_or_else(|| {
+            self.pending.push(None);
+            self.pending.len() - 1
+        });
+        self.pending[place] = Some(timer);
+        self.timers.push(Reverse((moment.max(now()), self.timers_set, place)));
+    }
+
+    fn next_timer(&mut self, end: u64) -> Option<(u64, Timer)> {
+        let Reverse((moment, _, place)) =
+            *self.timers.peek().filter(|Reverse((moment, ..))| *moment < end)?;
+        self.timers.pop();
+        self.vacant.push(place);
+        Some((moment, self.pending[place].take()?))
     }
 
     fn next_task(&mut self) -> Option<(TaskId, Work, bool)> {

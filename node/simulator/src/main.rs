@@ -14,6 +14,7 @@ mod history;
 mod injection;
 mod invariants;
 mod keys;
+mod mixer;
 mod probes;
 mod report;
 mod scenario;

@@ -83,18 +83,19 @@ pub fn gas_limits() -> Result<()> {
             ("one cannot choose", 4, vec![set(&[4], UNUSUAL)], all.clone(), DEFAULT_GAS_LIMIT),
             ("two of seven cannot", 7, vec![set(&[6, 7], UNUSUAL)], all.clone(), DEFAULT_GAS_LIMIT),
             ("four follow three", 7, vec![set(&[5, 6, 7], UNUSUAL)], all.clone(), UNUSUAL),
-            (
-                "a setting follows nobody",
-                4,
-                vec![set(&[1, 2], DEFAULT_GAS_LIMIT), set(&[3, 4], UNUSUAL)],
-                0..0,
-                0,
-            ),
         ];
         for (name, size, settings, validators, gas_limit) in cases {
             judge(name, &scenario(gloas, size, settings, Vec::new()), agreed(validators, gas_limit))?;
         }
     }
+    let split =
+        |gloas| scenario(gloas, 4, vec![set(&[1, 2], DEFAULT_GAS_LIMIT), set(&[3, 4], UNUSUAL)], Vec::new());
+    judge("a setting follows nobody in a registration", &split(Activation::Never), agreed(0..0, 0))?;
+    // Without preferences a block would pay the beacon node's default address.
+    judge("and f + 1 others in preferences", &split(Activation::Before), |heard| {
+        heard.gas_limits
+            == all.clone().map(|one| (one, BTreeSet::from([DEFAULT_GAS_LIMIT, UNUSUAL]))).collect()
+    })?;
     let with = |gloas, incidents| scenario(gloas, 4, vec![set(&[3, 4], UNUSUAL)], incidents);
     let restart = incident(Fault::Crash { events: 0 }, &[1, 2], 52_000..53_000);
     judge(

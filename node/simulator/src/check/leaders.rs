@@ -9,8 +9,8 @@ use anyhow::{Result, bail, ensure};
 use crate::history;
 use crate::injection::Injection;
 use crate::scenario::{
-    Activation, Chain, Choice, Conduct, Duty, Fault, Incident, Kind, Links, SIZES, SLOT_MS, Scenario,
-    Settings, Spread, Traitor,
+    Activation, Chain, Choice, Client, Conduct, Duty, Fault, Incident, Kind, Links, SIZES, SLOT_MS, Scenario,
+    Settings, Setup, Spread, Traitor,
 };
 
 const HOP_MS: u64 = 100;
@@ -173,14 +173,16 @@ pub fn late_peer() -> Result<()> {
     Ok(())
 }
 
-/// The leader is slower than a round, and the next one is dead.
+/// The leader is slower than a round, and the next one is dead. Capstan stays whatever its setting, so the yardstick is the Go node.
 pub fn slow_leader() -> Result<()> {
     let sound = scenario(4, Activation::Never);
     let (all, start) = (leaders(&sound, 1..5), JUDGED * SLOT_MS);
     let slow = Incident { fault: Fault::Frozen, operators: vec![all[0]], ms: start + 50..start + 2_200 };
     let traitors = vec![Traitor { operator: all[1], conduct: Conduct::Silent }];
     let scenario = Scenario { incidents: vec![slow], traitors, ..sound };
-    let (waited, stayed) = (times(&scenario, &[])?, times(&scenario, &all)?);
+    let go = |operator| Setup { operator, client: Client::Go, ..Setup::default() };
+    let others = Scenario { setups: all.iter().copied().map(go).collect(), ..scenario.clone() };
+    let (waited, stayed) = (times(&others, &[])?, times(&scenario, &all)?);
     ensure!(
         stayed.contains_key(&Kind::Block) && !waited.contains_key(&Kind::Block),
         "{stayed:?} against {waited:?}"

@@ -5,7 +5,7 @@ pub use ::std::*;
 pub mod collections {
     pub use ::std::collections::*;
 
-    type Fixed = ::std::hash::BuildHasherDefault<::std::hash::DefaultHasher>;
+    type Fixed = ::std::hash::BuildHasherDefault<crate::mixer::Mixer>;
     pub type HashMap<K, V> = ::std::collections::HashMap<K, V, Fixed>;
     pub type HashSet<T> = ::std::collections::HashSet<T, Fixed>;
 }

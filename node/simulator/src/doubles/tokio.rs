@@ -60,7 +60,8 @@ pub mod task {
 
     pub fn spawn<T: 'static>(work: impl Future<Output = T> + 'static) -> JoinHandle<T> {
         let (done, result) = oneshot::channel();
-        let work = futures::FutureExt::map(work, |value| drop(done.send(value)));
+        // Boxed first: the product's futures have kilobytes, and each wrapper would copy them.
+        let work = futures::FutureExt::map(Box::pin(work), |value| drop(done.send(value)));
         JoinHandle(executor::spawn(work), result)
     }
 

@@ -4,7 +4,7 @@ use types::{OperatorId, Round};
 
 use super::{Invariant, require};
 use crate::scenario::{
-    Choice, Committee, Duty, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, TAKEOVER,
+    Choice, Client, Committee, Duty, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, TAKEOVER,
 };
 use crate::world::World;
 use crate::world::submissions::NO_SLOT;
@@ -118,6 +118,13 @@ fn can_complete(world: &World, duty: &Duty, is_healed: bool, reliable: impl Fn(u
             // The first round may begin early, at the head.
             any_of(late.div_ceil(ROUND_MS).max(1) + 1, QUICK_ROUNDS)
         }),
+        // Selection proofs are sent once, as the slot begins, and the old Go node drops those that are early by its clock.
+        Kind::Aggregate | Kind::Contribution
+            if scenario.clock_skew_ms() > 0
+                && scenario.setups.iter().any(|it| it.client == Client::OldGo) =>
+        {
+            false
+        }
         // Aggregators wait for the committee's votes first.
         Kind::Aggregate => is_healed && any_of(3, QUICK_ROUNDS - 1),
         Kind::Contribution => is_healed && succeeds(2, ROUND_MS, 0),

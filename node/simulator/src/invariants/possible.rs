@@ -21,6 +21,10 @@ pub const OLD_GO_MARGIN_MS: u64 = 50;
 const MARGIN_MS: i64 = 40;
 /// A clock that is not set off is so far ahead at most.
 const SPREAD_MS: i64 = 30;
+/// So long before it is due, a valid block is better than the hope of one that pays: nobody knows how long building and messages will take.
+const LAST_CALL_MS: i64 = 1_500;
+/// For an operator to learn that f others refuse a block too.
+const COUNTING_MS: i64 = 250;
 /// Before and after everything.
 const ALWAYS: Range<i64> = -1_000_000..1_000_000;
 /// A parent that is one block behind may be the right one: the block after it may have come too late to count.
@@ -136,6 +140,10 @@ impl Day<'_> {
         self.scenario.is_gloas(self.duty.slot)
     }
 
+    fn last_call(&self) -> i64 {
+        due_ms(self.scenario, self.duty.slot) - LAST_CALL_MS
+    }
+
     /// The longest way of a message.
     fn hop(&self) -> i64 {
         self.scenario.links.latency_ms.cast_signed()
@@ -240,7 +248,7 @@ impl Day<'_> {
             && (!forgets || holds_them)
     }
 
-    fn offer(&self, operator: u64, is_live: bool, is_local: bool) -> Offer {
+    fn offer(&self, operator: u64, is_live: bool, is_local: bool, pays: bool) -> Offer {
         let conduct = self.scenario.conduct(operator);
         let may_mislead = |fault| {
             matches!(
@@ -267,7 +275,7 @@ impl Day<'_> {
             || (is_local && !is_live)
         {
             Offer::Harmful
-        } else if conduct == Some(Conduct::PaysStranger) || !self.can_pay(operator) {
+        } else if conduct == Some(Conduct::PaysStranger) || !pays {
             Offer::Unpaid
         } else {
             Offer::Sound
@@ -317,6 +325,7 @@ impl Day<'_> {
             let requests = 1 + self.incidents(operator).filter(is_lapse).filter(|_| asks_again).count();
             let building = setup.building_ms.cast_signed();
             let longest = std::iter::repeat_n(building + MARGIN_MS, requests).sum::<i64>();
+            let pays = self.can_pay(operator) && (requests == 1 || randao.end + longest <= self.last_call());
             Member {
                 setup,
                 is_dead: self.is_dead(operator),
@@ -325,7 +334,7 @@ impl Day<'_> {
                 is_prompt: is_live || (lies && is_untroubled(operator)),
                 is_stalled: self.lag(operator).is_some(),
                 is_local,
-                offer: self.offer(operator, is_live, is_local),
+                offer: self.offer(operator, is_live, is_local, pays),
                 built: randao.start + building..randao.end + longest,
             }
         };
@@ -356,6 +365,10 @@ impl Rounds<'_> {
         let can_stop = |knows: fn(&Member) -> bool| {
             self.live().filter(|one| !one.is_go() && knows(one)).count() > self.day.committee.tolerated()
         };
+        let is_settled_by = |refused: i64| {
+            refused.max(self.second.built.end) + self.day.hop() + MARGIN_MS <= self.day.last_call()
+        };
+        let is_counted = first.is_prompt && is_settled_by(first.built.end + self.day.hop() + COUNTING_MS);
         match first.offer {
             Offer::Sound if self.first_round_works() => Owed::Paid,
             Offer::Sound => either,
@@ -364,9 +377,9 @@ impl Rounds<'_> {
             Offer::OldParent if self.day.scenario.has(Choice::DifferentHeads) => Owed::Nothing,
             Offer::OldParent if can_stop(|one| !one.is_stalled) => second,
             Offer::Unpaid if self.second.is_dead && self.first_round_works() => Owed::Made,
-            // A leader sees whom its own block pays. The others see it only in a builder's bid.
-            Offer::Unpaid if first.is_live && !first.is_go() => second,
-            Offer::Unpaid if is_gloas && !first.is_local && can_stop(|_| true) => second,
+            // A leader sees whom its own block pays. The others see it only in the bid of Gloas.
+            Offer::Unpaid if first.is_live && !first.is_go() && is_settled_by(first.built.end) => second,
+            Offer::Unpaid if is_gloas && is_counted && can_stop(|_| true) => second,
             Offer::Unpaid => either.max(Owed::Made),
             Offer::OldParent | Offer::Harmful => Owed::Nothing,
         }
@@ -391,11 +404,26 @@ impl Rounds<'_> {
         self.works(self.first, self.first.built.end, stays)
     }
 
-    /// Each operator asks for it when its timer runs out, or when f + 1 have asked. Only the Go node leaves it.
+    /// Each operator asks for it when its timer runs out, or when f + 1 have asked. Where none is to spare, the first that asks ends the
+    /// first round, and Capstan follows it. Only the Go node leaves the second.
     fn second_round_works(&self) -> bool {
         let (committee, hop) = (self.day.committee, self.day.hop());
         let (enough, quorum) = (committee.tolerated() + 1, committee.quorum());
-        let times_out = |one: &Member| one.built.end + one.round_ms();
+        let has_spare = self.members.iter().filter(|one| !one.is_dead).count() > quorum;
+        let follows = |one: &Member, timer: &dyn Fn(&Member) -> i64, hop: i64| {
+            let first = self.live().map(timer).min().filter(|_| !has_spare && !one.is_go());
+            first.map_or(timer(one), |first| timer(one).min(first + hop))
+        };
+        // Nothing is lost by refusing an old parent as soon as the second leader shows that it has a block.
+        let refuses = |one: &Member| {
+            let knows = self.first.offer == Offer::OldParent
+                && self.first.is_prompt
+                && !one.is_go()
+                && !one.is_stalled;
+            if knows { (self.first.built.end + hop).max(self.second.built.end) + hop } else { ALWAYS.end }
+        };
+        let times_out =
+            |one: &Member| follows(one, &|one| one.built.end + one.round_ms(), hop).min(refuses(one));
         let drawn = when(enough, self.live().map(times_out)) + hop;
         let asked = when(quorum, self.live().map(|one| times_out(one).min(one.acts(drawn)))) + hop;
 
@@ -406,7 +434,7 @@ impl Rounds<'_> {
             } else if is_refusable && !one.is_go() {
                 self.first.built.start.min(self.may_time_out(one))
             } else {
-                self.may_time_out(one)
+                follows(one, &|one| self.may_time_out(one), 0)
             }
         };
         let may_draw = when(enough, self.members.iter().filter(|one| !one.is_dead).map(may_ask));

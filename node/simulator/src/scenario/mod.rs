@@ -95,7 +95,7 @@ pub enum Choice {
     RealCryptography,
     /// Signing histories are also written to redb, and read from it after a crash.
     RealDatabase,
-    /// Every beacon node has another head, so every leader another value.
+    /// In a slot with a block every beacon node has another head, so every leader another value.
     DifferentHeads,
     /// Validator 0 is in the sync committee.
     SyncCommittee,

@@ -200,7 +200,10 @@ impl World {
     }
 
     fn head(&self, slot: Slot) -> Root {
-        let differs = self.scenario.has(Choice::DifferentHeads) || self.branch() > 0;
+        // Blocks compete within their slot. In an empty one all nodes have the winner, on which they would also build.
+        let is_contested =
+            self.scenario.has(Choice::DifferentHeads) && self.scenario.chain.has_block(self.place_of(slot));
+        let differs = is_contested || self.branch() > 0;
         // Such a head also changes from slot to slot of true time: a node that repeats a slot gets another answer.
         let branch = if differs { now_slot() << 8 | (host() as u64 + 1) } else { 0 };
         let known = self.place_of(slot) - i64::from(self.suffers(Fault::BeaconStale));

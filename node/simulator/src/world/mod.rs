@@ -18,7 +18,6 @@ pub mod traitors;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::hash::DefaultHasher;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -30,6 +29,7 @@ use crate::executor::{draw, host, now};
 use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
 use crate::invariants::{consensus, readiness, repetition, second_copy, slashing};
+use crate::mixer::Mixer;
 use crate::product::sightings::Sightings;
 use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
 
@@ -62,7 +62,7 @@ pub struct World {
     /// What was excused because a node had lost its record of a future slot.
     pub exemptions: BTreeSet<Exemption>,
     /// Takes in every event, message and submission, but no bytes of signatures.
-    pub trace: DefaultHasher,
+    pub trace: Mixer,
 }
 
 /// One host.
@@ -134,7 +134,7 @@ impl World {
             consensus: consensus::Transcript::default(),
             signatures: slashing::Signatures::default(),
             exemptions: BTreeSet::new(),
-            trace: DefaultHasher::new(),
+            trace: Mixer::default(),
         }
     }
 

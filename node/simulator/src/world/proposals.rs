@@ -6,12 +6,13 @@ use tokio::sync::watch;
 use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::beacon::gloas::proposal::OwnPayload;
-use types::{Address, Root, SignatureBytes, Slot, ValidatorIndex};
+use types::{Address, BeaconDomainType, Root, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
 use super::blocks::{self, Draft};
 use super::{World, now_ms};
 use crate::executor::{host, now};
 use crate::invariants::blocks::Built;
+use crate::keys::Key;
 use crate::scenario::{Conduct, Fault, Kind, Scenario, VALIDATORS};
 
 /// The owner's fee recipient when a history begins. Relays have it from a registration of that time.
@@ -75,7 +76,7 @@ impl World {
         began.into_iter().any(|ms| self.here().memory.refusals.insert(ms))
     }
 
-    /// Another block for every request; `None` if the node knows no proposer of ours in the slot.
+    /// Another block for every request; `None` if the RANDAO reveal is not of the proposer that the node knows.
     pub fn build(
         &mut self,
         slot: Slot,
@@ -83,6 +84,12 @@ impl World {
     ) -> Option<(AnyProposedBlock, Option<OwnPayload>)> {
         let duties = self.proposer_duties(self.rules.network.epoch_of(slot));
         let proposer = duties.duties.iter().find(|duty| duty.slot == slot)?.validator_index;
+        let epoch = self.rules.network.epoch_of(slot).tree_hash_root();
+        if !Key::of_validator(proposer.0)
+            .verifies(self.signing_root(epoch, BeaconDomainType::Randao, slot), &randao_reveal)
+        {
+            return None;
+        }
         let fork = self.rules.forks_at(slot).beacon;
         let (conduct, setup) = (self.here().conduct, self.scenario.setup(self.operator()));
         let memory = &self.here().memory;
