@@ -284,3 +284,14 @@ fn no_head_is_stale_while_it_is_signed_by() {
     let until_the_end_of_the_last_slot = (rules.slots_per_epoch() + 1) * rules.seconds_per_slot;
     assert!(Timing::of(&rules).stale_after >= Duration::from_secs(until_the_end_of_the_last_slot));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_tip_names_the_new_fee_recipients_of_our_owners() {
+    let world = World::new().await;
+    let set =
+        |number, recipient| RegistryEvent::FeeRecipientAddressUpdated { owner: owner(number), recipient };
+    let events = [set(1, owner(7)), set(9, owner(8)), removal(owner(2), &FOUR, 53)];
+    assert_eq!(world.leaving_after(|chain| chain.mine(&events)).await, keys([53]));
+    let tip = world.node.until(|status| status.tip.is_some()).await.tip.unwrap();
+    assert_eq!(tip.recipients, BTreeSet::from([(owner(1), owner(7))]));
+}
