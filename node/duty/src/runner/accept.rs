@@ -105,8 +105,9 @@ impl Runner {
             | RunnerRole::ProposerPreferences
             | RunnerRole::Other(_) => {}
         }
-        // A block needs the RANDAO reveal only where it is built.
-        let takes_part = self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer);
+        // A block needs the RANDAO reveal only where it is built. After a quorum that did not verify, the reference waits for one that does.
+        let takes_part =
+            self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.bad_parts);
         if takes_part && self.consensus.may_start() && self.shows_consensus(&message) {
             self.join(out)?;
         }
