@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use types::beacon::gloas::preferences::SignedProposerPreferences;
 use types::{
     BeaconRole, CommitteeId, CommitteeIndex, Epoch, OperatorId, PublicKeyBytes, Round, Slot, Thresholds,
     ValidatorDuty, ValidatorIndex,
@@ -193,6 +194,10 @@ pub struct DutyRecord {
     /// For a proposal: the block and its value. Absent until there is a block, and on an observer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub block: Option<Box<BlockRecord>>,
+    /// For proposer preferences: what the committee has signed, in the form of the beacon API. Absent until then.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
+    pub signed_preferences: Vec<SignedProposerPreferences>,
 }
 
 impl DutyRecord {
@@ -233,6 +238,7 @@ impl DutyRecord {
             included: None,
             warnings: Vec::new(),
             block: None,
+            signed_preferences: Vec::new(),
         })
     }
 

@@ -44,7 +44,7 @@ use crate::safety::lag;
 use crate::safety::second_copy::{Presence, SecondCopy};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::BegunPreferences;
+use crate::schedule::begun_preferences::{BegunPreferences, earlier_preferences};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
 use crate::schedule::reminders::Reminders;
@@ -196,6 +196,7 @@ impl Conductor {
         let (worker, patiences) = (Worker::new(pool.clone()), Patiences::of(rules.network.slot_millis()));
         let recombiner = Recombiner::start(worker.clone(), patience);
         let votes = VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker, beacon.clone());
+        let earlier = earlier_preferences(&log, &rules.network, clock.slot());
         let context = Arc::new(Context {
             clock: Arc::clone(&clock),
             identity,
@@ -213,7 +214,7 @@ impl Conductor {
             votes,
             drops: Drops::default(),
             registrations: Registrations::default(),
-            preferences: Preferences::default(),
+            preferences: Preferences::of_records(&earlier),
             authorisations: Authorisations::default(),
             aggregates,
             contributions,
@@ -284,7 +285,7 @@ impl Conductor {
             used: used.clone(),
             heads: seen_heads,
             changes: FeeRecipientChanges::new(recipient_changes),
-            preferences: BegunPreferences::of_journal(&log, &rules.network, clock.slot()),
+            preferences: BegunPreferences::of_records(&earlier),
         };
         let signer = context.signer.clone();
         let monitors = Monitors {

@@ -201,6 +201,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         included: Some(included),
         warnings: vec!["warning".to_owned()],
         block: None,
+        signed_preferences: Vec::new(),
     }
 }
 

@@ -278,8 +278,12 @@ async fn objects_of_one_kind(
                 votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
             }
             ShareObject::Preferences(message) => {
-                context.preferences.hold(message.sign(signature));
-                preferences.push(message.sign(signature));
+                let signed = message.sign(signature);
+                if context.preferences.hold(signed) {
+                    let duty = (validator, BeaconRole::ProposerPreferences);
+                    context.ledger.note_one(slot, duty, |record| record.signed_preferences.push(signed));
+                }
+                preferences.push(signed);
             }
             ShareObject::RequestAuth(message) => context.authorise(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,

@@ -9,29 +9,33 @@
 use std::collections::BTreeMap;
 
 use beacon::ProposerDuty;
-use journal::{DutyLog, DutyRole};
+use journal::{DutyLog, DutyRecord, DutyRole};
 use types::{NetworkRules, Root, Slot, ValidatorIndex};
 
 /// The preferences that were begun, by proposal, with the root that they named; `None` where only an earlier process knew it.
 #[derive(Debug, Default)]
 pub(crate) struct BegunPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
 
+/// The records of the preferences that an earlier process began for proposals after `now`.
+pub(crate) fn earlier_preferences(log: &DutyLog, network: &NetworkRules, now: Slot) -> Vec<DutyRecord> {
+    let mut all = Vec::new();
+    let end = network.first_slot(network.epoch_of(now).saturating_add(2));
+    let mut slot = now.next();
+    while slot < end {
+        let records = log.of_slot(slot).unwrap_or_else(|error| {
+            tracing::warn!(%slot, %error, "cannot read the journal: proposer preferences may be sent to builders twice");
+            Vec::new()
+        });
+        all.extend(records.into_iter().filter(|record| record.role == DutyRole::ProposerPreferences));
+        slot = slot.next();
+    }
+    all
+}
+
 impl BegunPreferences {
-    /// Those that an earlier process began for proposals after `now`.
-    pub(crate) fn of_journal(log: &DutyLog, network: &NetworkRules, now: Slot) -> Self {
-        let mut begun = BTreeMap::new();
-        let end = network.first_slot(network.epoch_of(now).saturating_add(2));
-        let mut slot = now.next();
-        while slot < end {
-            let records = log.of_slot(slot).unwrap_or_else(|error| {
-                tracing::warn!(%slot, %error, "cannot read the journal: proposer preferences may be sent to builders twice");
-                Vec::new()
-            });
-            let preferences = records.iter().filter(|record| record.role == DutyRole::ProposerPreferences);
-            begun.extend(preferences.map(|record| ((slot, record.validator_index), None)));
-            slot = slot.next();
-        }
-        Self(begun)
+    /// Those of [`earlier_preferences`].
+    pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
+        Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
     /// Those of `proposals`, each with its root, that are still to begin in slot `now`.
@@ -96,7 +100,7 @@ mod tests {
         };
         log.write(&[record(BeaconRole::ProposerPreferences, 95), record(BeaconRole::Proposer, 94)]).unwrap();
         let network = NetworkRules::builtin("mainnet").unwrap();
-        let mut preferences = BegunPreferences::of_journal(&log, &network, Slot(40));
+        let mut preferences = BegunPreferences::of_records(&earlier_preferences(&log, &network, Slot(40)));
         assert_eq!(due(&mut preferences, 41, vec![proposal(1, 94), proposal(1, 95)]), [94]);
         assert_eq!(due(&mut preferences, 42, vec![proposal(2, 95)]), [95], "the chain has changed since");
     }

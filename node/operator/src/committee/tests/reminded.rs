@@ -11,6 +11,7 @@ use crate::committee::submit::submit;
 use crate::ledger::scope::Scope;
 use crate::schedule::reminders::Reminders;
 use crate::state::duty_fetcher::tests::beacon_node;
+use crate::state::preferences::Preferences;
 
 const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 
@@ -35,6 +36,8 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
         object,
         signature: SignatureBytes([1; 96]),
     };
+    let duty = ValidatorDuty::without_committee(BeaconRole::ProposerPreferences, public(50), VALIDATOR, slot);
+    world.context.ledger.schedule(Epoch(0), id(), &[duty]);
     assert!(submit(&world.context, scope, Submission::Objects(vec![signed])).await[0].1.is_err());
 
     node.on(PREFERENCES, Answer::ok(""));
@@ -46,4 +49,11 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let seen = node.wait_for(PREFERENCES, refused + 2).await;
     assert!(seen.iter().all(|one| one.body == seen[0].body));
     reminders.abort();
+
+    let folder = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(folder.path()).unwrap();
+    log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
+    let restarted = Preferences::of_records(&log.of_slot(slot).unwrap());
+    assert!(restarted.take_untaken());
+    assert_eq!((restarted.from(slot).len(), restarted.from(slot)), (1, world.context.preferences.from(slot)));
 }
