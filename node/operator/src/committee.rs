@@ -33,6 +33,7 @@ pub(crate) mod patience;
 pub(crate) mod portions;
 pub(crate) mod proposals;
 pub(crate) mod recombiner;
+pub(crate) mod round_times;
 pub(crate) mod routes;
 pub(crate) mod run;
 pub(crate) mod signer;
@@ -91,6 +92,8 @@ pub(crate) enum CommitteeEvent {
     MaySkip { id: RunId, round: Round },
     /// Time has passed in a block's first round.
     LookAgain(RunId),
+    /// The own block pays a stranger, and is asked for again.
+    AskingAgain(RunId),
     /// The answer to an effect.
     Answer { id: RunId, input: Input },
     /// The same with whole signatures of a vote, whose submission other committees wait for.
@@ -271,6 +274,11 @@ impl Committee {
                     run.looks_again = false;
                 }
                 self.advance(id, None).await;
+            }
+            CommitteeEvent::AskingAgain(id) => {
+                if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
+                    watch.note_first_built();
+                }
             }
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
             CommitteeEvent::WholeVotes { id, input, place } => {

@@ -19,33 +19,25 @@ const BUILDING: u64 = 24;
 /// The part of a proposer's round that is kept for consensus: 0.25 s of 1.5 s.
 const CONSENSUS: u64 = 6;
 
-/// The part of a slot in which a message reaches the other operators, as a rule: 0.25 s of 12 s.
-const HOP: u64 = 48;
-
 /// The times of a proposal, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BlockTimes {
     /// From the start of the slot until the block is asked for.
     pub delay: u64,
     /// From the start of the slot until the best block so far is taken.
-    pub deadline: u64,
+    deadline: u64,
     /// The same from the request.
-    pub patience: u64,
+    patience: u64,
     /// From the start of the slot until only a local block can still be in time.
     last_resort: u64,
-    /// The length of a round, and the least that a beacon node is given before the last resort.
-    pub round: u64,
-    /// From the start of the slot until attestations are due.
-    pub attestations_due: u64,
-    /// How long a message takes to the other operators.
-    pub hop: u64,
+    /// The least that a beacon node is given before that.
+    round: u64,
 }
 
 impl BlockTimes {
     /// Those of a slot of `fork`.
     pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
-        let (attestations_due, hop) = (rules.votes_due_millis(fork), rules.slot_millis() / HOP);
-        let deadline = attestations_due.saturating_sub(rules.slot_millis() / SPREADING);
+        let deadline = rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / SPREADING);
         let building = rules.slot_millis() / BUILDING;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
         // An operator without a relay begins its round as soon as it has a block, and gives the leader up when that round ends.
@@ -53,15 +45,7 @@ impl BlockTimes {
         let patience =
             if settings.boost() == LOCAL { building / 2 } else { round.saturating_sub(round / CONSENSUS) };
         let last_resort = deadline.saturating_add(building);
-        Self {
-            delay: delay.min(deadline.saturating_sub(building)),
-            deadline,
-            patience,
-            last_resort,
-            round,
-            attestations_due,
-            hop,
-        }
+        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience, last_resort, round }
     }
 
     /// How long better blocks are waited for, when they are asked for so long after the start of the slot.

@@ -11,18 +11,20 @@ use qbft::Value;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
-use crate::clock::unix_millis;
 use crate::committee::block_check::{Claims, Objection};
-use crate::committee::block_times::BlockTimes;
 use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
 use crate::committee::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+use crate::committee::round_times::RoundTimes;
 use crate::committee::silent_leaders::Leaders;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 
 /// Two rounds, and gossip passes on two versions of a message.
 const MOST_PROPOSALS: usize = 4;
+
+/// How often in a slot a round is looked at again while its time matters: every 0.1 s of 12 s.
+const LOOKS: u64 = 120;
 
 /// A block that a leader has proposed.
 struct Proposed {
@@ -47,8 +49,12 @@ pub(crate) struct BlockWatch {
     validator: Arc<OwnValidator>,
     committee: Arc<Committee>,
     heard: Heard,
+    /// When a quorum had been heard.
+    quorum_heard: Option<u64>,
     own_block: OwnBlock,
-    /// The parent of the own block, if that is sound.
+    /// When the own beacon node gave a block that is asked for again.
+    first_built: Option<u64>,
+    /// The parent of the own block, unless that is stale.
     own_parent: Option<Root>,
     held: Option<(Held, Input)>,
     proposed: Vec<Proposed>,
@@ -72,7 +78,9 @@ impl BlockWatch {
             validator: Arc::clone(directory.own(&validator)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
             heard: Heard::default(),
+            quorum_heard: None,
             own_block: OwnBlock::Missing,
+            first_built: None,
             own_parent: None,
             held: None,
             proposed: Vec::new(),
@@ -94,8 +102,15 @@ impl BlockWatch {
         let Some(objection) = objection.filter(|_| self.held.is_none() && !self.is_over) else {
             return Some(input);
         };
-        self.held = Some((Held { objection, since: self.now() }, input));
+        let since =
+            self.first_built.filter(|_| matches!(input, Input::Fetched(_))).unwrap_or_else(|| self.now());
+        self.held = Some((Held { objection, since }, input));
         None
+    }
+
+    /// The own beacon node has built a block that is asked for again. The other operators' timers run from about now.
+    pub(crate) fn note_first_built(&mut self) {
+        self.first_built = Some(self.now());
     }
 
     /// The first round's timer has run out. True if the watch decides what follows from that.
@@ -128,10 +143,16 @@ impl BlockWatch {
             held: self.held.as_ref().map(|(held, _)| *held),
             is_overdue: self.is_overdue,
             now: self.now(),
-            times: BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, &context.proposals),
+            times: RoundTimes::of(
+                &rules.network,
+                rules.forks_at(slot).beacon,
+                self.quorum_heard.unwrap_or(0),
+            ),
         };
         match first.verdict() {
-            Verdict::Stay if first.depends_on_time() => Steering::LookAgain(first.times.hop / 2),
+            Verdict::Stay if first.depends_on_time() => {
+                Steering::LookAgain(rules.network.slot_millis() / LOOKS)
+            }
             Verdict::Stay => Steering::Nothing,
             Verdict::Release => self.release(),
             Verdict::Leave => {
@@ -161,13 +182,13 @@ impl BlockWatch {
         }
         for Proposed { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
+            // Head events can mislead, so the own beacon node must have chosen another parent.
+            let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
             let is_proven = |objection: &Objection| match objection {
                 Objection::Payee => true,
-                Objection::OldParent => self.own_parent != Some(claims.parent),
+                Objection::OldParent => has_other_parent,
                 // This node may be the one on another branch, unless the committee has preferred another block.
-                Objection::UnknownParent => {
-                    decided.is_some() && !was_signed && self.own_parent != Some(claims.parent)
-                }
+                Objection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
                 let fault =
@@ -181,12 +202,18 @@ impl BlockWatch {
     fn hear(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
+        if self.quorum_heard.is_none() && self.thresholds().has_quorum(self.heard.alive.len()) {
+            self.quorum_heard = Some(self.now());
+        }
         let data = Some(&message.ssv_message).filter(|message| message.msg_type == MsgType::Consensus)?;
         let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&data.data).ok()?;
         let is_first = round == Round::FIRST;
         match msg_type {
             QbftMessageType::Proposal if message.operator_ids.as_slice() == [self.leader(round)] => {
-                let is_new = is_first && !std::mem::replace(&mut self.heard.has_proposal, true);
+                let is_new = is_first && self.heard.proposed.is_none();
+                if is_new {
+                    self.heard.proposed = Some(self.now());
+                }
                 let objection = self.judge_proposed(self.leader(round), &message.full_data);
                 return objection.filter(|_| is_new && self.leader(round) != self.context.identity.id);
             }
@@ -239,7 +266,11 @@ impl BlockWatch {
         } else {
             claims.stranger(&context.recipients_of(&self.validator, slot)).map(|_| Objection::Payee)
         };
-        self.own_block = if objection.is_some() { OwnBlock::Wrong } else { OwnBlock::Sound };
+        self.own_block = match objection {
+            None => OwnBlock::Sound,
+            Some(Objection::Payee) => OwnBlock::Unpaid,
+            Some(Objection::OldParent | Objection::UnknownParent) => OwnBlock::Stale,
+        };
         self.own_parent = (objection != Some(Objection::OldParent)).then_some(claims.parent);
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
@@ -269,6 +300,6 @@ impl BlockWatch {
 
     /// Milliseconds after the start of the slot.
     fn now(&self) -> u64 {
-        unix_millis().saturating_sub(self.context.clock.start_of(self.scope.slot))
+        self.context.millis_into(self.scope.slot)
     }
 }

@@ -14,7 +14,7 @@ use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
 use crate::batching::gathered::Gathered;
 use crate::batching::single_flight::SingleFlight;
 use crate::batching::submissions::{SubmissionBatch, with_retries};
-use crate::clock::SlotClock;
+use crate::clock::{SlotClock, unix_millis};
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::direct_builders::Authorisations;
 use crate::committee::proposals::Proposals;
@@ -83,6 +83,12 @@ impl Context {
         let directory = self.directory.load();
         let members = &directory.committee(committee)?.members;
         Some(Topic { fork, subnet: SubnetId::of(fork, members) })
+    }
+
+    /// How far a slot has come by the beacon nodes' clocks, as far as those are known.
+    pub(crate) fn millis_into(&self, slot: Slot) -> u64 {
+        let ahead = self.guards.clock().known_ahead_millis();
+        unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
 
     /// Partial signatures for one duty, in the order of its tasks.

@@ -18,7 +18,7 @@ use futures::future::join_all;
 use tokio::time::{Instant, timeout};
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyContribution, AttestationData};
-use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash};
+use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
 use crate::clock::unix_millis;
 use crate::committee::block_check::Claims;
@@ -27,6 +27,7 @@ use crate::committee::block_times::BlockTimes;
 use crate::committee::cast_votes::{CastVote, CastVotes};
 use crate::committee::context::Context;
 use crate::committee::deadlines;
+use crate::committee::round_times::RoundTimes;
 use crate::committee::run::warn;
 use crate::committee::views::Note;
 use crate::ledger::scope::Scope;
@@ -40,6 +41,13 @@ const VOTES_PATIENCE: u64 = 4;
 /// The same where contributions wait with them, which must reach the next slot's block: 1 s of 12 s.
 const SYNC_PATIENCE: u64 = 12;
 
+/// How the task that asks for a block stays in touch with its duty.
+pub(crate) struct Asking<'a> {
+    pub is_decided: &'a AtomicBool,
+    /// Called when a block has come and is asked for again.
+    pub on_again: &'a (dyn Fn() + Sync),
+}
+
 /// Asks; `None` if no beacon node gave anything in time. A block is for the validator `own`.
 pub(crate) async fn fetch(
     context: &Context,
@@ -47,21 +55,12 @@ pub(crate) async fn fetch(
     (scope, own): (Scope, Option<&OwnValidator>),
     question: Fetch,
     cast_votes: &CastVotes,
-    is_decided: &AtomicBool,
+    asking: Asking<'_>,
     note: &Note<'_>,
 ) -> Option<Fetched> {
     match question {
         Fetch::Block { slot, randao_reveal } => {
-            let fee_recipient = own.map(|own| own.fee_recipient);
-            let ask = || block(context, (scope, fee_recipient), (slot, randao_reveal), is_decided, note);
-            let first = ask().await?;
-            let stranger =
-                |own| Some((own, Claims::of_fetched(&first)?.stranger(&context.recipients_of(own, slot))?));
-            let Some((own, paid)) = own.and_then(stranger) else { return Some(first) };
-            context.guards.note_strange_block(own, slot, paid);
-            context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
-            context.beacon.tell_again();
-            after_reminder(context, scope, own, ask()).await.or(Some(first))
+            paying_block(context, (scope, own), (slot, randao_reveal), asking, note).await
         }
         Fetch::Aggregates { slot, committees, subcommittees } => {
             let clock = &context.clock;
@@ -80,25 +79,50 @@ pub(crate) async fn fetch(
     }
 }
 
-/// Tells the beacon nodes whom this block pays, and then asks for it; `None` if that is not done when the first round must have its block.
+/// A block for `own`. If the first pays a stranger, the beacon nodes are told the fee recipient and asked again, unless that would come too late.
+async fn paying_block(
+    context: &Context,
+    (scope, own): (Scope, Option<&OwnValidator>),
+    (slot, randao): (Slot, SignatureBytes),
+    Asking { is_decided, on_again }: Asking<'_>,
+    note: &Note<'_>,
+) -> Option<Fetched> {
+    let (rules, began) = (context.clock.rules(), context.millis_into(slot));
+    let ask = || block(context, (scope, own.map(|own| own.fee_recipient)), (slot, randao), is_decided, note);
+    let first = ask().await?;
+    let stranger =
+        |own| Some((own, Claims::of_fetched(&first)?.stranger(&context.recipients_of(own, slot))?));
+    let Some(((own, paid), validator)) = own.and_then(stranger).zip(scope.validator) else {
+        return Some(first);
+    };
+    context.guards.note_strange_block(own, slot, paid);
+    context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
+    context.beacon.tell_again();
+
+    let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into(slot));
+    let took = now.saturating_sub(began.max(BlockTimes::of(&rules.network, fork, &context.proposals).delay));
+    let times = RoundTimes::of(&rules.network, fork, began);
+    let left = times.last_proposal().saturating_sub(now);
+    if took >= left {
+        return Some(first);
+    }
+    on_again();
+    let second = after_reminder(context, slot, (validator, own.fee_recipient), times.hops(2), ask());
+    timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
+}
+
+/// Tells the beacon nodes whom this block pays, and then asks for it. A spare that hangs is waited for `patience` milliseconds.
 async fn after_reminder(
     context: &Context,
-    Scope { slot, validator, .. }: Scope,
-    own: &OwnValidator,
+    slot: Slot,
+    recipient: (ValidatorIndex, Address),
+    patience: u64,
     ask: impl Future<Output = Option<Fetched>>,
 ) -> Option<Fetched> {
-    let rules = context.clock.rules();
-    let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, &context.proposals);
-    let left = context.clock.start_of(slot).saturating_add(times.deadline).checked_sub(unix_millis())?;
-    let recipient = [(validator?, own.fee_recipient)];
     let mut preferences = context.preferences.from(slot);
     preferences.retain(|one| one.message.proposal_slot == slot);
-    let again = async {
-        // A spare that hangs is not waited for.
-        let _ = timeout(Duration::from_millis(times.hop), context.remind(&recipient, &preferences)).await;
-        ask.await
-    };
-    timeout(Duration::from_millis(left), again).await.ok()?
+    let _ = timeout(Duration::from_millis(patience), context.remind(&[recipient], &preferences)).await;
+    ask.await
 }
 
 /// The best block of the own beacon nodes; `None` if none came in time, or the committee decided first.

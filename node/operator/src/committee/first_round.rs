@@ -9,15 +9,15 @@ use std::collections::BTreeSet;
 use types::{OperatorId, Thresholds};
 
 use crate::committee::block_check::Objection;
-use crate::committee::block_times::BlockTimes;
+use crate::committee::round_times::RoundTimes;
 
 /// Who has said what about one block.
 #[derive(Debug, Default)]
 pub(crate) struct Heard {
     /// Anything at all. Whoever takes part sends its RANDAO signature as the slot begins.
     pub alive: BTreeSet<OperatorId>,
-    /// Whether the first round has a proposal.
-    pub has_proposal: bool,
+    /// When the first round's proposal came, in milliseconds after the start of the slot.
+    pub proposed: Option<u64>,
     /// A prepare in the first round.
     pub prepared: BTreeSet<OperatorId>,
     /// A commit in the first round.
@@ -30,7 +30,7 @@ pub(crate) struct Heard {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Held {
     pub objection: Objection,
-    /// Milliseconds after the start of the slot.
+    /// When the proposal came, or the own beacon node's first block, in milliseconds after the start of the slot.
     pub since: u64,
 }
 
@@ -39,7 +39,10 @@ pub(crate) struct Held {
 pub(crate) enum OwnBlock {
     #[default]
     Missing,
-    Wrong,
+    /// On an old parent.
+    Stale,
+    /// It pays a stranger.
+    Unpaid,
     Sound,
 }
 
@@ -69,7 +72,7 @@ pub(crate) struct FirstRound<'a> {
     pub is_overdue: bool,
     /// Milliseconds after the start of the slot.
     pub now: u64,
-    pub times: BlockTimes,
+    pub times: RoundTimes,
 }
 
 impl FirstRound<'_> {
@@ -83,44 +86,49 @@ impl FirstRound<'_> {
     /// Whether time alone can still change the verdict.
     pub(crate) fn depends_on_time(&self) -> bool {
         let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
-        waits && self.now < self.times.attestations_due.max(self.times.round)
+        waits && self.now < self.times.due.max(self.times.round)
     }
 
     fn of_held(&self, Held { objection, since }: Held) -> Verdict {
+        // A block on an old parent is lost anyway. Any other earns the consensus reward, which a late second round would forfeit.
+        let is_worthless = objection == Objection::OldParent;
+        let is_next_no_better = self.own == self.next_leader
+            && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
         let thresholds = self.thresholds();
-        let is_next_no_better = self.own == self.next_leader && self.own_block == OwnBlock::Wrong;
         if !self.is_present(self.next_leader)
             || is_next_no_better
             || thresholds.has_quorum(self.heard.prepared.len())
+            || (!is_worthless && self.now > self.times.last_round_change())
         {
             return Verdict::Release;
         }
-        // A block on an old parent is lost anyway. Any other earns the consensus reward, which a late second round would forfeit.
-        let is_worthless = objection == Objection::OldParent;
-        if !is_worthless && self.now > self.times.deadline {
-            return Verdict::Release;
-        }
         if self.own == self.leader {
+            // Nothing tells whether the others are Go nodes, which follow no single operator and wait for their timers.
+            if !is_worthless && !self.times.leaves_go_nodes_time(since) {
+                return Verdict::Release;
+            }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
         }
-        let is_ready = self.is_next_ready() || self.heard.prepared.contains(&self.next_leader);
+        // The Go node prepares once it has its own block. So does a Capstan whose beacon node vouches for the parent: ours is heard first.
+        let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
+        let is_ready =
+            self.is_next_ready() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
         // Fewer than f + 1 draw nobody along: the others would wait for their timers. And they may all be in error.
         let objectors = self.count(|one| one != self.leader && !self.heard.prepared.contains(&one));
-        let waited = self.now.saturating_sub(since);
-        if !thresholds.has_partial_quorum(objectors) || waited > self.times.patience {
+        if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
         }
-        let are_counted = waited >= self.times.hop
+        let are_counted = self.now >= since.saturating_add(self.times.hops(2))
             || thresholds.has_partial_quorum(self.heard.left.len().saturating_add(1));
         if is_ready && are_counted { Verdict::Leave } else { Verdict::Stay }
     }
 
     /// Whether the round cannot decide any more, and the next one can.
     fn is_lost(&self) -> bool {
-        if self.heard.left.contains(&self.leader) && !self.heard.has_proposal && self.is_next_ready() {
+        if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.is_next_ready() {
             return true;
         }
         let remaining =
@@ -133,20 +141,22 @@ impl FirstRound<'_> {
 
     /// Whether the round's time is over, and waiting longer would not help.
     fn has_run_out(&self) -> bool {
-        // Without an operator to spare, the second round needs the leader too, so that it cannot begin before the leader has its block.
-        let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);
-        let last = if self.heard.has_proposal { self.times.attestations_due } else { self.times.deadline };
-        let waits_for_leader = is_needed && is_leader_at_work && self.now < last;
+        // Without an operator to spare, the second round needs the leader too, so that it cannot begin before the leader has its block.
+        let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
+        let settled = self.heard.proposed.map_or(0, |proposed| self.times.settled(proposed));
+        let waits_for_leader = is_leader_at_work
+            && (is_needed || !self.is_next_ready())
+            && self.now < self.times.last_round_change().max(settled);
         self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
     }
 
     /// The next leader shows that it has its block by asking first.
     fn is_next_ready(&self) -> bool {
         if self.own == self.next_leader {
-            return self.own_block != OwnBlock::Missing;
+            return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
         }
         self.heard.left.contains(&self.next_leader)
     }

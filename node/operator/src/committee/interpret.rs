@@ -26,7 +26,7 @@ use crate::committee::block_watch::Steering;
 use crate::committee::broadcast::{Broadcaster, Outgoing};
 use crate::committee::cast_votes::CastVotes;
 use crate::committee::context::Context;
-use crate::committee::fetch::{fetch, observe};
+use crate::committee::fetch::{Asking, fetch, observe};
 use crate::committee::outbox::Outbox;
 use crate::committee::patience::can_wait;
 use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
@@ -282,22 +282,23 @@ impl Interpreter {
     fn fetch(&self, run: &Run, question: Fetch) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         let (cast_votes, is_decided) = (Arc::clone(&self.cast_votes), Arc::clone(&run.is_decided));
+        let mailbox = self.mailbox.clone();
         let own = run
             .signers
             .values()
             .find_map(|signer| self.context.directory.load().own(&signer.validator).cloned());
         self.answer_later(id, async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            let fetched = fetch(
-                &context,
-                id.role(),
-                (scope, own.as_deref()),
-                question,
-                &cast_votes,
-                &is_decided,
-                &note,
-            )
-            .await;
+            // Without it the first block is taken to have come with the second.
+            let on_again = || {
+                if let Some(mailbox) = mailbox.upgrade() {
+                    let _ = mailbox.try_send(CommitteeEvent::AskingAgain(id));
+                }
+            };
+            let asking = Asking { is_decided: &is_decided, on_again: &on_again };
+            let fetched =
+                fetch(&context, id.role(), (scope, own.as_deref()), question, &cast_votes, asking, &note)
+                    .await;
             Some(Input::Fetched(fetched))
         });
     }

@@ -61,11 +61,16 @@ impl ClockState {
         }
     }
 
-    /// By how many milliseconds a slot's first messages are delayed, so that no peer takes them for too early: as far as our clock is
-    /// known to be ahead, and no further than a fit one can be.
+    /// How far our clock is known to be ahead, in milliseconds, and no further than a fit one can be; negative when it is behind.
+    pub(crate) fn known_ahead_millis(self) -> i64 {
+        let most = i64::try_from(UNFIT.as_millis()).unwrap_or(i64::MAX);
+        let known = self.ahead_millis.filter(|ahead| ahead.unsigned_abs() > self.error_millis);
+        known.unwrap_or(0).clamp(most.saturating_neg(), most)
+    }
+
+    /// By how many milliseconds a slot's first messages are delayed, so that no peer takes them for too early.
     pub(crate) fn lead_millis(self) -> u64 {
-        let ahead = self.ahead_millis.and_then(|ahead| u64::try_from(ahead).ok());
-        ahead.filter(|ahead| *ahead > self.error_millis).unwrap_or(0).min(micros(UNFIT) / 1_000)
+        u64::try_from(self.known_ahead_millis()).unwrap_or(0)
     }
 
     /// Whether the clocks are certainly further apart than this.

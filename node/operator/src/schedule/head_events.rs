@@ -67,6 +67,7 @@ impl HeadEvents {
                 }
                 EventKind::Reorg(reorg) => {
                     tracing::info!(slot = %reorg.slot, depth = reorg.depth, "chain reorg");
+                    self.guards.heads.return_to(reorg.new_head_block);
                 }
                 EventKind::Finalized(finalized) => tracing::info!(epoch = %finalized.epoch, "finalized"),
             }

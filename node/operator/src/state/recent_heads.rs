@@ -11,6 +11,8 @@ use types::{Root, Slot};
 
 /// Two epochs of the public networks.
 const KEPT: usize = 64;
+/// Slots by which a reorg is taken to set the head back at most. An older head is that of a beacon node that is catching up.
+const DEEPEST: u64 = 8;
 
 /// A block that was the head.
 #[derive(Debug, Clone, Copy)]
@@ -40,7 +42,8 @@ impl RecentHeads {
     /// A new head displaces those of its slot and of later ones. One that is known comes from a beacon node that is catching up.
     pub(crate) fn note(&self, head: RecentHead) {
         let mut heads = self.lock();
-        if heads.iter().any(|known| known.root == head.root) {
+        if heads.iter().any(|known| known.root == head.root || known.slot > head.slot.saturating_add(DEEPEST))
+        {
             return;
         }
         heads.retain(|known| known.slot < head.slot);
@@ -48,6 +51,14 @@ impl RecentHeads {
             heads.pop_front();
         }
         heads.push_back(head);
+    }
+
+    /// A reorg has made this block the head. If it was that before, no head event tells of it again.
+    pub(crate) fn return_to(&self, root: Root) {
+        let mut heads = self.lock();
+        if let Some(place) = heads.iter().position(|head| head.root == root) {
+            heads.truncate(place.saturating_add(1));
+        }
     }
 
     /// Whether a block of this slot was seen.
@@ -109,6 +120,10 @@ mod tests {
     fn a_reorg_displaces_heads_and_a_node_that_catches_up_does_not() {
         assert_eq!(judge(&[(6, true), (9, true), (8, true)], 8), Parent::Plausible);
         assert_eq!(judge(&[(8, true), (9, true), (8, true)], 8), Parent::Old);
+        let far_behind = heads(&[(18, true), (19, true), (1, true)]);
+        assert_eq!(far_behind.judge(Root::repeat_byte(18), Slot(20)), Parent::Old);
+        far_behind.return_to(Root::repeat_byte(18));
+        assert_eq!(far_behind.judge(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
         let many: Vec<_> = (0..200).map(|number| (number, true)).collect();
         assert_eq!(heads(&many).lock().len(), KEPT);
     }

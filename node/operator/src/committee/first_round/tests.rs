@@ -6,7 +6,6 @@ use types::rules::NetworkRules;
 use super::Verdict::{Leave, Release, Stay};
 use super::*;
 use crate::committee::block_check::Objection::{OldParent, Payee, UnknownParent};
-use crate::committee::proposals::Proposals;
 
 #[derive(Clone, Copy)]
 struct Scene {
@@ -19,6 +18,9 @@ struct Scene {
     own_block: OwnBlock,
     held: Option<Objection>,
     is_overdue: bool,
+    /// When the proposal came, or the own block.
+    since: u64,
+    hop: u64,
 }
 
 const CALM: Scene = Scene {
@@ -31,16 +33,17 @@ const CALM: Scene = Scene {
     own_block: OwnBlock::Sound,
     held: None,
     is_overdue: false,
+    since: HELD,
+    hop: 100,
 };
 
-/// A block has been held since this moment.
 const HELD: u64 = 500;
 
 fn at(now: u64, scene: Scene) -> Verdict {
     let set = |numbers: &[u64]| numbers.iter().copied().map(OperatorId).collect();
     let heard = Heard {
         alive: set(scene.alive),
-        has_proposal: scene.has_proposal,
+        proposed: scene.has_proposal.then_some(scene.since),
         prepared: set(scene.prepared),
         committed: set(scene.committed),
         left: set(scene.left),
@@ -54,10 +57,10 @@ fn at(now: u64, scene: Scene) -> Verdict {
         silent: &[],
         heard: &heard,
         own_block: scene.own_block,
-        held: scene.held.map(|objection| Held { objection, since: HELD }),
+        held: scene.held.map(|objection| Held { objection, since: scene.since }),
         is_overdue: scene.is_overdue,
         now,
-        times: BlockTimes::of(&network, BeaconFork::Fulu, &Proposals::default()),
+        times: RoundTimes::of(&network, BeaconFork::Fulu, scene.hop),
     };
     round.verdict()
 }
@@ -67,19 +70,26 @@ const fn holding(objection: Objection) -> Scene {
 }
 
 #[test]
-fn the_round_ends_with_its_timer_while_an_operator_can_be_spared_or_the_leader_is_dead() {
-    assert_eq!(at(1_600, CALM), Stay);
-    assert_eq!(at(1_600, Scene { is_overdue: true, ..CALM }), Leave);
-    assert_eq!(at(1_600, Scene { is_overdue: true, alive: &[2, 3, 4], ..CALM }), Leave);
+fn the_timer_ends_the_round_of_a_living_leader_only_for_a_successor_with_a_block() {
+    let overdue = Scene { is_overdue: true, ..CALM };
+    assert_eq!([at(1_600, CALM), at(1_600, overdue), at(2_800, overdue)], [Stay, Stay, Leave]);
+    assert_eq!(
+        [at(1_600, Scene { own: 2, ..overdue }), at(1_600, Scene { left: &[2], ..overdue })],
+        [Leave; 2]
+    );
+    for own_block in [OwnBlock::Missing, OwnBlock::Stale] {
+        assert_eq!(at(1_600, Scene { own: 2, own_block, ..overdue }), Stay);
+    }
+    assert_eq!(at(1_600, Scene { alive: &[2, 3, 4], ..overdue }), Leave, "the leader is dead");
 }
 
 #[test]
 fn the_quickest_of_a_bare_quorum_waits_for_a_living_leader() {
-    let bare = Scene { is_overdue: true, alive: &[1, 2, 3], ..CALM };
-    assert_eq!([at(1_600, bare), at(2_499, bare), at(2_500, bare)], [Stay, Stay, Leave]);
-    let proposed = Scene { has_proposal: true, ..bare };
-    assert_eq!([at(2_500, proposed), at(4_000, proposed)], [Stay, Leave]);
-    assert_eq!(at(1_600, Scene { own: 1, ..proposed }), Leave, "the leader waits for nobody");
+    let bare = Scene { own: 2, is_overdue: true, alive: &[1, 2, 3], ..CALM };
+    assert_eq!([at(1_600, bare), at(2_799, bare), at(2_800, bare)], [Stay, Stay, Leave]);
+    let proposed = Scene { has_proposal: true, since: 2_700, ..bare };
+    assert_eq!([at(2_800, proposed), at(3_000, proposed)], [Stay, Leave]);
+    assert_eq!(at(2_700, Scene { own: 1, ..proposed }), Leave, "the leader waits for nobody");
 }
 
 #[test]
@@ -107,9 +117,11 @@ fn a_leader_that_passes_is_followed_when_the_next_has_its_block() {
 
 #[test]
 fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
-    let own = |objection| Scene { own: 1, own_block: OwnBlock::Wrong, held: Some(objection), ..CALM };
-    assert_eq!([at(HELD, own(Payee)), at(2_501, own(Payee))], [Leave, Release]);
-    assert_eq!(at(2_501, own(OldParent)), Leave);
+    let own = |objection| Scene { own: 1, own_block: OwnBlock::Unpaid, held: Some(objection), ..CALM };
+    assert_eq!([at(HELD, own(Payee)), at(2_801, own(Payee))], [Leave, Release]);
+    assert_eq!(at(2_801, own(OldParent)), Leave);
+    assert_eq!(at(1_501, Scene { since: 1_501, ..own(Payee) }), Release, "too late for the Go node's timer");
+    assert_eq!(at(HELD, Scene { hop: 400, ..own(Payee) }), Release, "too late for these links");
     let alone = Scene { alive: &[1, 3, 4], ..own(Payee) };
     assert_eq!([at(HELD, alone), at(1_500, alone)], [Stay, Release]);
 }
@@ -117,6 +129,8 @@ fn a_leader_passes_on_its_wrong_block_only_for_a_living_successor_in_time() {
 #[test]
 fn a_block_on_an_old_parent_is_refused_by_whoever_knows_it() {
     assert_eq!(at(HELD, holding(OldParent)), Stay);
+    let unconfirmed = Scene { prepared: &[1, 2], own_block: OwnBlock::Missing, ..holding(OldParent) };
+    assert_eq!(at(HELD, unconfirmed), Stay, "the own beacon node may build on it too");
     assert_eq!(at(HELD, Scene { own: 2, ..holding(OldParent) }), Leave);
     assert_eq!(at(3_000, Scene { prepared: &[1, 2], alive: &[1, 2, 3], ..holding(OldParent) }), Leave);
     assert_eq!(
@@ -136,8 +150,8 @@ fn a_block_that_may_be_worth_something_takes_two_objectors_and_a_ready_successor
         // Another client leads the second round. It prepares every block, once it has its own.
         assert_eq!(at(HELD + 250, Scene { prepared: &[1, 2], ..held }), Leave);
         assert_eq!(at(HELD + 250, Scene { prepared: &[2, 4], ..held }), Release, "alone");
-        assert_eq!(at(HELD + 1_251, held), Release, "the successor has no block");
+        assert_eq!(at(2_801, held), Release, "the successor has no block");
         assert_eq!(at(1_500, Scene { alive: &[1, 3, 4], ..held }), Release, "it is dead");
-        assert_eq!(at(HELD, Scene { own_block: OwnBlock::Wrong, ..next }), Release, "it has no better one");
+        assert_eq!(at(HELD, Scene { own_block: OwnBlock::Unpaid, ..next }), Release, "it has no better one");
     }
 }

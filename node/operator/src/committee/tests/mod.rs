@@ -428,6 +428,7 @@ impl World {
                 | CommitteeEvent::Timeout { .. }
                 | CommitteeEvent::MaySkip { .. }
                 | CommitteeEvent::LookAgain(_)
+                | CommitteeEvent::AskingAgain(_)
                 | CommitteeEvent::GasLimit { .. }
                 | CommitteeEvent::Tick { .. }
                 | CommitteeEvent::Done(_)

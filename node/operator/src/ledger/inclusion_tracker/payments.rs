@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use beacon::{Paid, Payout};
 use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Origin, Outcome};
-use types::{Address, CommitteeId, Root, RunnerRole, Slot, ValidatorIndex};
+use types::{Address, CommitteeId, Root, Round, RunnerRole, Slot, ValidatorIndex};
 
 use super::{Blocks, InclusionTracker};
 use crate::ledger::inclusion::Block;
@@ -83,8 +83,16 @@ impl<B: Blocks> InclusionTracker<B> {
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
             Finding::Unpaid(paid) => {
-                let leader =
-                    record.block.and_then(|block| block.proposed_by).or(record.leader).unwrap_or_default();
+                // The second round's leader stands in where this node has heard only its decision.
+                let (fork, round) =
+                    (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
+                let by_turn = types::leader(fork, &record.operators, slot, round);
+                let leader = record
+                    .block
+                    .and_then(|block| block.proposed_by)
+                    .or(record.leader)
+                    .or(by_turn)
+                    .unwrap_or_default();
                 let (committee, validator) = (open.committee, Some(open.proposer));
                 self.ledger.note_wrong_block(
                     Scope { slot, committee, role: RunnerRole::Proposer, validator },
