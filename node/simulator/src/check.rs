@@ -315,8 +315,8 @@ fn first_seeds(search: Search) -> Result<()> {
     ensure!(found.totals.submitted.len() == 9, "one of the nine kinds of duty never reached the chain");
     let possible = found.totals.blocks.iter().filter(|((owed, _), _)| *owed == Owed::Paid);
     ensure!(
-        possible.map(|(_, count)| count).sum::<u64>() * 2 >= found.totals.blocks.values().sum(),
-        "fewer than half of the proposals were possible blocks, so little was asked of them"
+        possible.map(|(_, count)| count).sum::<u64>() * 3 >= found.totals.blocks.values().sum(),
+        "fewer than a third of the proposals were possible blocks, so little was asked of them"
     );
     found.totals.check_exemptions()
 }

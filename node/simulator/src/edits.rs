@@ -662,8 +662,8 @@ pub const DEFECTS: &[Defect] = &[
         name: "preferences-sent-once",
         rule: "blocks",
         file: "operator/src/committee/submit.rs",
-        sound: "context.preferences.hold(message.sign(signature))",
-        broken: "()",
+        sound: "context.preferences.hold(signed)",
+        broken: "false",
         is_masked: false,
     },
     Defect {

@@ -82,6 +82,16 @@ pub fn fates() -> Result<()> {
         ("a clock behind, ssv 2.3.7", behind(OldGo), lost(Fate::NotSigned)),
         ("a quick beacon node", quick(Capstan), paid),
         ("a quick beacon node, Go", quick(Go), lost(Fate::NotSigned)),
+        (
+            "a slow leader, and no block at the next",
+            fulu(Capstan, 100).with_setup(1, |it| it.building_ms = 1_900).with_fault(
+                Fault::BeaconFailing,
+                &[2],
+                SLOT_MS,
+            ),
+            paid,
+        ),
+        ("no time for a second block", switched(gloas(Capstan, 1_500)), (Owed::Made, Fate::Unpaid)),
         ("a stalled leader", stalled(Capstan), paid),
         ("a stalled leader, Go", stalled(Go), lost(Fate::WrongParent)),
         ("a switch", switched(fulu(Capstan, 100)), paid),

@@ -92,21 +92,22 @@ pub fn gas_limits() -> Result<()> {
         |gloas| scenario(gloas, 4, vec![set(&[1, 2], DEFAULT_GAS_LIMIT), set(&[3, 4], UNUSUAL)], Vec::new());
     judge("a setting follows nobody in a registration", &split(Activation::Never), agreed(0..0, 0))?;
     // Without preferences a block would pay the beacon node's default address.
-    judge("and f + 1 others in preferences", &split(Activation::Before), |heard| {
+    let both = |heard: &Heard| {
         heard.gas_limits
-            == all.clone().map(|one| (one, BTreeSet::from([DEFAULT_GAS_LIMIT, UNUSUAL]))).collect()
-    })?;
+            == (0..VALIDATORS).map(|one| (one, BTreeSet::from([DEFAULT_GAS_LIMIT, UNUSUAL]))).collect()
+    };
+    judge("and f + 1 others in preferences", &split(Activation::Before), both)?;
     let with = |gloas, incidents| scenario(gloas, 4, vec![set(&[3, 4], UNUSUAL)], incidents);
     let restart = incident(Fault::Crash { events: 0 }, &[1, 2], 52_000..53_000);
     judge(
         "a restart between two registrations",
         &with(Activation::Never, vec![restart]),
-        agreed(all.clone(), UNUSUAL),
+        agreed(all, UNUSUAL),
     )?;
     let late = |ms| incident(Fault::Stall, &[3, 4], ms);
     let twice = with(Activation::Never, vec![late(47_000..56_000), late(59_000..69_000)]);
     judge("late operators cost one registration", &twice, agreed(1..VALIDATORS, UNUSUAL))?;
-    judge("and no preferences", &with(Activation::Before, vec![late(1_000..33_000)]), agreed(all, UNUSUAL))
+    judge("and no preferences", &with(Activation::Before, vec![late(1_000..33_000)]), both)
 }
 
 /// A builder is asked by those who have it, if they are a quorum. The blocks are made either way, which the history itself requires.

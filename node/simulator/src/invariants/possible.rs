@@ -21,10 +21,13 @@ pub const OLD_GO_MARGIN_MS: u64 = 50;
 const MARGIN_MS: i64 = 40;
 /// A clock that is not set off is so far ahead at most.
 const SPREAD_MS: i64 = 30;
-/// So long before it is due, a valid block is better than the hope of one that pays: nobody knows how long building and messages will take.
-const LAST_CALL_MS: i64 = 1_500;
-/// For an operator to learn that f others refuse a block too.
-const COUNTING_MS: i64 = 250;
+/// What a real block needs to reach the attesters. Nobody spends it on the hope of a better block.
+const SPREADING_MS: i64 = 500;
+/// No operator counts on messages that are quicker, or acts on the time more promptly.
+const SHORTEST_HOP_MS: i64 = 100;
+/// Differences in delay and in building time that the time for spreading absorbs.
+const HOP_TOLERANCE_MS: i64 = 50;
+const BUILDING_TOLERANCE_MS: i64 = 150;
 /// Before and after everything.
 const ALWAYS: Range<i64> = -1_000_000..1_000_000;
 /// A parent that is one block behind may be the right one: the block after it may have come too late to count.
@@ -70,6 +73,10 @@ struct Member {
     offer: Offer,
     /// When it has its own block, at the earliest and at the latest.
     built: Range<i64>,
+    /// The latest for its first request.
+    first_built: i64,
+    /// The least and the most that it may take the delay of a message for. All it has to go by is when it had the RANDAO quorum.
+    reckons: Range<i64>,
 }
 
 impl Member {
@@ -140,8 +147,14 @@ impl Day<'_> {
         self.scenario.is_gloas(self.duty.slot)
     }
 
-    fn last_call(&self) -> i64 {
-        due_ms(self.scenario, self.duty.slot) - LAST_CALL_MS
+    /// The last moment for a proposal, to an operator that reckons with this delay: four messages follow it.
+    fn last_proposal(&self, hop: i64) -> i64 {
+        due_ms(self.scenario, self.duty.slot) - SPREADING_MS - 4 * hop
+    }
+
+    /// The same for leaving the first round: it is asked for, followed, and the rest are drawn along.
+    fn last_change(&self, hop: i64) -> i64 {
+        self.last_proposal(hop) - 3 * hop
     }
 
     /// The longest way of a message.
@@ -322,10 +335,17 @@ impl Day<'_> {
                 (one.fault.forgets() || one.fault == Fault::RecipientsRefused) && overlap(&one.ms, &lately)
             };
             let asks_again = setup.client == Client::Capstan && (is_local || self.is_gloas());
-            let requests = 1 + self.incidents(operator).filter(is_lapse).filter(|_| asks_again).count();
+            let lapses = self.incidents(operator).filter(is_lapse).filter(|_| asks_again).count();
             let building = setup.building_ms.cast_signed();
-            let longest = std::iter::repeat_n(building + MARGIN_MS, requests).sum::<i64>();
-            let pays = self.can_pay(operator) && (requests == 1 || randao.end + longest <= self.last_call());
+            let reckons =
+                randao.start.max(SHORTEST_HOP_MS)..(randao.end + MARGIN_MS / 2).max(SHORTEST_HOP_MS);
+            let first_built = randao.end + building + MARGIN_MS;
+            let second_built = first_built + building + MARGIN_MS;
+            let pays = self.can_pay(operator)
+                && (lapses == 0 || (lapses == 1 && second_built <= self.last_proposal(reckons.end)));
+            let last = self.last_proposal(reckons.start);
+            let may_ask_again = (lapses > 0 || (asks_again && !pays)) && randao.start + 2 * building < last;
+            let latest = if may_ask_again { second_built.min(last).max(first_built) } else { first_built };
             Member {
                 setup,
                 is_dead: self.is_dead(operator),
@@ -335,7 +355,9 @@ impl Day<'_> {
                 is_stalled: self.lag(operator).is_some(),
                 is_local,
                 offer: self.offer(operator, is_live, is_local, pays),
-                built: randao.start + building..randao.end + longest,
+                built: randao.start + building..latest,
+                first_built,
+                reckons,
             }
         };
         self.committee.operators().map(member).collect()
@@ -365,10 +387,16 @@ impl Rounds<'_> {
         let can_stop = |knows: fn(&Member) -> bool| {
             self.live().filter(|one| !one.is_go() && knows(one)).count() > self.day.committee.tolerated()
         };
+        let (hop, reckoned) = (self.day.hop(), self.reckons().end);
         let is_settled_by = |refused: i64| {
-            refused.max(self.second.built.end) + self.day.hop() + MARGIN_MS <= self.day.last_call()
+            refused.max(self.second.built.end) + hop + SHORTEST_HOP_MS <= self.day.last_change(reckoned)
         };
-        let is_counted = first.is_prompt && is_settled_by(first.built.end + self.day.hop() + COUNTING_MS);
+        // A leader cannot tell whether its fellows are Go nodes, which would wait for their timers.
+        let may_pass = is_settled_by(first.built.end)
+            && first.first_built + GO_ROUND_MS.cast_signed() + 5 * reckoned
+                <= due_ms(self.day.scenario, self.day.duty.slot);
+        // The others must learn that f + 1 of them refuse.
+        let may_refuse = first.is_prompt && is_settled_by(first.built.end + hop + 2 * reckoned);
         match first.offer {
             Offer::Sound if self.first_round_works() => Owed::Paid,
             Offer::Sound => either,
@@ -376,17 +404,38 @@ impl Rounds<'_> {
             // Where every beacon node has another head, none knows the parent.
             Offer::OldParent if self.day.scenario.has(Choice::DifferentHeads) => Owed::Nothing,
             Offer::OldParent if can_stop(|one| !one.is_stalled) => second,
-            Offer::Unpaid if self.second.is_dead && self.first_round_works() => Owed::Made,
-            // A leader sees whom its own block pays. The others see it only in the bid of Gloas.
-            Offer::Unpaid if first.is_live && !first.is_go() && is_settled_by(first.built.end) => second,
-            Offer::Unpaid if is_gloas && is_counted && can_stop(|_| true) => second,
-            Offer::Unpaid => either.max(Owed::Made),
+            Offer::Unpaid => {
+                // A leader sees whom its own block pays. The others see it only in the bid of Gloas.
+                let is_stopped = (first.is_live && !first.is_go() && may_pass)
+                    || (is_gloas && may_refuse && can_stop(|_| true));
+                let is_kept = self.first_round_works() && (self.second.is_dead || self.has_no_surprise());
+                let otherwise = if is_stopped { second } else { either.max(Owed::Made) };
+                otherwise.min(if is_kept { Owed::Made } else { Owed::Nothing })
+            }
             Offer::OldParent | Offer::Harmful => Owed::Nothing,
         }
     }
 
     fn live(&self) -> impl Iterator<Item = &Member> {
         self.members.iter().filter(|one| one.is_live)
+    }
+
+    /// The least and the most that a Capstan may take the delay for.
+    fn reckons(&self) -> Range<i64> {
+        let all = || self.live().filter(|one| !one.is_go()).map(|one| &one.reckons);
+        let (least, most) = (all().map(|hop| hop.start).min(), all().map(|hop| hop.end).max());
+        least.unwrap_or(SHORTEST_HOP_MS)..most.unwrap_or(SHORTEST_HOP_MS)
+    }
+
+    /// Whether whoever refuses the first leader's block can know what that costs: the second leader has a block that will do, it and the Go
+    /// nodes are no slower than the first, and messages are no slower than they seemed.
+    fn has_no_surprise(&self) -> bool {
+        let is_even = |one: &Member| one.first_built <= self.first.first_built + BUILDING_TOLERANCE_MS;
+        self.second.is_live
+            && matches!(self.second.offer, Offer::Sound | Offer::Unpaid)
+            && is_even(self.second)
+            && self.live().filter(|one| one.is_go()).all(is_even)
+            && self.day.hop() <= self.reckons().start + HOP_TOLERANCE_MS
     }
 
     /// When an operator's timer ends the first round at the earliest. Capstan's also starts with a proposal.
@@ -396,10 +445,14 @@ impl Rounds<'_> {
             + one.round_ms()
     }
 
-    /// Capstan has no reason to leave it for a leader that is not there.
+    /// Capstan has no reason to leave it for a leader that is not there, nor before the last moment for one that has no block.
     fn first_round_works(&self) -> bool {
-        let stays = |one: &Member| {
-            if self.second.is_dead && !one.is_go() { ALWAYS.end } else { self.may_time_out(one) }
+        let stays = |one: &Member| match (one.is_go(), self.second.is_dead, self.second.offer) {
+            (false, true, _) => ALWAYS.end,
+            (false, false, Offer::Nothing) => {
+                self.may_time_out(one).max(self.day.last_change(one.reckons.end))
+            }
+            _ => self.may_time_out(one),
         };
         self.works(self.first, self.first.built.end, stays)
     }
@@ -420,10 +473,23 @@ impl Rounds<'_> {
                 && self.first.is_prompt
                 && !one.is_go()
                 && !one.is_stalled;
-            if knows { (self.first.built.end + hop).max(self.second.built.end) + hop } else { ALWAYS.end }
+            if knows {
+                ((self.first.built.end + hop).max(self.second.built.end) + hop).max(one.built.end)
+            } else {
+                ALWAYS.end
+            }
         };
-        let times_out =
-            |one: &Member| follows(one, &|one| one.built.end + one.round_ms(), hop).min(refuses(one));
+        // Capstan may wait for a leader that it has heard until the last moment, and then for the votes on its proposal.
+        let timer = |one: &Member| {
+            let votes = if self.first.offer == Offer::Nothing { 0 } else { 3 * one.reckons.start };
+            let last = self.day.last_change(one.reckons.start) + SHORTEST_HOP_MS + votes;
+            (one.built.end + one.round_ms()).max(if one.is_go() || self.first.is_dead {
+                ALWAYS.start
+            } else {
+                last
+            })
+        };
+        let times_out = |one: &Member| follows(one, &timer, hop).min(refuses(one));
         let drawn = when(enough, self.live().map(times_out)) + hop;
         let asked = when(quorum, self.live().map(|one| times_out(one).min(one.acts(drawn)))) + hop;
 

@@ -55,6 +55,12 @@ impl Gossip {
         self.messages.len()
     }
 
+    /// Whom a traitor replays a message to. It would not complete an exit with a partial signature that somebody has missed.
+    pub fn unhelped_by(&self, message: usize) -> Hosts {
+        let Message { id, reached, .. } = self.messages[message];
+        if id.role() == RunnerRole::VoluntaryExit { reached } else { EVERYBODY }
+    }
+
     /// A host's process has ended.
     pub fn forget(&mut self, host: Host) {
         for message in &mut self.messages {

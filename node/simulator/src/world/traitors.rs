@@ -150,7 +150,8 @@ impl Forger<'_> {
         self.send(self.original, EVERYBODY, 0);
         for delay in [0, draw(20_000_000)] {
             let message = draw_index(self.world.gossip.len());
-            self.world.send(Delivery { message, from: host(), is_repetition: true }, EVERYBODY, delay);
+            let audience = self.world.gossip.unhelped_by(message);
+            self.world.send(Delivery { message, from: host(), is_repetition: true }, audience, delay);
         }
     }
 
