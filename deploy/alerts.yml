@@ -100,7 +100,8 @@ groups:
 
       - alert: CapstanFeeRecipientsRefused
         expr: capstan_beacon_node_fee_recipients_refused > 0
-        for: 10m
+        # One missed request shows for two epochs.
+        for: 15m
         labels: { severity: ticket }
         annotations:
           summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} does not take the fee recipients"
@@ -230,6 +231,7 @@ groups:
             max_over_time(capstan_recent_wrong_blocks{signed="true", flaw!="parent"}[1h])
             or increase(capstan_wrong_blocks_total{flaw="unpaid"}[1h]) > 0
             or capstan_wrong_blocks_total{flaw="unpaid"} unless last_over_time(capstan_wrong_blocks_total[1d] offset 1h)
+            and on (instance, job) last_over_time(up[1d] offset 1h)
           )
         labels: { severity: page }
         annotations:
@@ -259,6 +261,16 @@ groups:
         annotations:
           summary: "Proposer preferences failed at {{ $labels.instance }}: {{ $labels.reason }}"
           description: "Without them a block has no bids, and may pay another address. `capstan duties --failed --role proposer_preferences` says what to do."
+
+      - alert: CapstanRegistrationsFail
+        expr: >-
+          sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", outcome="failed"}[3h]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", outcome=~"submitted|failed"}[3h])) > 0.5
+        for: 2h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Most builder registrations of {{ $labels.instance }} fail"
+          description: "Relays learn of no new validator or fee recipient. `capstan duties --failed --role validator_registration` says what to do."
 
       - alert: CapstanRegistrationsDiffer
         expr: increase(capstan_registrations_differ[1d]) > 0

@@ -146,7 +146,7 @@ tests:
       - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="without", state="none"}', values: '1x40' }
       - { series: 'capstan_beacon_node_relay{job="capstan", instance="a", node="gloas", state="unknown"}', values: '1x40' }
       - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="denied"}', values: '1x40' }
-      - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="hiccup"}', values: '0x36 1x3' }
+      - { series: 'capstan_beacon_node_fee_recipients_refused{job="capstan", instance="a", node="hiccup"}', values: '0x26 1x13' }
     promql_expr_test:
       - expr: 'count by (alertname, node, severity) (ALERTS{alertstate="firing"})'
         eval_time: 40m
@@ -191,6 +191,7 @@ tests:
       - { series: 'capstan_recent_wrong_blocks{job="capstan", instance="a", leader="3", flaw="parent", signed="true"}', values: '_x20 1x12 stale' }
       # The block is older than the records that are read. The scrape of minute 40 fails, which makes no new fault an hour later.
       - { series: 'capstan_wrong_blocks_total{job="capstan", instance="a", leader="4", flaw="unpaid"}', values: '_x20 1x19 stale 1x78 2x1500' }
+      - { series: 'up{job="capstan", instance="a"}', values: '1x1600' }
     promql_expr_test:
       - { expr: 'count(ALERTS)', eval_time: 19m, exp_samples: [] }
       - expr: 'count by (alertname, leader, flaw, severity) (ALERTS{alertstate="firing"})'
@@ -211,6 +212,27 @@ tests:
         exp_samples:
           - { labels: '{leader="4"}', value: 1 }
       - { expr: 'count(ALERTS)', eval_time: 1570m, exp_samples: [] }
+
+  - name: a count that is older than Prometheus pages nobody
+    interval: 1m
+    input_series:
+      - { series: 'capstan_wrong_blocks_total{job="capstan", instance="a", leader="2", flaw="unpaid"}', values: '1x120' }
+      - { series: 'up{job="capstan", instance="a"}', values: '1x120' }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: CapstanOwnerNotPaid, exp_alerts: [] }
+      - { eval_time: 61m, alertname: CapstanOwnerNotPaid, exp_alerts: [] }
+
+  - name: registrations that fail for hours are a ticket, whatever the relay's state
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="all", role="validator_registration", outcome="failed", reason="pre_signatures_missing"}', values: '0+5x240' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="few", role="validator_registration", outcome="failed", reason="submission_refused"}', values: '0+1x240' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="few", role="validator_registration", outcome="submitted", reason=""}', values: '0+5x240' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 200m
+        exp_samples:
+          - { labels: '{alertname="CapstanRegistrationsFail", instance="all", severity="ticket"}', value: 1 }
 
   - name: an observer's alerts fire
     interval: 1m
