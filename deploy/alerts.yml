@@ -230,8 +230,8 @@ groups:
           max by (instance, job, leader, flaw) (
             max_over_time(capstan_recent_wrong_blocks{signed="true", flaw!="parent"}[1h])
             or increase(capstan_wrong_blocks_total{flaw="unpaid"}[1h]) > 0
-            or capstan_wrong_blocks_total{flaw="unpaid"} unless last_over_time(capstan_wrong_blocks_total[1d] offset 1h)
-            and on (instance, job) last_over_time(up[1d] offset 1h)
+            or count_over_time(capstan_wrong_blocks_total{flaw="unpaid"}[1h]) < on (instance, job) group_left sum_over_time(up[1h])
+            unless last_over_time(capstan_wrong_blocks_total[1d] offset 1h)
           )
         labels: { severity: page }
         annotations:
