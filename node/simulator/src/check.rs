@@ -86,14 +86,17 @@ const NEEDS: [(&str, &[&str]); 41] = [
     ("second-registration-signs", &["IgnoredRegistration"]),
     ("early-messages-dropped", &[r#""clock_ms":-"#]),
     ("slot-begun-by-a-fast-clock", &["OldGo"]),
-    ("last-round-times-out", &[r#""building_ms":1"#]),
+    ("last-round-times-out", &[r#""building_ms":1500"#]),
     ("first-round-left-by-the-timer", &[r#""building_ms":1"#]),
     ("old-parent-signed", &["BeaconStalled"]),
     ("wrong-payee-proposed", &["BeaconSwitched", r#""gloas": "Never""#]),
     ("stranger-in-a-bid-signed", &["PaysStranger"]),
     ("preferences-sent-once", &["BeaconRestart"]),
     ("next-proposers-kept", &["reorg"]),
-    ("payload-left-to-the-leader", &[r#""building_ms":1"#]),
+    (
+        "payload-left-to-the-leader",
+        &[r#""building_ms":1"#, r#""builds_locally":true"#, r#""gloas": "Never""#],
+    ),
 ];
 
 /// Runs the tests whose name has the text `only`.

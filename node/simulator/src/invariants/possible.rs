@@ -405,9 +405,9 @@ impl Rounds<'_> {
             Offer::OldParent if self.day.scenario.has(Choice::DifferentHeads) => Owed::Nothing,
             Offer::OldParent if can_stop(|one| !one.is_stalled) => second,
             Offer::Unpaid => {
-                // A leader sees whom its own block pays. The others see it only in the bid of Gloas.
+                // A leader sees whom its own block pays. The others see it only in a builder's bid: that of a self-built payload binds nobody.
                 let is_stopped = (first.is_live && !first.is_go() && may_pass)
-                    || (is_gloas && may_refuse && can_stop(|_| true));
+                    || (is_gloas && !first.is_local && may_refuse && can_stop(|_| true));
                 let is_kept = self.first_round_works() && (self.second.is_dead || self.has_no_surprise());
                 let otherwise = if is_stopped { second } else { either.max(Owed::Made) };
                 otherwise.min(if is_kept { Owed::Made } else { Owed::Nothing })

@@ -30,6 +30,20 @@ impl Scenario {
         for _ in 0..dice.below(3) {
             self.add_story(dice, first);
         }
+        if self.size == 4 && dice.one_in(25) {
+            self.outrun_go_nodes(dice);
+        }
+    }
+
+    /// One operator is dead, and a quick Capstan has spent its last round when the two Go nodes arrive there. Unaimed draws seldom give that.
+    fn outrun_go_nodes(&mut self, dice: &mut Dice) {
+        let (dead, quick) = dice.pick(&[(1, 2), (2, 4), (3, 2), (4, 1)]);
+        (self.gloas, self.links.latency_ms) = (Activation::Never, 20);
+        self.traitors = vec![Traitor { operator: dead, conduct: Conduct::Silent }];
+        for setup in &mut self.setups {
+            (setup.client, setup.building_ms) =
+                if setup.operator == quick { (Client::Capstan, 100) } else { (Client::Go, 1_500) };
+        }
     }
 
     /// In other histories the beacon nodes differ only in who makes their payloads.
