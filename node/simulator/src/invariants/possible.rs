@@ -328,14 +328,16 @@ impl Day<'_> {
             let (setup, randao) = (scenario.setup(operator), self.has_randao(operator, is_sound));
             let lies = scenario.conduct(operator).is_some_and(Conduct::lies_about_blocks);
             let is_live = is_sound(operator) && randao.end < ALWAYS.end;
-            let is_local = !lies && (setup.builds_locally || (self.is_gloas() && !self.can_pay(operator)));
             // That a node has just forgotten shows only in its block, and another must be built.
             let lately = self.window().start - SLOT_MS / 2..self.window().end;
             let is_lapse = |one: &&Incident| {
                 (one.fault.forgets() || one.fault == Fault::RecipientsRefused) && overlap(&one.ms, &lately)
             };
-            let asks_again = setup.client == Client::Capstan && (is_local || self.is_gloas());
+            let asks_again = setup.client == Client::Capstan && (setup.builds_locally || self.is_gloas());
             let lapses = self.incidents(operator).filter(is_lapse).filter(|_| asks_again).count();
+            // From Gloas on no builder bids without preferences.
+            let may_lack_them = self.is_gloas() && (lapses > 0 || !self.can_pay(operator));
+            let is_local = !lies && (setup.builds_locally || may_lack_them);
             let building = setup.building_ms.cast_signed();
             let reckons =
                 randao.start.max(SHORTEST_HOP_MS)..(randao.end + MARGIN_MS / 2).max(SHORTEST_HOP_MS);
