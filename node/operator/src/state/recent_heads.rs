@@ -30,7 +30,7 @@ pub(crate) enum Parent {
     Plausible,
     /// A timely block has come after it, or two of any kind.
     Old,
-    /// It is not among them, and cannot be newer: the slot before has a timely block.
+    /// It is not among them, and cannot be newer: the slot before has a block.
     Unknown,
 }
 
@@ -70,9 +70,13 @@ impl RecentHeads {
     pub(crate) fn judge(&self, parent: Root, slot: Slot) -> Parent {
         let heads = self.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
+        // The parent of a late block is the only other one to build on.
+        let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
             Some(newer) if newer > 1 || newest_first().take(newer).any(|head| head.is_timely) => Parent::Old,
-            None if newest_first().any(|head| head.is_timely && head.slot.next() == slot) => Parent::Unknown,
+            None if newest_first().any(|head| head.slot.next() == slot && (head.is_timely || has_two)) => {
+                Parent::Unknown
+            }
             Some(_) | None => Parent::Plausible,
         }
     }
@@ -114,6 +118,7 @@ mod tests {
         assert_eq!(judge(&[(8, true)], 9), Parent::Plausible);
         assert_eq!(judge(&[(9, false)], 1), Parent::Plausible);
         assert_eq!(judge(&[(9, true)], 1), Parent::Unknown);
+        assert_eq!(judge(&[(8, false), (9, false)], 1), Parent::Unknown);
     }
 
     #[test]
