@@ -12,7 +12,6 @@ export interface Safety {
   doppelganger?: { under_observation: number; alive: number } | null;
   registrations_differ?: { operator: number; differs: string; theirs: string; slot: number; count: number }[];
   blocks_with_other_fee_recipient?: number;
-  wrong_blocks?: { leader: number; flaw: string; count: number }[];
 }
 
 export interface Completeness {

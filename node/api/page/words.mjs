@@ -283,11 +283,8 @@ function clockFact({ safety }) {
   return fact(name, level === "good" ? text : `${text}: check that chrony or systemd-timesyncd runs on both`, level);
 }
 
-/** @type {Record<string, string>} */
-const FLAWS = { parent: "on a wrong parent", fee_recipient: "for another fee recipient", unpaid: "without a payment to the owner" };
-
 /** @param {NonNullable<Status["safety"]>} safety @returns {Fact[]} */
-function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0, wrong_blocks: wrong = [] }) {
+function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0 }) {
   /** @type {Fact[]} */
   const all = differences.map(({ operator, theirs, slot, count: times }) => fact("MEV registrations", `operator ${operator} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`, "watch"));
   if (doppelganger?.under_observation) {
@@ -295,7 +292,6 @@ function guardFacts({ doppelganger, registrations_differ: differences = [], bloc
     all.push(fact("Doppelganger check", text, "watch"));
   }
   if (blocks > 0) all.push(fact("Fee recipient", `${plural(blocks, "block")} did not pay the owner's address`, "watch"));
-  for (const { leader, flaw, count: times } of wrong) all.push(fact("Wrong blocks", `operator ${leader} proposed ${plural(times, "block")} ${FLAWS[flaw] ?? plain(flaw)}`, "watch"));
   return all;
 }
 

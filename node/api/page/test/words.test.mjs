@@ -159,8 +159,6 @@ test("what is wrong with the chain, the clock or the contract comes first", () =
   const old = { registry: { block: 5, head_block: 17, blocks_behind: 4 }, safety: { registry: { seconds: 400, limit_seconds: 384, is_too_old: true } } };
   assert.deepEqual(first(old), { name: "Registry", text: "block 5, 7 min old, 4 blocks to go: stale, nothing is signed", level: "bad" });
   assert.equal(first({ forks: [{ detail: "upgrade", is_urgent: false }] }).text, "upgrade");
-  const unpaid = first({ safety: { wrong_blocks: [{ leader: 3, flaw: "unpaid", count: 2 }] } });
-  assert.deepEqual(unpaid, { name: "Wrong blocks", text: "operator 3 proposed 2 blocks without a payment to the owner", level: "watch" });
 });
 
 test("what deserves a look is found in every section", () => {
