@@ -169,6 +169,10 @@ impl Interpreter {
     }
 
     fn steer_block(&self, run: &mut Run) -> Option<Input> {
+        // Messages may come before the duty begins. A round could not be left then, and the held block would be prepared after all.
+        if !run.is_permit_known {
+            return None;
+        }
         let round = run.round();
         match run.block_watch.as_mut()?.steer(round) {
             Steering::Feed(input) => return Some(input),

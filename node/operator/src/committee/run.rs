@@ -89,6 +89,8 @@ pub(crate) struct Run {
     pub block_watch: Option<Box<BlockWatch>>,
     /// A [`crate::committee::CommitteeEvent::LookAgain`] is on its way.
     pub looks_again: bool,
+    /// Its machine has been told whether it may speak, and so can take part in consensus.
+    pub is_permit_known: bool,
     /// Its consensus has decided. Shared with the task that asks for its block.
     pub is_decided: Arc<AtomicBool>,
     machine: Machine,
@@ -118,6 +120,7 @@ impl Run {
             skipped: Round::NONE,
             block_watch: None,
             looks_again: false,
+            is_permit_known: false,
             is_decided: Arc::default(),
             machine,
             timer: None,
@@ -218,6 +221,7 @@ impl Run {
     }
 
     pub(crate) fn step(&mut self, input: Input) -> Step {
+        self.is_permit_known |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::VotesSigned(_) | Input::GiveUp);
         // Without the own signatures this vote needs more of the others', so nobody waits for it.
         if matches!(&input, Input::VotesSigned(all) if all.iter().all(|one| one.signature.is_err())) {
