@@ -27,7 +27,7 @@ const ROOMS: &[&str] = &[
 const PROGRAM: &[&str] = &["ceremony", "daemon", "app"];
 /// Never in the release tree: only dev-dependencies and each other may name them.
 const SIDE: &[&str] =
-    &["test-support", "testkit", "simulator", "conformance", "bench", "fuzz", "feature-set"];
+    &["test-support", "testkit", "simulator", "models", "conformance", "bench", "fuzz", "feature-set"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
@@ -90,6 +90,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("app", [everything.as_slice(), &["daemon"]].concat()),
         ("test-support", vec!["contracts-abi", "types", "crypto"]),
         ("simulator", testkit.clone()),
+        ("models", everything.clone()),
         ("testkit", testkit),
         ("conformance", [everything.as_slice(), &["app", "bench"]].concat()),
         ("bench", [everything.as_slice(), &["app", "conformance"]].concat()),

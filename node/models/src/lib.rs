@@ -1,0 +1,5 @@
+//! Models of the rules that are hardest to argue in prose. Each is searched exhaustively within stated bounds: see `README.md`.
+
+#![cfg(test)]
+
+mod search;
