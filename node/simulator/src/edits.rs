@@ -651,6 +651,14 @@ pub const DEFECTS: &[Defect] = &[
         is_masked: false,
     },
     Defect {
+        name: "second-request-outwaits-go-nodes",
+        rule: "blocks",
+        file: "operator/src/committee/fetch.rs",
+        sound: "times.last_proposal_for_go_nodes()",
+        broken: "u64::MAX",
+        is_masked: false,
+    },
+    Defect {
         name: "stranger-in-a-bid-signed",
         rule: "blocks",
         file: "operator/src/committee/block_watch.rs",

@@ -4,6 +4,7 @@
 //! **Bound**: one held block, and [`MOST_PROPOSALS`] proposals, for each running proposal.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use duty::Input;
 use journal::BlockFault;
@@ -51,6 +52,8 @@ pub(crate) struct BlockWatch {
     heard: Heard,
     /// When a quorum had been heard.
     quorum_heard: Option<u64>,
+    /// This operator leads the first round, and the leader of the second has not been heard.
+    is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
     /// When the own beacon node gave a block that is asked for again.
     first_built: Option<u64>,
@@ -72,13 +75,14 @@ impl BlockWatch {
         validator: types::PublicKeyBytes,
     ) -> Option<Self> {
         let directory = context.directory.load();
-        Some(Self {
+        let watch = Self {
             context: Arc::clone(context),
             scope,
             validator: Arc::clone(directory.own(&validator)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
             heard: Heard::default(),
             quorum_heard: None,
+            is_only_leader: Arc::default(),
             own_block: OwnBlock::Missing,
             first_built: None,
             own_parent: None,
@@ -87,7 +91,14 @@ impl BlockWatch {
             is_overdue: false,
             is_over: false,
             is_reported: false,
-        })
+        };
+        watch.is_only_leader.store(watch.leader(Round::FIRST) == context.identity.id, Ordering::Relaxed);
+        Some(watch)
+    }
+
+    /// For the task that asks for the own block: set while nobody else could propose one.
+    pub(crate) fn only_leader(&self) -> Arc<AtomicBool> {
+        Arc::clone(&self.is_only_leader)
     }
 
     /// Notes an input, and gives it back unless it is held.
@@ -202,6 +213,9 @@ impl BlockWatch {
     fn hear(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
+        if self.heard.alive.contains(&self.leader(Round::FIRST.next())) {
+            self.is_only_leader.store(false, Ordering::Relaxed);
+        }
         if self.quorum_heard.is_none() && self.thresholds().has_quorum(self.heard.alive.len()) {
             self.quorum_heard = Some(self.now());
         }

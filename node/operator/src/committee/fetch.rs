@@ -44,6 +44,8 @@ const SYNC_PATIENCE: u64 = 12;
 /// How the task that asks for a block stays in touch with its duty.
 pub(crate) struct Asking<'a> {
     pub is_decided: &'a AtomicBool,
+    /// Set while this operator leads the first round, and the leader of the second has not been heard.
+    pub is_only_leader: &'a AtomicBool,
     /// Called when a block has come and is asked for again.
     pub on_again: &'a (dyn Fn() + Sync),
 }
@@ -84,7 +86,7 @@ async fn paying_block(
     context: &Context,
     (scope, own): (Scope, Option<&OwnValidator>),
     (slot, randao): (Slot, SignatureBytes),
-    Asking { is_decided, on_again }: Asking<'_>,
+    Asking { is_decided, is_only_leader, on_again }: Asking<'_>,
     note: &Note<'_>,
 ) -> Option<Fetched> {
     let (rules, began) = (context.clock.rules(), context.millis_into(slot));
@@ -102,7 +104,10 @@ async fn paying_block(
     let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into(slot));
     let took = now.saturating_sub(began.max(BlockTimes::of(&rules.network, fork, &context.proposals).delay));
     let times = RoundTimes::of(&rules.network, fork, began);
-    let left = times.last_proposal().saturating_sub(now);
+    // Go nodes leave the first round by their timers, also for a second that has no leader.
+    let patience =
+        if is_only_leader.load(Ordering::Relaxed) { times.last_proposal_for_go_nodes() } else { u64::MAX };
+    let left = times.last_proposal().min(patience).saturating_sub(now);
     if took >= left {
         return Some(first);
     }

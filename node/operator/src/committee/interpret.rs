@@ -286,6 +286,7 @@ impl Interpreter {
     fn fetch(&self, run: &Run, question: Fetch) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         let (cast_votes, is_decided) = (Arc::clone(&self.cast_votes), Arc::clone(&run.is_decided));
+        let is_only_leader = run.block_watch.as_ref().map(|watch| watch.only_leader()).unwrap_or_default();
         let mailbox = self.mailbox.clone();
         let own = run
             .signers
@@ -299,7 +300,8 @@ impl Interpreter {
                     let _ = mailbox.try_send(CommitteeEvent::AskingAgain(id));
                 }
             };
-            let asking = Asking { is_decided: &is_decided, on_again: &on_again };
+            let asking =
+                Asking { is_decided: &is_decided, is_only_leader: &is_only_leader, on_again: &on_again };
             let fetched =
                 fetch(&context, id.role(), (scope, own.as_deref()), question, &cast_votes, asking, &note)
                     .await;

@@ -56,6 +56,11 @@ impl RoundTimes {
         built.saturating_add(self.slot / GO_ROUND).saturating_add(self.hops(ROUND_HOPS + 1)) <= self.due
     }
 
+    /// The last moment for a first leader's proposal that is committed before the timer of even the quickest Go node runs out.
+    pub(crate) const fn last_proposal_for_go_nodes(self) -> u64 {
+        (self.slot / GO_ROUND).saturating_sub(self.hops(ROUND_HOPS - 1))
+    }
+
     /// So many messages in a row.
     pub(crate) const fn hops(self, count: u64) -> u64 {
         self.hop.saturating_mul(count)

@@ -109,12 +109,14 @@ pub fn owed(world: &World, duty: &Duty) -> Owed {
     if !day.is_calm(&day.window()) {
         return Owed::Nothing;
     }
-    let (members, ids): (_, Vec<_>) = (day.members(), committee.operators().map(OperatorId).collect());
-    let leader = |round| {
+    let ids: Vec<_> = committee.operators().map(OperatorId).collect();
+    let leaders = [1, 2].map(|round| {
         let leader = types::leader(world.rules.network.fork_at(slot), &ids, slot, Round(round));
-        &members[ids.iter().position(|id| Some(*id) == leader).expect("a member leads")]
-    };
-    Rounds { day, members: &members, first: leader(1), second: leader(2) }.owed()
+        ids.iter().position(|id| Some(*id) == leader).expect("a member leads")
+    });
+    let members = day.members(leaders.map(|place| ids[place].0));
+    let [first, second] = leaders.map(|place| &members[place]);
+    Rounds { day, members: &members, first, second }.owed()
 }
 
 /// The `count`-th earliest, or never.
@@ -155,6 +157,12 @@ impl Day<'_> {
     /// The same for leaving the first round: it is asked for, followed, and the rest are drawn along.
     fn last_change(&self, hop: i64) -> i64 {
         self.last_proposal(hop) - 3 * hop
+    }
+
+    /// The last moment for the answer to a second request. A first leader without a second must not outwait the timer of any Go node.
+    fn last_answer(&self, hop: i64, is_only_leader: bool) -> i64 {
+        let timers = if is_only_leader { GO_ROUND_MS.cast_signed() - 3 * hop } else { ALWAYS.end };
+        self.last_proposal(hop).min(timers)
     }
 
     /// The longest way of a message.
@@ -320,7 +328,7 @@ impl Day<'_> {
         when(quorum, speaking.map(earliest)).max(own.start)..when(quorum, latest).max(own.end)
     }
 
-    fn members(&self) -> Vec<Member> {
+    fn members(&self, [first, second]: [u64; 2]) -> Vec<Member> {
         let scenario = self.scenario;
         let is_untroubled = |operator| self.is_untroubled(operator, self.window());
         let is_sound = |operator| scenario.conduct(operator).is_none() && is_untroubled(operator);
@@ -343,9 +351,11 @@ impl Day<'_> {
                 randao.start.max(SHORTEST_HOP_MS)..(randao.end + MARGIN_MS / 2).max(SHORTEST_HOP_MS);
             let first_built = randao.end + building + MARGIN_MS;
             let second_built = first_built + building + MARGIN_MS;
-            let pays = self.can_pay(operator)
-                && (lapses == 0 || (lapses == 1 && second_built <= self.last_proposal(reckons.end)));
-            let last = self.last_proposal(reckons.start);
+            let hears_second = is_sound(second)
+                && self.begins(second).end + self.hop() + MARGIN_MS <= randao.start + building;
+            let in_time = self.last_answer(reckons.end, operator == first && !hears_second);
+            let pays = self.can_pay(operator) && (lapses == 0 || (lapses == 1 && second_built <= in_time));
+            let last = self.last_answer(reckons.start, operator == first && self.is_dead(second));
             let may_ask_again = (lapses > 0 || (asks_again && !pays)) && randao.start + 2 * building < last;
             let latest = if may_ask_again { second_built.min(last).max(first_built) } else { first_built };
             Member {
