@@ -60,6 +60,8 @@ signer:
   # The nodes, as `from` of a NetworkPolicy.
   from: []
   refuseExits: false
+  # Unaudited; see PERFORMANCE.md. plainBlst overrides it.
+  fastArithmetic: false
   plainBlst: false
 
 drain:

@@ -44,6 +44,7 @@ const MISTAKES = [
   ["node", { config: { dkg: { enabled: true } } }, "secrets.dkgTls"],
   ["node", { config: { observer: { operators: [7] } } }, "form: observer"],
   ["node", { signer: { refuseExits: true } }, "in the signer's release"],
+  ["node", { signer: { fastArithmetic: true } }, "in the signer's release"],
   ["standby", { form: "node" }, "form: standby"],
   ["standby", { config: { standby: { etcd_urls: [] } } }, "copies of one operator"],
   ["standby", { standby: { pods: 2 }, config: { p2p: { external_address: "203.0.113.7" } } }, "the same for all pods"],

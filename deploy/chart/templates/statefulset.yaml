@@ -99,6 +99,9 @@ spec:
             {{- if .Values.signer.refuseExits }}
             - --refuse-exits
             {{- end }}
+            {{- if .Values.signer.fastArithmetic }}
+            - --fast-arithmetic
+            {{- end }}
             {{- if .Values.signer.plainBlst }}
             - --plain-blst
             {{- end }}

@@ -2,6 +2,7 @@
 
 use bench::load::Load;
 use criterion::{BenchmarkId, Criterion, Throughput};
+use crypto::bls::FastArithmetic;
 use std::time::Duration;
 
 fn main() -> anyhow::Result<()> {
@@ -10,11 +11,13 @@ fn main() -> anyhow::Result<()> {
         .sample_size(10)
         .warm_up_time(Duration::from_millis(200))
         .measurement_time(Duration::from_secs(2));
+    let fast = FastArithmetic::self_test(&mut rand::rng())?;
     let mut group = criterion.benchmark_group("bls");
     for size in [1, 12, 100, 1000] {
         group.throughput(Throughput::Elements(u64::from(size)));
         let mut load = Load::new(&[34, 512, 911], size)?;
-        group.bench_function(BenchmarkId::new("sign_many", size), |b| b.iter(|| load.sign()));
+        group.bench_function(BenchmarkId::new("sign_many", size), |b| b.iter(|| load.sign(fast)));
+        group.bench_function(BenchmarkId::new("sign", size), |b| b.iter(|| load.sign_plainly()));
         group.bench_function(BenchmarkId::new("reconstruct_many", size), |b| b.iter(|| load.reconstruct()));
         group.bench_function(BenchmarkId::new("verify_many", size), |b| b.iter(|| load.verify()));
     }

@@ -7,8 +7,11 @@ const fn goal(what: &'static str, limit: Limit, unit: &'static str, decimals: us
     Goal { what, limit, unit, decimals }
 }
 
+/// `bls`: plain `blst`, the default. Its measured 410 µs and a tenth, the margin of [`FAST_SIGNING`].
+pub const SIGNING: Goal = goal("time to sign with one of 1,000 shares", AtMost(450.0), " µs", 0);
 /// `bls`: 1,000 shares under one root.
-pub const SIGNING: Goal = goal("time to sign with one of 1,000 shares", AtMost(30.0), " µs", 0);
+pub const FAST_SIGNING: Goal =
+    goal("time to sign with one of 1,000 shares, fast arithmetic", AtMost(30.0), " µs", 0);
 /// `validation`: on one thread, with the same keys.
 pub const VALIDATION_RATE: Goal = goal("rate against raw RSA verification", AtLeast(0.8), "", 2);
 /// `validation`: the main network's validators and keys, and a whole window of seen messages.
@@ -25,17 +28,26 @@ pub const CHECKPOINT_START: Goal = goal("empty directory to first attestation", 
 pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading", AtMost(0.0), "", 0);
 /// `signer`: the worst of all sizes and both transports.
 pub const SIGNER_DELAY: Goal = goal("extra time for a committee's attestations", Below(2.0), " ms", 1);
-/// `committee`: one node.
-pub const PROCESSOR_100: Goal = goal("processor time a slot, 100 validators", AtMost(60.0), " ms", 0);
-/// `committee`: a fifth of the Go node's 729 ms.
-pub const PROCESSOR_1000: Goal = goal("processor time a slot, 1,000 validators", AtMost(145.0), " ms", 0);
+/// `committee`: [`FAST_PROCESSOR_100`], and 6 signatures that take 383 µs longer with plain `blst`.
+pub const PROCESSOR_100: Goal = goal("processor time a slot, 100 validators", AtMost(62.0), " ms", 0);
+/// `committee`: [`FAST_PROCESSOR_1000`], and 62 such signatures.
+pub const PROCESSOR_1000: Goal = goal("processor time a slot, 1,000 validators", AtMost(168.0), " ms", 0);
+/// `committee --fast-arithmetic`: one node.
+pub const FAST_PROCESSOR_100: Goal =
+    goal("processor time a slot, 100 validators, fast arithmetic", AtMost(60.0), " ms", 0);
+/// `committee --fast-arithmetic`: a fifth of the Go node's 729 ms.
+pub const FAST_PROCESSOR_1000: Goal =
+    goal("processor time a slot, 1,000 validators, fast arithmetic", AtMost(145.0), " ms", 0);
 /// `committee`: the mean resident set.
 pub const MEMORY_1000: Goal = goal("memory, 1,000 validators", AtMost(80.0), " MiB", 0);
 /// `committee`: a third less than the Go node's 399 KiB.
 pub const SENT_1000: Goal = goal("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
-/// `committee`: the median of all nodes and slots.
+/// `committee`: [`FAST_VOTE_DELAY_1000`], and 31 signatures of each of the two nodes on a core that take 383 µs longer with plain `blst`.
 pub const VOTE_DELAY_1000: Goal =
-    goal("head event to attestations, 1,000 validators", AtMost(60.0), " ms", 0);
+    goal("head event to attestations, 1,000 validators", AtMost(83.0), " ms", 0);
+/// `committee --fast-arithmetic`: the median of all nodes and slots.
+pub const FAST_VOTE_DELAY_1000: Goal =
+    goal("head event to attestations, 1,000 validators, fast arithmetic", AtMost(60.0), " ms", 0);
 /// `committee`: it grows by less than the number of votes in a slot.
 pub const PROCESSOR_GROWTH: Goal = goal("processor time, 3,000 validators against 1,000", Below(3.0), "", 2);
 /// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it out.
@@ -120,6 +132,10 @@ mod tests {
     fn the_readme_states_every_goal() {
         let goals = [
             SIGNING,
+            FAST_SIGNING,
+            FAST_PROCESSOR_100,
+            FAST_PROCESSOR_1000,
+            FAST_VOTE_DELAY_1000,
             VALIDATION_RATE,
             VALIDATION_MEMORY,
             FLOOD_DELAY,

@@ -6,7 +6,8 @@
 
 use anyhow::{Result, ensure};
 use crypto::bls::{
-    HashedRoot, PublicKey, RootGroup, SecretKey, Signature, SignedBy, sign, sign_many, verify, verify_many,
+    FastArithmetic, HashedRoot, PublicKey, RootGroup, SecretKey, Signature, SignedBy, sign, sign_many,
+    verify, verify_many,
 };
 use crypto::field::Scalar;
 use crypto::shamir::split;
@@ -58,14 +59,18 @@ impl Load {
         })
     }
 
-    /// Signs with every validator's own share.
+    /// Signs with every validator's own share, by the faster arithmetic. The root is new each time, so that its hash to the curve counts.
     #[must_use]
-    pub fn sign(&self) -> Vec<SignatureBytes> {
-        let hashed = HashedRoot::new(self.root);
-        sign_many(&hashed, self.validators.iter().map(|validator| &validator.own_share))
+    pub fn sign(&self, fast: FastArithmetic) -> Vec<SignatureBytes> {
+        self.sign_root(fast, Root::from(rand::random::<[u8; 32]>()))
     }
 
-    /// As [`Self::sign`], one by one.
+    fn sign_root(&self, fast: FastArithmetic, root: Root) -> Vec<SignatureBytes> {
+        let shares: Vec<_> = self.validators.iter().map(|validator| &validator.own_share).collect();
+        sign_many(fast, root, &shares)
+    }
+
+    /// As [`Self::sign`], one by one with `blst`, as a node does by default.
     #[must_use]
     pub fn sign_plainly(&self) -> Vec<SignatureBytes> {
         self.validators.iter().map(|validator| sign(&validator.own_share, self.root)).collect()
@@ -195,9 +200,10 @@ mod tests {
     /// Both ways do the same work and succeed.
     #[test]
     fn both_ways_agree() {
+        let fast = FastArithmetic::self_test(&mut rand::rng()).unwrap();
         for ids in [vec![1, 2, 4], vec![34, 512, 911, 1320]] {
             let mut load = Load::new(&ids, 3).unwrap();
-            assert_eq!(load.sign(), load.sign_plainly());
+            assert_eq!(load.sign_root(fast, load.root), load.sign_plainly());
             load.reconstruct().unwrap();
             load.reconstruct_plainly().unwrap();
             load.find_liar().unwrap();

@@ -14,7 +14,8 @@
 //! keys from its own generator.
 //!
 //! Interfaces are shaped for batches: a message root is hashed to the curve once ([`bls::HashedRoot`]), and
-//! signatures are made, recombined and verified many at a time. Secrets are zeroized on drop and have no `Debug`.
+//! signatures are recombined and verified many at a time. They are made by `blst` one by one, unless the caller chooses
+//! [`bls::FastArithmetic`]. Secrets are zeroized on drop and have no `Debug`.
 #![deny(clippy::arithmetic_side_effects)]
 #![cfg_attr(test, allow(clippy::arithmetic_side_effects))]
 

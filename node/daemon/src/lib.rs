@@ -3,6 +3,7 @@
 //! [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the [`tasks`], and [`lifecycle`] stops
 //! them. [`view`] answers the API, and [`control`] the commands that act on a running node.
 
+pub mod arithmetic;
 pub mod checkpoints;
 pub mod config;
 pub mod control;

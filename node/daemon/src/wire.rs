@@ -159,7 +159,11 @@ async fn start_tasks(
         None => (None, setup.operator_key.clone().map(Into::into)),
     };
     let vault = vault.map(|vault| vault.with_remote(signer.clone().map(|signer| signer as _)));
-    let vault = vault.map(|vault| vault.with_plain_blst(setup.config.safety.plain_blst));
+    // An observer holds no shares, and neither does a node with a remote signer.
+    let holds_shares = key.is_some() && signer.is_none();
+    let choice = setup.config.safety.arithmetic();
+    let fast = if holds_shares { spawn_blocking(move || choice.decide()).await? } else { None };
+    let vault = vault.map(|vault| vault.with_fast_arithmetic(fast));
     let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
 
     let justified = Justified::default();

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use crypto::bls::FastArithmetic;
 use store::HistoryDb;
 use types::{ChainRules, PublicKeyBytes, Slot};
 
@@ -26,7 +27,7 @@ pub struct ServedVault {
     keys: Arc<KeyRing>,
     /// Locked while shares are loaded.
     loads: Arc<Mutex<Loads>>,
-    plain_blst: bool,
+    fast: Option<FastArithmetic>,
 }
 
 struct Loads {
@@ -53,13 +54,13 @@ impl ServedVault {
         }
         let room = limit.saturating_sub(history::shares(&history)?.len());
         let loads = Arc::new(Mutex::new(Loads { room, shares: HashSet::new() }));
-        Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, plain_blst: false })
+        Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, fast: None })
     }
 
-    /// As [`Vault::with_plain_blst`].
+    /// As [`Vault::with_fast_arithmetic`].
     #[must_use]
-    pub fn with_plain_blst(self, plain_blst: bool) -> Self {
-        Self { plain_blst, ..self }
+    pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
+        Self { fast, ..self }
     }
 
     /// Begins to serve a node. The first one binds the history to its chain and genesis time.
@@ -74,7 +75,7 @@ impl ServedVault {
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
-            vault: Vault { history, keys, chain, fence: None, remote: None, plain_blst: self.plain_blst },
+            vault: Vault { history, keys, chain, fence: None, remote: None, fast: self.fast },
             loads: Arc::clone(&self.loads),
         })
     }
@@ -184,6 +185,6 @@ impl Session {
                 secret: root.and_then(|_| self.vault.keys.secret(&signer)),
             }
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.plain_blst)
+        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.vault.fast)
     }
 }

@@ -1,9 +1,9 @@
-//! Signing in batches: one hash to the curve per distinct root.
+//! Signing in batches: by `blst`, or root by root with the faster arithmetic where it was chosen.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crypto::bls::{self, HashedRoot, SecretKey};
+use crypto::bls::{self, FastArithmetic, SecretKey};
 use types::{Root, SignatureBytes};
 
 use crate::error::Refused;
@@ -27,14 +27,8 @@ pub(crate) struct Job {
     pub secret: Result<Arc<SecretKey>, Refused>,
 }
 
-/// Up to this number of roots at once each is hashed apart: the votes and selection proofs of a slot, which are verified under the same roots when
-/// they are whole. Many roots are registrations.
-const SHARED_ROOTS: usize = 4;
-/// From this number of keys on a root is hashed apart in any case (`scripts/bench bls`).
-const SHARED_KEYS: usize = 3;
-
 /// Makes the signatures, in the order of the jobs.
-pub(crate) fn sign(jobs: &[Job], plain_blst: bool) -> Vec<Result<Signed, Refused>> {
+pub(crate) fn sign(jobs: &[Job], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {
         if let Ok(secret) = &job.secret {
@@ -42,14 +36,14 @@ pub(crate) fn sign(jobs: &[Job], plain_blst: bool) -> Vec<Result<Signed, Refused
         }
     }
     let mut made: BTreeMap<usize, SignatureBytes> = BTreeMap::new();
-    let is_shared = by_root.len() <= SHARED_ROOTS;
     for (root, group) in by_root {
-        let signatures = if !plain_blst && (is_shared || group.len() >= SHARED_KEYS) {
+        let secrets: Vec<_> = group.iter().map(|(_, secret)| *secret).collect();
+        let signatures = if let Some(fast) = fast {
             #[cfg(test)]
             crate::tests::SHARED_BATCHES.with(|count| count.set(count.get() + 1));
-            bls::sign_many(&HashedRoot::shared(root), group.iter().map(|(_, secret)| *secret))
+            bls::sign_many(fast, root, &secrets)
         } else {
-            group.iter().map(|(_, secret)| bls::sign(secret, root)).collect()
+            secrets.iter().map(|secret| bls::sign(secret, root)).collect()
         };
         made.extend(group.iter().map(|(index, _)| *index).zip(signatures));
     }

@@ -5,6 +5,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use crypto::bls::FastArithmetic;
 use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
@@ -53,7 +54,7 @@ pub struct Vault {
     pub(crate) chain: Arc<ChainRules>,
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
-    pub(crate) plain_blst: bool,
+    pub(crate) fast: Option<FastArithmetic>,
 }
 
 impl Vault {
@@ -83,20 +84,13 @@ impl Vault {
             }
             tables.set_clock(ChainClock::of(&chain))
         })?;
-        Ok(Self {
-            history: Arc::new(history),
-            keys: Arc::default(),
-            chain,
-            fence,
-            remote: None,
-            plain_blst: false,
-        })
+        Ok(Self { history: Arc::new(history), keys: Arc::default(), chain, fence, remote: None, fast: None })
     }
 
-    /// With `true`, `blst` makes every signature alone: the same bytes, more slowly, and no share passes through our own arithmetic.
+    /// With `Some`, shares that sign one root together pass through our faster, unaudited arithmetic. Otherwise `blst` makes every signature.
     #[must_use]
-    pub fn with_plain_blst(self, plain_blst: bool) -> Self {
-        Self { plain_blst, ..self }
+    pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
+        Self { fast, ..self }
     }
 
     /// Asks for permits to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
@@ -156,7 +150,7 @@ impl Vault {
         self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
     }
 
-    /// Signs what was permitted, in the order of the permits; all that share a root share its hash to the curve. A share
+    /// Signs what was permitted, in the order of the permits. A share
     /// that was disarmed or stopped in between does not sign.
     pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
         if self.remote.is_some() {
@@ -168,7 +162,7 @@ impl Vault {
             return permits.into_iter().map(signed).collect();
         }
         let job = |permit: Permit| self.job(permit.signer(), permit.root());
-        sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>(), self.plain_blst)
+        sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
     /// Signs the sync committee messages of one slot and head block, in the order of the signers. They cannot be slashed
@@ -186,10 +180,10 @@ impl Vault {
         }
         let root = message.signing_root(&self.chain);
         let jobs: Vec<Job> = signers.iter().map(|signer| self.job(*signer, root)).collect();
-        sign::sign(&jobs, self.plain_blst)
+        sign::sign(&jobs, self.fast)
     }
 
-    /// Signs objects that cannot be slashed for, in the order of the requests; all that share a root share its hash to the curve.
+    /// Signs objects that cannot be slashed for, in the order of the requests.
     /// A stopped share signs none of them, and an exit is signed only if it was requested ([`Vault::put_exit`]).
     pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
@@ -209,7 +203,7 @@ impl Vault {
             }
             job
         };
-        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.plain_blst)
+        sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
     /// Records that this node begins consensus of committees at `slot`, in one transaction, before it says anything. Answers

@@ -8,6 +8,7 @@ use anyhow::{Context, anyhow};
 use clap::{ArgGroup, Args};
 use common::files;
 use common::networks;
+use daemon::arithmetic::Choice;
 use daemon::config::{LogFormat, LogSection};
 use daemon::databases;
 use daemon::keys::operator_key;
@@ -67,7 +68,10 @@ pub struct SignerArgs {
     /// Refuse to sign voluntary exits, even if the validator's owner requested one
     #[arg(long)]
     pub refuse_exits: bool,
-    /// Sign with the blst library alone, without Capstan's faster, unaudited arithmetic
+    /// Sign with Capstan's faster, unaudited arithmetic, if it passes a self-test at the start
+    #[arg(long)]
+    pub fast_arithmetic: bool,
+    /// Sign with the blst library alone, even with --fast-arithmetic; this is the default
     #[arg(long)]
     pub plain_blst: bool,
     /// Log filter: a level, or crate=level pairs
@@ -111,6 +115,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
             args.data_dir.display()
         )));
     }
+    let fast = Choice { fast_arithmetic: args.fast_arithmetic, plain_blst: args.plain_blst }.decide();
     let key = operator_key::open_or_ask(&args.key, args.password_file.as_deref(), "--password-file", out)?;
     files::create_folder(&args.data_dir)?;
     databases::refuse_lost_history(
@@ -119,7 +124,7 @@ pub async fn run(args: &SignerArgs, out: Output) -> anyhow::Result<()> {
     )?;
     let vault =
         ServedVault::open(HistoryDb::open(&args.data_dir).map_err(databases::unopened)?, MAX_SERVED_SHARES)?
-            .with_plain_blst(args.plain_blst);
+            .with_fast_arithmetic(fast);
     let (listener, stop) = (args.listener().await?, stop_on_signals()?);
     let operator = types::Root::from(key.public_key().fingerprint());
     tracing::info!(address = listener.address(), network = network.name, %operator, "ready to sign");

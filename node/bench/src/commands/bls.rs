@@ -10,6 +10,7 @@ use bench::goals;
 use bench::load::Load;
 use bench::measure::{Comparison, compare};
 use bench::verdict::Verdict;
+use crypto::bls::FastArithmetic;
 use std::hint::black_box;
 use std::io::Write;
 
@@ -47,10 +48,10 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "{:<34}{:>5}  {:<24}{:<24}{:<18}{:>7} {:>9}",
         "work", "N", "ours", "one by one", "ratio", "bound", "to bound"
     )?;
-    // The goal is for the last size.
-    let mut signing_us = f64::NAN;
+    // The goals are for the last size.
+    let (mut fast_us, mut plain_us) = (f64::NAN, f64::NAN);
     for size in SIZES {
-        signing_us = sign_and_verify(out, size)?;
+        (fast_us, plain_us) = sign_and_verify(out, size)?;
     }
     for size in SIZES {
         find_liar(out, size)?;
@@ -69,19 +70,20 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
             comparison.ours.median / bound,
         )?;
     }
-    Ok(Verdict::of(goals::SIGNING.judge(signing_us), []))
+    Ok(Verdict::of(goals::SIGNING.judge(plain_us), [goals::FAST_SIGNING.judge(fast_us)]))
 }
 
-/// Returns the microseconds that signing takes for each share.
-fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<f64> {
+/// Returns the microseconds that signing takes for each share: with the faster arithmetic, and with plain `blst`.
+fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<(f64, f64)> {
     let load = std::cell::RefCell::new(Load::new(&[1, 2, 3], size)?);
     let product = product_us(&load.borrow(), size)?;
+    let fast = FastArithmetic::self_test(&mut rand::rng())?;
     let work = |signatures: Vec<_>| {
         black_box(signatures);
         Ok(())
     };
     let signed =
-        compare(size, LEAST_ITEMS, || work(load.borrow().sign()), || work(load.borrow().sign_plainly()))?;
+        compare(size, LEAST_ITEMS, || work(load.borrow().sign(fast)), || work(load.borrow().sign_plainly()))?;
     row(out, "sign_many", size, &signed, SIGN * product)?;
     let valid = |valid| {
         ensure!(valid, "a signature does not verify");
@@ -94,7 +96,7 @@ fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<f64> {
         || valid(load.borrow().verify_plainly()),
     )?;
     row(out, "verify_many", size, &made, VERIFY * product)?;
-    Ok(signed.ours.median)
+    Ok((signed.ours.median, signed.other.median))
 }
 
 /// One of three operators signs everything badly. The bound is that of verifying every part in a large batch.

@@ -155,6 +155,8 @@ impl Fp2 {
 }
 
 /// `1 / a`, or `None` for zero.
+// `scripts/constant-time` knows the test for zero by the name of this function.
+#[inline(never)]
 pub(super) fn invert(a: &Fp) -> Option<Fp> {
     // What stands for the point (x / z^2, y / z^3) is brought to affine form by `blst`, with its constant-time inversion.
     let z = blst_fp2::from(Fp2([*a, [0; 6]]));

@@ -12,8 +12,8 @@
 //! Every entry of a row is read to take one. Affine addition has no formula for equal or opposite points, and needs none here:
 //! what was added up of a digit is smaller than the next term; the sum of a digit is odd, and that of the next, times `u`, is even;
 //! and the two halves of a key are opposite for the key zero alone, and equal for the keys 2 and `r - 2` alone. With one
-//! of these keys there is no answer, and the caller multiplies one by one. The lists that tell about keys are wiped, and the
-//! results are affine, so they tell nothing of the way they were made.
+//! of these keys there is no answer, and the caller leaves the batch to `blst`. The lists that tell about keys are wiped, and the
+//! results are affine, so they tell nothing of the way they were made. `scripts/constant-time` checks the built program.
 
 #[cfg(target_arch = "x86_64")]
 mod avx2;
@@ -35,7 +35,7 @@ const WINDOWS: &[u32] = &[7, 7, 7, 7, 6, 6, 6, 6, 6, 6];
 /// The same for few keys: 200 entries in place of 448, for thirteen additions a digit in place of ten.
 const WINDOWS_FOR_FEW: &[u32] = &[5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 5, 4];
 /// From this number of keys on they are not few (`scripts/bench bls`).
-const MANY: usize = 48;
+pub(super) const MANY: usize = 48;
 /// Entries of the longest row.
 const MOST_ENTRIES: usize = 64;
 /// Bits of a digit.
@@ -112,7 +112,7 @@ impl Table {
     pub(super) fn multiply(&self, keys: &[&SecretKey]) -> Option<Vec<blst_p2_affine>> {
         let digits: Vec<Digits> = keys.iter().map(|key| Digits::of(key)).collect();
         #[cfg(target_arch = "x86_64")]
-        if let Some(avx2) = fearless_simd::Level::new().as_avx2() {
+        if let Some(avx2) = detect_avx2() {
             return avx2::multiply(avx2, self, &digits);
         }
         self.multiply_portably(&digits)
@@ -143,6 +143,20 @@ impl Table {
         add_each(low, &terms)?;
         Some(low.iter().map(|point| blst_p2_affine { x: point.x.into(), y: point.y.into() }).collect())
     }
+}
+
+#[cfg(target_arch = "x86_64")]
+fn detect_avx2() -> Option<fearless_simd::Avx2> {
+    fearless_simd::Level::new().as_avx2()
+}
+
+/// The name of the code that [`Table::multiply`] runs on this processor.
+pub(super) fn path() -> &'static str {
+    #[cfg(target_arch = "x86_64")]
+    if detect_avx2().is_some() {
+        return "avx2";
+    }
+    "portable"
 }
 
 /// Room for points that tell about keys. It must not grow, or a copy would stay behind.

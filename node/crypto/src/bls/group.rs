@@ -3,7 +3,6 @@
 use super::{BlsError, PublicKey, SecretKey};
 use crate::field::{SCALAR_BITS, Scalar};
 use blst::MultiPoint;
-use zeroize::Zeroizing;
 
 impl PublicKey {
     /// `sum weight * key`. Weights are public: the time depends on them.
@@ -23,9 +22,12 @@ impl PublicKey {
     }
 
     /// This point times a secret, in constant time: the Diffie-Hellman shared point.
+    ///
+    /// For the throwaway keys of a ceremony, never for a share. The safe half of `blst` multiplies a given point by its multi-scalar
+    /// call alone, which is constant-time for a single point only; `scripts/constant-time` checks that it stays so.
     pub fn times_secret(&self, secret: &SecretKey) -> Self {
-        let scalar = Zeroizing::new(secret.to_scalar().to_le_bytes());
-        // For a single point `blst` multiplies with constant-time table look-ups, not by buckets.
+        let mut scalar = secret.to_be_bytes();
+        scalar.reverse();
         let product = [self.affine()].as_slice().mult(scalar.as_slice(), SCALAR_BITS);
         // Neither factor is zero and the order is prime, so the product is a key; `self` is never returned.
         Self::of_member(product).unwrap_or(*self)

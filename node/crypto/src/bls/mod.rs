@@ -1,10 +1,15 @@
 //! BLS12-381 in its minimal-public-key form: keys in G1 (48 bytes), signatures in G2 (96 bytes), ciphersuite
 //! `BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_POP_`; a message is always a 32-byte signing root.
 //!
-//! # How the work is kept small
+//! # Secret keys
 //!
-//! All validators of a slot sign few distinct roots, so a root is hashed to the curve once ([`HashedRoot`]), signed by
-//! many keys with one table of its multiples ([`sign_many`]), and the recombined signatures are verified together ([`verify_many`]): every signature
+//! [`sign()`] is the plain signing of `blst`. [`sign_many`] signs one root with many keys by a table of its multiples, in our own
+//! arithmetic, which nobody has audited: it takes a [`FastArithmetic`], and only a passed self-test gives one.
+//!
+//! # How the work on public data is kept small
+//!
+//! All validators of a slot sign few distinct roots, so a root is hashed to the curve once ([`HashedRoot`]),
+//! and the recombined signatures are verified together ([`verify_many`]): every signature
 //! gets a private random coefficient `c`, and one equation is checked for all,
 //!
 //! ```text
@@ -39,6 +44,7 @@ mod hashed_root;
 mod pairing;
 mod public_key;
 mod secret_key;
+mod self_test;
 mod sign;
 mod signature;
 #[cfg(test)]
@@ -52,6 +58,7 @@ pub(crate) use endomorphism::{PARAMETER, negate, psi};
 pub use hashed_root::HashedRoot;
 pub use public_key::PublicKey;
 pub use secret_key::SecretKey;
+pub use self_test::{FastArithmetic, SelfTestError};
 pub use sign::{sign, sign_many};
 pub use signature::Signature;
 pub use verify::{verify, verify_hashed};

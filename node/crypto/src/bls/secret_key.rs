@@ -31,8 +31,7 @@ impl SecretKey {
 
     /// The key as a field element, wiped when dropped.
     pub fn to_scalar(&self) -> Zeroizing<Scalar> {
-        // A valid key is below the group order, so the default is never taken.
-        Zeroizing::new(Scalar::from_be_bytes(&self.to_be_bytes()).unwrap_or_default())
+        Zeroizing::new(Scalar::reduced(&self.to_be_bytes()))
     }
 
     /// The public key.

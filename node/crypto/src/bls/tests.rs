@@ -7,6 +7,7 @@ use blst::MultiPoint;
 use proptest::prelude::*;
 use rand::{RngCore, SeedableRng};
 use rand_chacha::ChaCha20Rng;
+use std::sync::LazyLock;
 use types::{PublicKeyBytes, Root, SignatureBytes};
 
 fn key(rng: &mut ChaCha20Rng) -> SecretKey {
@@ -15,6 +16,11 @@ fn key(rng: &mut ChaCha20Rng) -> SecretKey {
 
 fn rng(seed: u64) -> ChaCha20Rng {
     ChaCha20Rng::seed_from_u64(seed)
+}
+
+fn sign_fast<'k>(root: Root, keys: impl IntoIterator<Item = &'k SecretKey>) -> Vec<SignatureBytes> {
+    static FAST: LazyLock<FastArithmetic> = LazyLock::new(|| FastArithmetic::self_test(&mut rng(0)).unwrap());
+    sign_many(*FAST, root, &keys.into_iter().collect::<Vec<_>>())
 }
 
 fn signature(key: &SecretKey, root: Root) -> Signature {
@@ -75,13 +81,12 @@ fn published_partial_signature() {
 fn many_signatures_equal_single_ones() {
     let mut rng = rng(1);
     let root = Root::repeat_byte(7);
-    let hashed = HashedRoot::new(root);
     let keys: Vec<_> = (0..1000).map(|_| key(&mut rng)).collect();
     let expected: Vec<_> = keys.iter().map(|key| sign(key, root)).collect();
-    assert!(sign_many(&hashed, []).is_empty());
+    assert!(sign_fast(root, []).is_empty());
     // Sizes on both sides of every internal switch.
     for count in [1, 2, 3, 47, 48, 65, 1000] {
-        assert_eq!(sign_many(&hashed, keys.iter().take(count)), expected[..count]);
+        assert_eq!(sign_fast(root, keys.iter().take(count)), expected[..count]);
     }
 }
 
@@ -108,11 +113,10 @@ pub(super) fn special_scalars() -> Vec<Scalar> {
 #[test]
 fn special_keys_sign_as_any_other() {
     let root = Root::repeat_byte(8);
-    let hashed = HashedRoot::new(root);
     let keys: Vec<_> = special_scalars().into_iter().map(|s| SecretKey::from_scalar(s).unwrap()).collect();
     let expected: Vec<_> = keys.iter().map(|key| sign(key, root)).collect();
     for (keys, expected) in keys.chunks(20).zip(expected.chunks(20)) {
-        assert_eq!(sign_many(&hashed, keys), expected);
+        assert_eq!(sign_fast(root, keys), expected);
     }
 }
 
@@ -139,7 +143,7 @@ proptest! {
         let keys: Vec<_> = (0..count).map(|_| key(&mut rng)).collect();
         let keys: Vec<_> = keys.iter().chain(keys.iter().take(3)).collect();
         let expected: Vec<_> = keys.iter().map(|key| sign(key, root)).collect();
-        prop_assert_eq!(sign_many(&HashedRoot::new(root), keys), expected);
+        prop_assert_eq!(sign_fast(root, keys), expected);
     }
 }
 

@@ -155,6 +155,7 @@ pub const KEYS: &[Key] = &[
     Key::new("safety.doppelganger", YES_NO).or("false"),
     Key::new("safety.second_copy", YES_NO).or("true"),
     Key::new("safety.registry_max_age_s", Kind::Number(1, MAX_REGISTRY_AGE_S)),
+    Key::new("safety.fast_arithmetic", YES_NO).or("false"),
     Key::new("safety.plain_blst", YES_NO).or("false"),
     Key::new("standby.name", Kind::Text),
     Key::new("standby.etcd_urls", Kind::Urls(&["http", "https"])),

@@ -169,8 +169,18 @@ pub struct SafetySection {
     pub second_copy: bool,
     /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,
-    /// Sign with `blst` alone, without Capstan's faster arithmetic.
+    /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at the start.
+    pub fast_arithmetic: bool,
+    /// Sign with `blst` alone, even if `fast_arithmetic` is set.
     pub plain_blst: bool,
+}
+
+impl SafetySection {
+    /// The arithmetic that is asked for.
+    #[must_use]
+    pub const fn arithmetic(&self) -> crate::arithmetic::Choice {
+        crate::arithmetic::Choice { fast_arithmetic: self.fast_arithmetic, plain_blst: self.plain_blst }
+    }
 }
 
 /// `[p2p]`

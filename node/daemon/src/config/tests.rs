@@ -95,6 +95,7 @@ fn the_protections_are_switched_by_true_and_false() {
         doppelganger,
         second_copy,
         registry_max_age_s: None,
+        fast_arithmetic: false,
         plain_blst: false,
     };
     assert_eq!(safety("", vec![]).unwrap(), section(false, true));
@@ -102,6 +103,7 @@ fn the_protections_are_switched_by_true_and_false() {
     let off = vec![variable("CAPSTAN__SAFETY__SECOND_COPY", "false")];
     assert_eq!(safety("second_copy = true", off).unwrap(), section(false, false));
     assert!(safety("plain_blst = true", vec![]).unwrap().plain_blst);
+    assert!(safety("fast_arithmetic = true", vec![]).unwrap().fast_arithmetic);
     let age = |text| safety(text, vec![]).map(|safety| safety.registry_max_age_s);
     assert_eq!(age("registry_max_age_s = 300").unwrap(), Some(300));
     assert!(age("registry_max_age_s = 0").unwrap_err().to_string().contains("safety.registry_max_age_s"));

@@ -43,7 +43,7 @@ pub mod rsa {
 }
 
 pub mod bls {
-    pub use ::crypto::bls::BlsError;
+    pub use ::crypto::bls::{BlsError, FastArithmetic};
     use types::{PublicKeyBytes, Root, SignatureBytes};
 
     use crate::keys::Key;
@@ -90,11 +90,8 @@ pub mod bls {
         key.0.sign(root)
     }
 
-    pub fn sign_many<'k>(
-        root: &HashedRoot,
-        keys: impl IntoIterator<Item = &'k SecretKey>,
-    ) -> Vec<SignatureBytes> {
-        keys.into_iter().map(|key| sign(key, root.0)).collect()
+    pub fn sign_many(_: FastArithmetic, root: Root, keys: &[&SecretKey]) -> Vec<SignatureBytes> {
+        keys.iter().map(|key| sign(key, root)).collect()
     }
 
     pub fn verify(key: &PublicKey, root: Root, signature: &Signature) -> bool {

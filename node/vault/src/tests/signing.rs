@@ -19,16 +19,17 @@ fn expected(number: u8, object: Root, kind: BeaconDomainType) -> Signed {
 }
 
 #[test]
-fn plain_blst_makes_the_same_signatures_without_our_arithmetic() {
-    let sign = |plain_blst| {
+fn shares_pass_through_our_arithmetic_only_by_choice_and_sign_the_same() {
+    let sign = |choose: &dyn Fn(crate::Vault) -> crate::Vault| {
         let folder = tempfile::tempdir().unwrap();
-        let vault = armed(folder.path(), 3).with_plain_blst(plain_blst);
+        let vault = choose(armed(folder.path(), 3));
         let mut signed = vault.sign_many(permits(&vault, &[1, 2, 3].map(|number| vote(number, 9, 11, 1))));
         signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[1, 2, 3].map(signer)));
         (signed.into_iter().map(Result::unwrap).collect::<Vec<_>>(), super::SHARED_BATCHES.take())
     };
-    let (signed, batches) = sign(false);
-    assert_eq!((batches, sign(true)), (2, (signed, 0)));
+    let fast = bls::FastArithmetic::self_test(&mut rand::rng()).unwrap();
+    let (signed, batches) = sign(&|vault| vault.with_fast_arithmetic(Some(fast)));
+    assert_eq!((batches, sign(&|by_default| by_default)), (2, (signed, 0)));
 }
 
 #[test]

@@ -1,9 +1,11 @@
 //! The part of a slot that no node can leave out: the signatures that the protocol asks for, made and verified as fast as this program can.
+//! That is with the faster arithmetic, whichever the measured nodes use.
 
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 use bench::load::Load;
+use crypto::bls::FastArithmetic;
 use crypto::rsa::OperatorPrivateKey;
 use types::SsvFork;
 
@@ -42,8 +44,9 @@ pub fn of_an_rsa_check() -> Result<Duration> {
 /// and verified. All committees sign the same two roots, so only their messages count for each of them.
 pub fn of_a_slot(attesters: u32, committees: u32, fork: SsvFork) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
+    let fast = FastArithmetic::self_test(&mut rand::rng())?;
     let signed = median(|| {
-        ensure!(!load.sign().is_empty(), "nothing was signed");
+        ensure!(!load.sign(fast).is_empty(), "nothing was signed");
         Ok(())
     })?;
     let recombined = median(|| load.reconstruct())?;

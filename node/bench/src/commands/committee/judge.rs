@@ -6,18 +6,23 @@ use bench::verdict::{Goal, Verdict};
 use super::Measured;
 
 /// Judges every measurement, given with its number of validators. Also returns the goals whose sizes did not run.
-pub(super) fn verdict(sizes: &[(usize, Measured)]) -> (Verdict, Vec<Goal>) {
+pub(super) fn verdict(sizes: &[(usize, Measured)], is_fast: bool) -> (Verdict, Vec<Goal>) {
+    let [processor_100, processor_1000, delay_1000] = if is_fast {
+        [goals::FAST_PROCESSOR_100, goals::FAST_PROCESSOR_1000, goals::FAST_VOTE_DELAY_1000]
+    } else {
+        [goals::PROCESSOR_100, goals::PROCESSOR_1000, goals::VOTE_DELAY_1000]
+    };
     let of = |wanted: usize, figure: fn(&Measured) -> f64| -> Vec<f64> {
         sizes.iter().filter(|(size, _)| *size == wanted).map(|(_, measured)| figure(measured)).collect()
     };
     let processor = |size| of(size, |it| it.processor.median);
     let growth = processor(3_000).into_iter().zip(processor(1_000)).map(|(large, small)| large / small);
     let figures = [
-        (goals::PROCESSOR_100, processor(100)),
-        (goals::PROCESSOR_1000, processor(1_000)),
+        (processor_100, processor(100)),
+        (processor_1000, processor(1_000)),
         (goals::MEMORY_1000, of(1_000, |it| it.memory.median)),
         (goals::SENT_1000, of(1_000, |it| it.sent.median)),
-        (goals::VOTE_DELAY_1000, of(1_000, |it| it.delay.median)),
+        (delay_1000, of(1_000, |it| it.delay.median)),
         (goals::PROCESSOR_GROWTH, growth.collect()),
     ];
     let not_judged = figures.iter().filter(|(_, runs)| runs.is_empty()).map(|(goal, _)| *goal).collect();
@@ -39,7 +44,7 @@ mod tests {
 
     /// The missed goals with their figures, and the number of goals that were not judged.
     fn missed(sizes: &[(usize, Measured)]) -> (Vec<String>, usize) {
-        let (verdict, not_judged) = verdict(sizes);
+        let (verdict, not_judged) = verdict(sizes, false);
         let line = verdict.to_string();
         let missed = line.split("; ").filter_map(|part| part.strip_prefix("MISSED: ")?.split(" (").next());
         (missed.map(str::to_owned).collect(), not_judged.len())
@@ -48,27 +53,30 @@ mod tests {
     #[test]
     fn figures_at_their_limits_pass() {
         let sizes = [
-            (100, measured([60.0, 999.0, 999.0, 999.0], 0)),
-            (1_000, measured([145.0, 80.0, 266.0, 60.0], 0)),
-            (3_000, measured([434.0, 999.0, 999.0, 999.0], 0)),
+            (100, measured([62.0, 999.0, 999.0, 999.0], 0)),
+            (1_000, measured([168.0, 80.0, 266.0, 83.0], 0)),
+            (3_000, measured([503.0, 999.0, 999.0, 999.0], 0)),
         ];
         assert_eq!(missed(&sizes), (vec![], 0));
+        let fast = verdict(&sizes, true).0.to_string();
+        let missed: Vec<_> = fast.split("; ").filter(|part| part.starts_with("MISSED")).collect();
+        assert!(missed.len() == 3 && missed.iter().all(|part| part.contains("fast arithmetic")), "{fast}");
     }
 
     #[test]
     fn each_figure_is_held_to_its_own_goal() {
         let sizes = [
-            (100, measured([61.0, 0.0, 0.0, 0.0], 0)),
-            (1_000, measured([146.0, 81.0, 267.0, 62.0], 0)),
-            (3_000, measured([438.0, 0.0, 0.0, 0.0], 2)),
+            (100, measured([63.0, 0.0, 0.0, 0.0], 0)),
+            (1_000, measured([169.0, 81.0, 267.0, 84.0], 0)),
+            (3_000, measured([507.0, 0.0, 0.0, 0.0], 2)),
         ];
         let expected = [
             "attestations missing: 2",
-            "processor time a slot, 100 validators: 61 ms",
-            "processor time a slot, 1,000 validators: 146 ms",
+            "processor time a slot, 100 validators: 63 ms",
+            "processor time a slot, 1,000 validators: 169 ms",
             "memory, 1,000 validators: 81 MiB",
             "sent a slot, 1,000 validators: 267 KiB",
-            "head event to attestations, 1,000 validators: 62 ms",
+            "head event to attestations, 1,000 validators: 84 ms",
             "processor time, 3,000 validators against 1,000: 3.00",
         ];
         assert_eq!(missed(&sizes).0, expected);

@@ -37,19 +37,26 @@ const SLOTS: u64 = 12;
 struct Options {
     sizes: Vec<usize>,
     slots: u64,
+    is_fast: bool,
 }
 
 impl Options {
     fn read(mut arguments: impl Iterator<Item = String>) -> Result<Self> {
-        let mut options = Self { sizes: SIZES.to_vec(), slots: SLOTS };
+        let mut options = Self { sizes: SIZES.to_vec(), slots: SLOTS, is_fast: false };
         while let Some(name) = arguments.next() {
+            if name == "--fast-arithmetic" {
+                options.is_fast = true;
+                continue;
+            }
             let value = arguments.next().with_context(|| format!("{name} needs a number"))?;
             match name.as_str() {
                 "--validators" => {
                     options.sizes = value.split(',').map(str::parse).collect::<Result<_, _>>()?;
                 }
                 "--slots" => options.slots = value.parse::<NonZeroU64>()?.get(),
-                _ => bail!("usage: scripts/bench committee [--validators 100,1000,3000] [--slots 12]"),
+                _ => bail!(
+                    "usage: scripts/bench committee [--validators 100,1000,3000] [--slots 12] [--fast-arithmetic]"
+                ),
             }
         }
         Ok(options)
@@ -76,7 +83,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let (mut ratios, mut sizes) = (Vec::new(), Vec::new());
     for size in options.sizes {
         let cluster = Cluster::new(size)?;
-        let measured = runtime.block_on(measure(cluster, options.slots))?;
+        let measured = runtime.block_on(measure(cluster, options.slots, options.is_fast))?;
         let votes = u32::try_from(size)? / u32::try_from(SLOTS_PER_EPOCH)?;
         let least = cryptography::of_a_slot(votes, 1, SsvFork::Alan)?.as_secs_f64() * 1e3;
         let show = |figure: Figure| format!("{figure:.0}");
@@ -97,7 +104,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "\nratio {} of a node's processor time to the signatures that nobody can leave out",
         ratios.join(", ")
     )?;
-    let (verdict, not_judged) = judge::verdict(&sizes);
+    let (verdict, not_judged) = judge::verdict(&sizes, options.is_fast);
     for goal in not_judged {
         writeln!(out, "not judged, since its size did not run: {}", goal.what)?;
     }
@@ -114,8 +121,8 @@ struct Measured {
     silent: usize,
 }
 
-async fn measure(cluster: Cluster, slots: u64) -> Result<Measured> {
-    let running = Running::start(cluster).await?;
+async fn measure(cluster: Cluster, slots: u64, is_fast: bool) -> Result<Measured> {
+    let running = Running::start_with(cluster, &format!("[safety]\nfast_arithmetic = {is_fast}\n")).await?;
     watch(&running.world, &running.nodes, running.first, slots).await
 }
 

@@ -36,6 +36,11 @@ pub struct Running {
 impl Running {
     /// Starts the world and the nodes, and waits until all are ready and connected.
     pub async fn start(cluster: Cluster) -> Result<Self> {
+        Self::start_with(cluster, "").await
+    }
+
+    /// As [`Self::start`], with further sections of the nodes' configuration.
+    pub async fn start_with(cluster: Cluster, settings: &str) -> Result<Self> {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir()?;
@@ -49,7 +54,7 @@ impl Running {
         let shape = Shape { first: 1, head: HISTORY, full: 0, grows: true };
         let execution = Arc::new(Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now));
         let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
-        let site = Site::new(folder.path(), url)?;
+        let site = Site { settings: settings.to_owned(), ..Site::new(folder.path(), url)? };
         site.write_network()?;
         let mut nodes: Vec<Node> = Vec::new();
         for (place, key) in cluster.operators.iter().enumerate() {
