@@ -1,5 +1,5 @@
 // What "everything" is. Scenarios and benchmarks are read from where they are defined, so that a new one is not forgotten.
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import path from "node:path";
 import { needsChartTools } from "../chart.d/needs.mjs";
 import { Layout, repository } from "../devnet.d/lib/layout.mjs";
@@ -60,6 +60,10 @@ function needsVectors() {
   if (!places.some((place) => existsSync(path.resolve(repository, place)))) throw new Error(`there are no reference vectors in ${places[0]}: scripts/vectors fetches them`);
 }
 
+function needsAvx2() {
+  if (!/\bavx2\b/.test(readFileSync("/proc/cpuinfo", "utf8"))) throw new Error("it takes a processor with AVX2");
+}
+
 /** The benchmarks that the head of `scripts/bench` lists. */
 export const benchmarks = () => [...new Set([...usageOf("bench").matchAll(/^ +scripts\/bench ([a-z][a-z0-9-]*)/gm)].map(([, name]) => name))];
 
@@ -104,7 +108,12 @@ export async function allSteps(dir) {
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
     { name: "defects", command: ["scripts/simulate", "--defects"] },
+    { name: "models", command: ["scripts/models"] },
+    { name: "mutants", command: ["scripts/mutants"] },
+    // It builds a release, and so also shows that the program compiles with a release's features alone.
+    { name: "constant-time", command: ["scripts/constant-time"], setup: ["scripts/setup", "--valgrind"], needs: needsAvx2 },
     ...benchmarks().map((name) => ({ name: `bench-${name}`, group: "bench", command: ["scripts/bench", name] })),
+    { name: "bench-committee-fast", group: "bench", command: ["scripts/bench", "committee", "--fast-arithmetic"] },
   ];
   return steps.map((step) => ({ ...step, env: FULL_COUNTS }));
 }

@@ -16,6 +16,8 @@ test("every benchmark that the program has is a step", () => {
   // `corpus` prepares for others and measures nothing.
   const expected = known.filter((name) => name !== "corpus").map((name) => `scripts/bench ${name}`);
   assert.ok(expected.includes("scripts/bench flood"));
+  // It has goals of its own.
+  expected.push("scripts/bench committee --fast-arithmetic");
   assert.deepEqual(commands.filter((command) => command.startsWith("scripts/bench")).sort(), expected.sort(), "the head of scripts/bench lists the benchmarks");
 });
 
@@ -31,7 +33,7 @@ test("the simulator runs as for its published results", () => {
 });
 
 test("what is too slow for CI runs here", () => {
-  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/simulate --defects", "scripts/properties"]) assert.ok(commands.includes(command), command);
+  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/simulate --defects", "scripts/properties", "scripts/models", "scripts/mutants", "scripts/constant-time"]) assert.ok(commands.includes(command), command);
 });
 
 test("no two steps have one name", () => {
