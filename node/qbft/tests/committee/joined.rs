@@ -1,8 +1,12 @@
 //! Operators whose own value is late take part, and propose when it is there.
 
-use types::{Round, SsvFork};
+use std::sync::Arc;
 
-use crate::world::{World, value_of};
+use qbft::{Controller, Input, Step};
+use types::{QbftMessageType, Round, SsvFork};
+
+use crate::messages::{self, ID, config, decided, proposal, said};
+use crate::world::{AnyValue, World, value_of};
 use crate::{HEIGHT, ids};
 
 /// 41 mod 4 = 1: the operator at this place leads the first round, the next one the second.
@@ -65,4 +69,42 @@ fn an_instance_begins_once() {
     world.start(HEIGHT, |_| true);
     settle(&mut world);
     assert_eq!(world.decided_by(|_| true), vec![value_of(FIRST); 4], "the second start is refused");
+}
+
+/// An operator that has begun without a value at the height whose first round operator 1 leads.
+fn joined(own: u64) -> Controller {
+    let mut controller = Controller::new((*config(own)).clone(), ID);
+    assert_eq!(
+        said(&controller.step(Input::Join { height: messages::HEIGHT, check: Arc::new(AnyValue) })),
+        []
+    );
+    controller
+}
+
+fn give(controller: &mut Controller, value: usize) -> Step {
+    controller.step(Input::Value { height: messages::HEIGHT, value: value_of(value) })
+}
+
+#[test]
+fn a_better_value_is_kept_for_later_rounds_and_is_no_second_proposal() {
+    let mut leader = joined(1);
+    let own_value = |leader: &Controller| leader.instances()[0].start_value().cloned();
+    assert_eq!(own_value(&leader), None);
+    assert_eq!(said(&give(&mut leader, 1)), [QbftMessageType::Proposal]);
+    assert_eq!(give(&mut leader, 2), Step::default());
+    assert_eq!(own_value(&leader), Some(value_of(2)));
+}
+
+#[test]
+fn a_late_value_is_proposed_only_by_the_leader_of_a_round_that_is_still_open() {
+    assert_eq!(give(&mut joined(2), 1), Step::default(), "not the leader");
+    for before in [
+        Input::Message(proposal(1, 1, &value_of(2), &[], &[])),
+        Input::Message(decided(&[2, 3, 4], &value_of(2))),
+        Input::Join { height: messages::HEIGHT.next(), check: Arc::new(AnyValue) },
+    ] {
+        let mut leader = joined(1);
+        assert_eq!(leader.step(before.clone()).refusal, None);
+        assert_eq!(give(&mut leader, 1), Step::default(), "{before:?}");
+    }
 }

@@ -7,10 +7,13 @@
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic is how a test fails, in its helpers too")]
 
 mod bounds;
+mod decided;
 mod joined;
+mod members;
 mod messages;
 mod one_bad;
 mod rules;
+mod votes;
 mod world;
 
 use proptest::prelude::*;

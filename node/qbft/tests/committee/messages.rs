@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use qbft::{
-    Committee, Config, Instance, InstanceInput, ProcessingMessage, RoundRobin, State, Step, Unsigned, Value,
+    Committee, Config, Effect, Instance, InstanceInput, ProcessingMessage, RoundRobin, State, Step, Unsigned,
+    Value,
 };
 use types::message::full_data_root;
 use types::{
-    ByteList, Decode, Encode, MessageId, OperatorId, QbftMessage, Round, SignedSsvMessage, Slot, Thresholds,
+    ByteList, Decode, Encode, MessageId, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage,
+    Slot, Thresholds,
 };
 
 use crate::world::{AnyValue, CUT_OFF, HashSigner, sign, value_of};
@@ -44,6 +46,20 @@ pub fn prepare(signer: u64, round: u64, value: &Value) -> ProcessingMessage {
 
 pub fn prepares(round: u64, value: &Value) -> Vec<ProcessingMessage> {
     [1, 2, 3].map(|signer| prepare(signer, round, value)).to_vec()
+}
+
+pub fn commit(signer: u64, round: u64, value: &Value) -> SignedSsvMessage {
+    sign(OperatorId(signer), instance(signer, round).create_commit(full_data_root(value)).unwrap())
+}
+
+/// The commits of round 1 in one message.
+pub fn decided(signers: &[u64], value: &Value) -> SignedSsvMessage {
+    let mut all = SignedSsvMessage { full_data: value.clone(), ..commit(signers[0], 1, value) };
+    for signer in &signers[1..] {
+        all.operator_ids.push(OperatorId(*signer)).unwrap();
+        all.signatures.push(commit(*signer, 1, value).signatures[0].clone()).unwrap();
+    }
+    all
 }
 
 /// A round change to `round` by a `signer` that prepared `value` in round `prepared`.
@@ -96,4 +112,14 @@ pub fn with_second_signer(mut signed: SignedSsvMessage) -> SignedSsvMessage {
 
 pub fn feed(instance: &mut Instance, signed: SignedSsvMessage) -> Step {
     instance.step(InstanceInput::Message(Arc::new(message(signed))))
+}
+
+/// What a step that was not refused sends.
+pub fn said(step: &Step) -> Vec<QbftMessageType> {
+    assert_eq!(step.refusal, None);
+    let kind = |effect: &Effect| match effect {
+        Effect::Broadcast(own) => Some(QbftMessage::from_ssz_bytes(&own.message.data).unwrap().msg_type),
+        Effect::ArmTimer { .. } | Effect::Decided(_) | Effect::PublishDecided(_) => None,
+    };
+    step.effects.iter().filter_map(kind).collect()
 }

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use qbft::{Effect, ProcessingMessage, Refusal, Step, Unsigned, Value};
+use qbft::{Effect, ProcessingMessage, Refusal, Step, Unsigned, Value, without_idle_data};
 use types::message::{MAX_FULL_DATA_LEN, full_data_root};
-use types::{ByteList, Encode, List, OperatorId, QbftMessageType, Round, SignedSsvMessage};
+use types::{ByteList, Encode, List, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
 
 use crate::messages::{
     altered, feed, instance, message, prepare, prepared_change, prepares, proposal, unprepared_change,
@@ -118,6 +118,33 @@ fn a_prepare_that_no_round_change_can_carry_is_refused() {
     assert_eq!(feed(&mut instance(4, 1), sign(OperatorId(1), change)).refusal, None);
 }
 
+#[test]
+fn a_prepare_of_exactly_the_largest_size_is_carried() {
+    let value = value_of(0);
+    let with_junk = |bytes| with_justifications(prepare(2, 1, &value).signed(), &[junk(bytes)]);
+    let room = QbftMessage::MAX_PREPARE_LEN - with_junk(0).ssz_bytes_len();
+    let mut own = instance(1, 1);
+    assert_eq!(feed(&mut own, proposal(1, 1, &value, &[], &[])).refusal, None);
+    assert_eq!(feed(&mut own, with_junk(room + 1)).refusal, Some(Refusal::TooLargeToCarry));
+    assert_eq!(feed(&mut own, with_junk(room)).refusal, None);
+}
+
+/// A proposal of the first round needs no justification, so nothing else would stop a second one.
+#[test]
+fn asking_for_the_first_round_does_not_make_its_leader_propose_again() {
+    assert_eq!(feed(&mut instance(1, 1), unprepared_change(3, 1)), Step::default());
+}
+
+/// Operator 3 leads rounds 3 and 7.
+#[test]
+fn asking_for_a_later_round_does_not_make_the_leader_forget_the_proposal_it_owes() {
+    let (new, old) = (value_of(1), value_of(2));
+    let honest = |signer| prepared_change(signer, 3, 2, &new);
+    let mut leader = instance(3, 3);
+    let changes = [prepared_change(2, 3, 1, &old), honest(1), honest(3), unprepared_change(2, 7), honest(4)];
+    assert_proposes(&changes.map(|change| feed(&mut leader, change)), 3, 3, &new);
+}
+
 /// Operators 1 and 4 prepared one value in round 2; operator 2 comes with another one, which had its quorum in round 1.
 #[test]
 fn an_older_prepared_value_does_not_silence_the_leader() {
@@ -169,8 +196,18 @@ fn full_data_that_mean_nothing_are_not_held() {
         assert_eq!(feed(&mut own, fat).refusal, None);
     }
     let changes = &own.state().round_changes;
-    assert_eq!(changes.len(), 11);
+    assert_eq!((changes.len(), changes.is_empty()), (11, false));
     assert!(changes.rounds().flat_map(|(_, all)| all).all(|change| change.full_data().is_empty()));
+}
+
+#[test]
+fn only_a_round_change_that_prepared_nothing_loses_its_full_data_while_it_waits() {
+    let value = value_of(1);
+    let idle = SignedSsvMessage { full_data: value.clone(), ..unprepared_change(3, 2) };
+    assert_eq!(without_idle_data(idle), unprepared_change(3, 2));
+    for needed in [prepared_change(3, 2, 1, &value), proposal(1, 1, &value, &[], &[])] {
+        assert_eq!(without_idle_data(needed.clone()), needed);
+    }
 }
 
 /// Everybody may send the same block again with each round change; it is held once.

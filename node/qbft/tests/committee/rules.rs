@@ -1,13 +1,15 @@
 //! Rules and their order that no published vector tells apart.
 
-use qbft::{Controller, Effect, Refusal, Step};
+use std::sync::Arc;
+
+use qbft::{Controller, Effect, Instance, Refusal, Step};
 use types::{ByteList, Encode, List, OperatorId, RefusalCode, Round, SignedSsvMessage};
 
 use crate::messages::{
     HEIGHT, ID, altered, config, feed, instance, prepare, prepared_change, prepares, proposal,
     unprepared_change, with_empty_signature, with_second_signer,
 };
-use crate::world::{sign, value_of};
+use crate::world::{AnyValue, sign, value_of};
 
 fn refusal(own: u64, signed: SignedSsvMessage) -> Refusal {
     let step = feed(&mut instance(own, 1), signed);
@@ -109,6 +111,16 @@ fn the_leader_proposes_once_in_a_round() {
         assert_eq!(feed(&mut proposed, change), Step::default());
     }
     assert!(matches!(sent[..], [Effect::Broadcast(_)]), "{sent:?}");
+}
+
+#[test]
+fn a_leader_that_is_restored_after_its_proposal_does_not_propose_again() {
+    let mut leader = instance(2, 2);
+    let sent = [1, 2, 3].map(|signer| feed(&mut leader, unprepared_change(signer, 2)).effects.len());
+    assert_eq!(sent, [0, 0, 1]);
+    let mut restored =
+        Instance::restore(config(2), leader.state().clone(), Some(value_of(1)), Arc::new(AnyValue));
+    assert_eq!(feed(&mut restored, unprepared_change(4, 2)), Step::default());
 }
 
 #[test]
