@@ -18,3 +18,4 @@ pub(crate) mod registrations;
 pub(crate) mod rewards;
 pub(crate) mod submissions;
 pub(crate) mod validators;
+pub(crate) mod witnesses;

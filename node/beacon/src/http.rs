@@ -12,6 +12,7 @@ pub(crate) mod error;
 pub(crate) mod event;
 pub(crate) mod json;
 pub(crate) mod quoted;
+pub(crate) mod slashing;
 pub(crate) mod sse;
 
 use crate::http::address::Address;

@@ -13,6 +13,7 @@
 //! * Submissions go to all nodes at once; the first that accepts everything wins, partial refusals are reported item by item
 //!   (`broadcast`), and a batch that is refused as a whole is offered in parts (`parts`).
 //! * Events of all nodes come through one bounded queue, each once, with the moment its first byte was read (`stream`, `sse`).
+//! * Slashings come from a stream of their own (`slashing_stream`) and from blocks; what they rest on is asked of every node (`witnesses`).
 //! * Of the blocks of all nodes in step the best by a deadline is taken (`offers`), and published through all (`blocks`); from Gloas on their payloads follow (`payloads`).
 //! * Attestation data is fetched once per slot, from every node that has the slot's block (`data`, `hold`, `gather`); the best answer within a deadline is taken, and
 //!   only if as many nodes as must agree on its checkpoints (`choice`).
@@ -43,6 +44,7 @@ pub use api::rewards::payment::{Builder, Payment};
 pub use api::rewards::{AttestationRewards, BlockHeader, RewardSource, VoteRewards};
 pub use api::submissions::{Attestations, CommitteeSubscription, SyncSubscription};
 pub use api::validators::{Balance, Validator, ValidatorStatus};
+pub use api::witnesses::SaidSlashed;
 pub use ask::broadcast::Submission;
 pub use ask::cache::DataAnswer;
 pub use http::address::different_nodes;
@@ -50,6 +52,7 @@ pub use http::call::{Budget, Budgets, Call};
 pub use http::clock_offset::{ClockOffset, unix_micros};
 pub use http::error::{BeaconError, CallError, ChainError, ItemFailure, NodeName, SettingsError};
 pub use http::event::{BeaconEvent, EventKind, Finalized, Head, NodeId, Reorg};
+pub use http::slashing::{SignedMessage, Slashable, Slashing};
 pub use node::agreement::Expectations;
 pub use node::forks::{ForkNotice, ForkProblem, LAST_KNOWN_FORK};
 pub use node::relay::RelayState;
@@ -57,5 +60,6 @@ pub use node::requests::RequestKind;
 pub use node::score::Score;
 pub use node::set::{NodeSet, ReplaceError};
 pub use node::settings::{MAX_NODES, Settings};
+pub use node::slashing_stream::{HeardSlashing, Slashings};
 pub use node::status::{NodeStatus, Status};
 pub use nodes::{BeaconNodes, ConnectError};

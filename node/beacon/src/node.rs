@@ -14,6 +14,7 @@ pub(crate) mod score;
 pub(crate) mod set;
 pub(crate) mod settings;
 pub(crate) mod sightings;
+pub(crate) mod slashing_stream;
 pub(crate) mod state;
 pub(crate) mod status;
 pub(crate) mod stream;

@@ -19,8 +19,9 @@ use crate::node::optimism::Named;
 use crate::node::requests::RequestKind;
 use crate::node::set::{NodeSet, ReplaceError};
 use crate::node::settings::{Settings, build_nodes};
+use crate::node::slashing_stream::{self, Slashings};
 use crate::node::status::{NodeStatus, Status};
-use crate::node::stream::{Sink, follow};
+use crate::node::stream::{Sink, follow, follow_each};
 use crate::node::supervise::{Query, Supervision};
 use crate::node::timekeeper;
 use crate::node::verdicts::Validity;
@@ -139,6 +140,22 @@ impl BeaconNodes {
         let (sink, events) = Sink::new(Arc::clone(&self.inner.events_dropped));
         tokio::spawn(follow(self.inner.set.subscribe(), Arc::clone(self.supervision()), sink));
         events
+    }
+
+    /// Hears slashings: the events of every node, on streams that close when the result is dropped, and those in every block that
+    /// [`Self::block_votes`] reads for anybody. One slashing may come many times, and none is verified.
+    #[must_use]
+    pub fn slashings(&self) -> Slashings {
+        let (sets, supervision) = (self.inner.set.subscribe(), Arc::clone(self.supervision()));
+        let ((out, of_events), of_blocks) = (mpsc::channel(1), supervision.block_slashings.subscribe());
+        tokio::spawn(async move {
+            let stream = |node: Arc<Node>| {
+                let (supervision, out) = (Arc::clone(&supervision), out.clone());
+                async move { slashing_stream::keep_open(&node, &supervision, &out).await }
+            };
+            follow_each(sets, out.closed(), stream).await;
+        });
+        Slashings { of_events, of_blocks }
     }
 
     /// The condition of every node, for readiness, status pages and metrics.

@@ -9,12 +9,14 @@ use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
+use crate::http::slashing::{SignedMessage, Slashable, Slashing, of_attestations};
 use crate::http::{Encoding, Reply, Request};
 use crate::node::heads;
 use crate::nodes::BeaconNodes;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::fmt;
+use std::sync::Arc;
 use types::beacon::block::body::BlockBody;
 use types::beacon::block::contents::BeaconBlock;
 use types::beacon::block::operations::{SignedVoluntaryExit, SyncAggregate};
@@ -78,7 +80,7 @@ pub struct BlockVotes {
 }
 
 impl BeaconNodes {
-    /// The votes in one block.
+    /// The votes in one block. Its slashings go to whoever listens to [`Self::slashings`].
     ///
     /// # Errors
     /// See [`BeaconError`]; [`BeaconError::is_not_found`] for an empty slot or an unknown root.
@@ -88,7 +90,7 @@ impl BeaconNodes {
         let form = if self.is_of_gloas(id).await? { "v2/beacon/blocks" } else { "v1/beacon/blinded_blocks" };
         let request = Request::get(format!("/eth/{form}/{id}")).prefer_ssz();
         let read = |reply: &Reply| {
-            let votes = match preset {
+            let (votes, slashings) = match preset {
                 PresetName::Mainnet => read_block::<Mainnet>(reply, ByPreset::Mainnet)?,
                 PresetName::Minimal => read_block::<Minimal>(reply, ByPreset::Minimal)?,
             };
@@ -96,9 +98,17 @@ impl BeaconNodes {
                 BlockId::Root(root) => votes.root == root,
                 BlockId::Slot(slot) => votes.slot == slot,
             };
-            if found { Ok(votes) } else { Err(CallError::Malformed(format!("a block other than {id}"))) }
+            if found {
+                Ok((votes, slashings))
+            } else {
+                Err(CallError::Malformed(format!("a block other than {id}")))
+            }
         };
-        self.read(call, request, read).await
+        let (votes, slashings) = self.read(call, request, read).await?;
+        for slashing in slashings {
+            let _nobody_listens = self.supervision().block_slashings.send(Arc::new(slashing));
+        }
+        Ok(votes)
     }
 
     /// Whether a block is of Gloas. Before that fork has a date no block is; the slot of one that was not heard of is asked for.
@@ -166,7 +176,7 @@ struct BlockJson<'a> {
 fn read_block<P: Preset>(
     reply: &Reply,
     layout: fn(AttestationElectra<P>) -> AnyAttestation,
-) -> Result<BlockVotes, CallError> {
+) -> Result<(BlockVotes, Vec<Slashing>), CallError> {
     let block = match reply.encoding {
         Encoding::Ssz => {
             let fork = reply.version.ok_or_else(|| CallError::missing_header("Eth-Consensus-Version"))?;
@@ -180,8 +190,37 @@ fn read_block<P: Preset>(
                 .map_err(CallError::malformed)?
         }
     };
+    Ok((votes_of(&block, layout)?, slashings_of(&block)))
+}
+
+fn slashings_of<P: Preset>(block: &SignedProposal<P>) -> Vec<Slashing> {
+    macro_rules! of {
+        ($block:expr) => {{
+            let body = &$block.message.body;
+            let of_blocks = body.proposer_slashings.iter().filter_map(Slashing::of_blocks);
+            of_blocks
+                .chain(body.attester_slashings.iter().filter_map(|pair| of_attestations!(pair)))
+                .collect()
+        }};
+    }
+    match block {
+        SignedProposal::BlindedCapella(block) => of!(block),
+        SignedProposal::BlindedDeneb(block) => of!(block),
+        SignedProposal::BlindedElectra(block) | SignedProposal::BlindedFulu(block) => of!(block),
+        SignedProposal::Gloas(block) => of!(block),
+        SignedProposal::Capella(_)
+        | SignedProposal::Deneb(_)
+        | SignedProposal::Electra(_)
+        | SignedProposal::Fulu(_) => Vec::new(),
+    }
+}
+
+fn votes_of<P: Preset>(
+    block: &SignedProposal<P>,
+    layout: fn(AttestationElectra<P>) -> AnyAttestation,
+) -> Result<BlockVotes, CallError> {
     let fork = block.fork();
-    match &block {
+    match block {
         SignedProposal::BlindedCapella(block) => {
             let body = &block.message.body;
             Ok(votes(

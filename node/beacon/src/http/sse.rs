@@ -2,9 +2,9 @@
 //!
 //! The parser takes chunks as they come off the socket, each with the moment it was read, and gives whole frames back, each
 //! with the moment of its own first byte: a duty's latency is counted from there, not from the end of the frame. Only `event`
-//! and `data` fields matter to the Beacon API; the others are skipped. A frame longer than [`MAX_FRAME`] ends the stream.
+//! and `data` fields matter to the Beacon API; the others are skipped. A frame longer than the parser's bound ends the stream.
 
-/// The longest frame that is read, in bytes. A head event has about 500.
+/// The longest frame that is read by default, in bytes. A head event has about 500.
 pub const MAX_FRAME: usize = 64 * 1024;
 
 /// One event as it was sent.
@@ -21,14 +21,15 @@ pub struct Frame {
 /// The stream cannot be read further.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SseError {
-    /// A frame over the bound.
-    #[error("an event is longer than {MAX_FRAME} bytes")]
-    FrameTooLong,
+    /// A frame over this bound.
+    #[error("an event is longer than {0} bytes")]
+    FrameTooLong(usize),
 }
 
 /// The state between two chunks.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Parser {
+    max_frame: usize,
     line: Vec<u8>,
     event: String,
     data: String,
@@ -36,7 +37,20 @@ pub struct Parser {
     after_carriage_return: bool,
 }
 
+impl Default for Parser {
+    fn default() -> Self {
+        Self::bounded(MAX_FRAME)
+    }
+}
+
 impl Parser {
+    /// For frames of at most so many bytes.
+    #[must_use]
+    pub fn bounded(max_frame: usize) -> Self {
+        let (line, event, data) = (Vec::new(), String::new(), String::new());
+        Self { max_frame, line, event, data, started: None, after_carriage_return: false }
+    }
+
     /// Reads a chunk that came off the socket at `read_at` (microseconds since the Unix epoch); whole frames are appended to
     /// `out`.
     ///
@@ -56,8 +70,8 @@ impl Parser {
                     self.line.push(other);
                 }
             }
-            if self.line.len().saturating_add(self.data.len()) > MAX_FRAME {
-                return Err(SseError::FrameTooLong);
+            if self.line.len().saturating_add(self.data.len()) > self.max_frame {
+                return Err(SseError::FrameTooLong(self.max_frame));
             }
         }
         Ok(())
@@ -157,7 +171,7 @@ mod tests {
         let mut parser = Parser::default();
         let mut out = Vec::new();
         let endless = vec![b'x'; MAX_FRAME + 1];
-        assert_eq!(parser.push(&endless, 0, &mut out), Err(SseError::FrameTooLong));
+        assert_eq!(parser.push(&endless, 0, &mut out), Err(SseError::FrameTooLong(MAX_FRAME)));
         assert!(out.is_empty());
     }
 
@@ -166,6 +180,6 @@ mod tests {
         let mut parser = Parser::default();
         let mut out = Vec::new();
         let line = b"data: xxxxxxxxxxxxxxxx\n".repeat(MAX_FRAME / 8);
-        assert_eq!(parser.push(&line, 0, &mut out), Err(SseError::FrameTooLong));
+        assert_eq!(parser.push(&line, 0, &mut out), Err(SseError::FrameTooLong(MAX_FRAME)));
     }
 }

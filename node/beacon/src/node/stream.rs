@@ -101,10 +101,19 @@ impl Sink {
 }
 
 /// Follows the configured nodes until nobody listens any more.
-pub(crate) async fn follow(
+pub(crate) async fn follow(sets: watch::Receiver<NodeSet>, supervision: Arc<Supervision>, sink: Arc<Sink>) {
+    let stream = |node: Arc<Node>| {
+        let (supervision, sink) = (Arc::clone(&supervision), Arc::clone(&sink));
+        async move { keep_open(&node, &supervision, &sink).await }
+    };
+    follow_each(sets, sink.out.closed(), stream).await;
+}
+
+/// Runs a stream for each configured node, and for those that replace them, until `closed`.
+pub(crate) async fn follow_each<F: Future<Output = ()> + Send + 'static>(
     mut sets: watch::Receiver<NodeSet>,
-    supervision: Arc<Supervision>,
-    sink: Arc<Sink>,
+    closed: impl Future<Output = ()>,
+    stream: impl Fn(Arc<Node>) -> F,
 ) {
     let follow_all = async {
         let mut streams = JoinSet::new();
@@ -112,9 +121,7 @@ pub(crate) async fn follow(
             let replaced = std::mem::take(&mut streams);
             let nodes = Arc::clone(&sets.borrow_and_update().nodes);
             for node in nodes.iter() {
-                let (node, supervision, sink) =
-                    (Arc::clone(node), Arc::clone(&supervision), Arc::clone(&sink));
-                streams.spawn(async move { keep_open(&node, &supervision, &sink).await });
+                streams.spawn(stream(Arc::clone(node)));
             }
             if !replaced.is_empty() {
                 sleep(OVERLAP).await;
@@ -126,7 +133,7 @@ pub(crate) async fn follow(
         }
     };
     tokio::select! {
-        () = sink.out.closed() => {}
+        () = closed => {}
         () = follow_all => {}
     }
 }

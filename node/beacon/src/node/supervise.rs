@@ -12,6 +12,7 @@
 
 use crate::http::call::{Budgets, Call};
 use crate::http::error::CallError;
+use crate::http::slashing::Slashing;
 use crate::http::{Reply, Request};
 use crate::node::Node;
 use crate::node::agreement::{Agreement, Expectations};
@@ -21,11 +22,12 @@ use crate::node::heads::Heads;
 use crate::node::health::{Identity, SyncState};
 use crate::node::informed::Preparations;
 use crate::node::settings::Settings;
+use crate::node::slashing_stream::BLOCK_SLASHINGS;
 use crate::node::state;
 use crate::node::verdicts::Verdicts;
 use common::Backoff;
 use std::sync::{Arc, Mutex};
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep};
 use types::Epoch;
 
@@ -42,6 +44,8 @@ pub(crate) struct Supervision {
     pub preparations: Mutex<Preparations>,
     /// Counts the nodes that may not know what all are to know: they came back, or did not take it.
     pub uninformed: watch::Sender<u64>,
+    /// The slashings in the blocks that are read.
+    pub block_slashings: broadcast::Sender<Arc<Slashing>>,
 }
 
 impl Supervision {
@@ -55,6 +59,7 @@ impl Supervision {
             spare_connections: settings.spare_connections,
             preparations: Mutex::default(),
             uninformed: watch::Sender::new(0),
+            block_slashings: broadcast::Sender::new(BLOCK_SLASHINGS),
         })
     }
 

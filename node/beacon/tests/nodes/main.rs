@@ -22,6 +22,7 @@ mod refusals;
 mod registrations;
 mod relays;
 mod rewards;
+mod slashings;
 mod submit;
 mod support;
 mod thin_chain;

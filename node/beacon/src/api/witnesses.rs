@@ -1,0 +1,114 @@
+//! Questions about slashings that no single beacon node is believed in: every node is asked, and equal answers are counted.
+
+use crate::http::call::Call;
+use crate::http::error::CallError;
+use crate::http::quoted::Quoted;
+use crate::node::Node;
+use crate::node::lookup::KEYS_PER_POST;
+use crate::nodes::BeaconNodes;
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+use types::{Epoch, PresetName, PublicKeyBytes, ValidatorIndex};
+
+/// A failure of this call is not held against a node.
+const CALL: Call = Call::Stakes;
+
+/// What some nodes say of a validator: it is slashed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SaidSlashed {
+    /// Its key.
+    pub public_key: PublicKeyBytes,
+    /// The epoch of the slashing, as its withdrawal tells. Behind a very long exit queue this is too late, never too early.
+    pub epoch: Epoch,
+    /// How many nodes say just that.
+    pub witnesses: usize,
+}
+
+impl BeaconNodes {
+    /// How many nodes make an agreement: two, or `beacon.agreement` if that is more; one where only one is configured.
+    #[must_use]
+    pub fn witnesses_needed(&self) -> usize {
+        self.agreement().max(2).min(self.all().len())
+    }
+
+    /// The keys of those of these validators that exist, as soon as [`Self::witnesses_needed`] nodes have given the same; `None` if they never do.
+    pub async fn agreed_keys(
+        &self,
+        indices: &BTreeSet<ValidatorIndex>,
+    ) -> Option<BTreeMap<ValidatorIndex, PublicKeyBytes>> {
+        let (ids, needed) =
+            (Vec::from_iter(indices.iter().map(|index| index.get())), self.witnesses_needed());
+        let nodes = self.usable(CALL).ok().filter(|nodes| nodes.len() >= needed)?;
+        let mut asking = FuturesUnordered::new();
+        for node in &nodes {
+            asking.push(self.records(node, &ids));
+        }
+        let mut answers = Vec::new();
+        while let Some(answer) = asking.next().await {
+            let Ok(records) = answer else { continue };
+            let keys = records.iter().map(|one| (ValidatorIndex(one.index.0), one.validator.pubkey));
+            let keys: BTreeMap<_, _> = keys.filter(|(index, _)| indices.contains(index)).collect();
+            if answers.iter().filter(|earlier| **earlier == keys).count() + 1 >= needed {
+                return Some(keys);
+            }
+            answers.push(keys);
+        }
+        None
+    }
+
+    /// Which of these validators the nodes that answer within `patience` call slashed. One of whose epoch they differ is in it twice.
+    pub async fn said_slashed(&self, keys: &[PublicKeyBytes], patience: Duration) -> Vec<SaidSlashed> {
+        let (Ok(nodes), Ok(preset)) = (self.usable(CALL), self.preset(CALL)) else { return Vec::new() };
+        // `EPOCHS_PER_SLASHINGS_VECTOR`: so long after a slashing the stake stays locked.
+        let locked = match preset {
+            PresetName::Mainnet => 8_192,
+            PresetName::Minimal => 64,
+        };
+        let (mut asking, end) = (FuturesUnordered::new(), Instant::now() + patience);
+        for node in &nodes {
+            asking.push(self.records(node, keys));
+        }
+        let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+        while let Ok(Some(answer)) = timeout_at(end, asking.next()).await {
+            let slashed = answer.into_iter().flatten().map(|one| one.validator).filter(|one| one.slashed);
+            // A node that names a validator twice is one witness still.
+            let said: BTreeMap<_, _> = slashed
+                .map(|one| (one.pubkey, Epoch(one.withdrawable_epoch.0.saturating_sub(locked))))
+                .collect();
+            for key in keys {
+                if let Some(epoch) = said.get(key) {
+                    *counts.entry((*key, *epoch)).or_default() += 1;
+                }
+            }
+        }
+        let said = |((public_key, epoch), witnesses)| SaidSlashed { public_key, epoch, witnesses };
+        counts.into_iter().map(said).collect()
+    }
+
+    async fn records(&self, node: &Node, ids: &[impl ToString + Sync]) -> Result<Vec<RecordJson>, CallError> {
+        let mut found = Vec::new();
+        for batch in ids.chunks(KEYS_PER_POST) {
+            let deadline = Instant::now() + self.budget(CALL).total;
+            let records: Vec<RecordJson> = self.look_up(node, CALL, batch, deadline).await?;
+            found.extend(records.into_iter().take(batch.len()));
+        }
+        Ok(found)
+    }
+}
+
+#[derive(Deserialize)]
+struct RecordJson {
+    index: Quoted,
+    validator: ValidatorJson,
+}
+
+#[derive(Deserialize)]
+struct ValidatorJson {
+    pubkey: PublicKeyBytes,
+    slashed: bool,
+    withdrawable_epoch: Quoted,
+}
