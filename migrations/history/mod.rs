@@ -19,7 +19,7 @@ pub enum HistoryTable {
     /// The chain these signatures belong to. Beside the row of schema 1 there may be `clock`, how it counts its slots: genesis time in Unix seconds,
     /// milliseconds of a slot, slots of an epoch, each u64. An empty row `restored` stands from a restore until the node knows that it runs alone.
     /// There may be `last_slot`, the last slot in which the node may have sent a message, u64.
-    /// In a standby group there is `group` (schema 3).
+    /// In a standby group there is `group` (schema 3). Each slashing brake is a row `brake/`, owner 20, validator key 48: released u8 (0 or 1).
     Binding,
     /// Highest source, target and block slot of each share.
     Marks,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
+use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
 use crate::history::{self, ChainClock, MarksRow, Tables, read_slot};
@@ -23,6 +24,8 @@ pub struct HistoryBackup {
     shares: Vec<Share>,
     started: Vec<(Vec<u8>, u64)>,
     exits: Vec<(Vec<u8>, u64)>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    brakes: Vec<Brake>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,6 +62,7 @@ impl HistoryBackup {
             shares: history::shares(db)?.into_iter().map(share).collect(),
             started: slots(db, HistoryTable::Started)?,
             exits: slots(db, HistoryTable::Exits)?,
+            brakes: brake::stored(db)?,
         })
     }
 
@@ -115,6 +119,7 @@ impl HistoryBackup {
                     tables.raise_slot(table, key, Slot(*slot))?;
                 }
             }
+            self.brakes.iter().try_for_each(|brake| tables.raise_brake(brake).map(drop))?;
             Ok(tables.0.put(HistoryTable::Binding, RESTORED, &[])?)
         })
     }

@@ -4,6 +4,7 @@ use store::{HistoryDb, HistoryTable};
 use types::{PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
+use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
 use crate::history::{self, MarksRow, Tables, read_triple, started_slot};
@@ -14,7 +15,7 @@ const MEMBERSHIP: &[u8] = b"group";
 const MARKS: u8 = b'm';
 const STARTED: u8 = b's';
 
-/// A row that the machines of a group share: the marks of a share, or the last slot of a consensus.
+/// A row that the machines of a group share: the marks of a share, the last slot of a consensus, or a slashing brake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRow {
     /// The table and the key in it.
@@ -135,6 +136,9 @@ impl Tables<'_, '_> {
                 let shared = started_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
                 self.raise_slot(HistoryTable::Started, key, shared)?;
             }
+            Some((&brake::SHARED, name)) => {
+                self.raise_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+            }
             // A later version may protect something with it.
             Some(_) | None => return Err(HistoryError::SharedLayout),
         }
@@ -160,6 +164,7 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     db.visit(HistoryTable::Started, &[], |key, value| {
         started_slot(value).map(|slot| rows.push(SharedRow::started(key, slot)))
     })?;
+    rows.extend(brake::stored(db)?.iter().map(Brake::shared));
     Ok(rows)
 }
 

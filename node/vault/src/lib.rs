@@ -36,6 +36,7 @@
 
 mod arming;
 mod backup;
+mod brake;
 mod error;
 mod exits;
 #[cfg(feature = "faulty-disk")]
@@ -59,6 +60,7 @@ mod vault;
 
 pub use arming::Arming;
 pub use backup::HistoryBackup;
+pub use brake::Brake;
 pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};

@@ -75,7 +75,15 @@ impl ServedVault {
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
         Ok(Session {
-            vault: Vault { history, keys, chain, fence: None, remote: None, fast: self.fast },
+            vault: Vault {
+                history,
+                keys,
+                brakes: Default::default(),
+                chain,
+                fence: None,
+                remote: None,
+                fast: self.fast,
+            },
             loads: Arc::clone(&self.loads),
         })
     }

@@ -10,6 +10,7 @@ use store::{FileId, Generation, HistoryDb, HistoryTable};
 use types::rules::ChainRules;
 use types::{CommitteeId, PublicKeyBytes, Root, RunnerRole, Slot};
 
+use crate::brake::Brakes;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
@@ -51,6 +52,7 @@ pub struct HistoryMark {
 pub struct Vault {
     pub(crate) history: Arc<HistoryDb>,
     pub(crate) keys: Arc<KeyRing>,
+    pub(crate) brakes: Brakes,
     pub(crate) chain: Arc<ChainRules>,
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
@@ -84,7 +86,15 @@ impl Vault {
             }
             tables.set_clock(ChainClock::of(&chain))
         })?;
-        Ok(Self { history: Arc::new(history), keys: Arc::default(), chain, fence, remote: None, fast: None })
+        Ok(Self {
+            brakes: Brakes::of(&history)?,
+            history: Arc::new(history),
+            keys: Arc::default(),
+            chain,
+            fence,
+            remote: None,
+            fast: None,
+        })
     }
 
     /// With `Some`, shares that sign one root together pass through our faster, unaudited arithmetic. Otherwise `blst` makes every signature.

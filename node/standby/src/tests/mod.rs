@@ -1,5 +1,6 @@
 //! Real vaults over a real etcd.
 
+mod brake;
 mod election;
 mod fencing;
 mod founding;

@@ -1,5 +1,6 @@
 mod arming;
 mod backup;
+mod brake;
 mod consensus;
 mod exits;
 mod gloas;

@@ -1,0 +1,18 @@
+use types::Address;
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_successor_has_the_slashing_brake_and_its_release_before_it_signs() {
+    let server = Server::start().await;
+    let (old, new) = (server.node(founder(&server).await), server.node(folder()));
+    let owner = Address::repeat_byte(1);
+    assert!(old.take_over(&server).await.unwrap());
+    old.vault.engage_brake(owner, PublicKeyBytes([1; 48]));
+    block_in_place(|| old.vault.save_brakes()).unwrap();
+    assert!(new.take_over(&server).await.unwrap() && new.vault.is_braked(owner));
+
+    assert!(block_in_place(|| old.vault.release_brakes(owner)).is_err() && old.vault.is_braked(owner));
+    block_in_place(|| new.vault.release_brakes(owner)).unwrap();
+    assert!(old.take_over(&server).await.unwrap() && !old.vault.is_braked(owner));
+}

@@ -1,0 +1,94 @@
+//! The slashing brake through restarts, backups and standby groups.
+
+use std::sync::Mutex;
+
+use types::Address;
+
+use super::*;
+use crate::group::{self, Fence, Position, SharedRow};
+use crate::{HistoryBackup, HistoryError};
+
+const OWNER: Address = Address::repeat_byte(2);
+const SLASHED: PublicKeyBytes = PublicKeyBytes([9; 48]);
+const START: Position = Position { group: 1, term: 1, sequence: 1 };
+
+fn braked(folder: &Path) -> Vault {
+    let vault = open(folder);
+    assert!(vault.engage_brake(OWNER, SLASHED));
+    vault.save_brakes().unwrap();
+    vault
+}
+
+#[test]
+fn a_brake_holds_one_owner_through_restarts_until_it_is_released_for_good() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(braked(folder.path()));
+    let vault = open(folder.path());
+    assert_eq!([1, 2, 3].map(|owner| vault.is_braked(Address::repeat_byte(owner))), [false, true, false]);
+    assert_eq!(vault.release_brakes(Address::repeat_byte(3)).unwrap(), []);
+    assert_eq!(vault.release_brakes(OWNER).unwrap(), [SLASHED]);
+    assert!(!vault.is_braked(OWNER));
+    drop(vault);
+
+    let vault = open(folder.path());
+    assert!(!vault.engage_brake(OWNER, SLASHED) && !vault.is_braked(OWNER));
+    assert!(
+        vault.engage_brake(OWNER, PublicKeyBytes([0xff; 48])) && vault.is_braked(OWNER),
+        "the next slashing"
+    );
+}
+
+#[test]
+fn a_backup_carries_a_brake_and_undoes_no_release() {
+    let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let vault = braked(first.path());
+    let text = serde_json::to_string(&HistoryBackup::of(vault.history()).unwrap()).unwrap();
+    let backup: HistoryBackup = serde_json::from_str(&text).unwrap();
+    backup.restore(&HistoryDb::open(second.path()).unwrap()).unwrap();
+    assert!(open(second.path()).is_braked(OWNER));
+
+    vault.release_brakes(OWNER).unwrap();
+    backup.restore(vault.history()).unwrap();
+    drop(vault);
+    assert!(!open(first.path()).is_braked(OWNER));
+}
+
+/// The shared rows; none while this machine does not hold the lease.
+#[derive(Default)]
+struct Shared(Mutex<Option<Vec<SharedRow>>>);
+
+impl Fence for Shared {
+    fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position> {
+        self.0.lock().unwrap().as_mut()?.extend(rows);
+        Some(position)
+    }
+}
+
+#[test]
+fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
+    let [first, second, third] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let root = Root::repeat_byte(7);
+    let member = |folder: &Path, shared: &Arc<Shared>| {
+        let db = HistoryDb::open(folder).unwrap();
+        group::merge(&db, root, START, &[]).unwrap();
+        Vault::open_fenced(db, chain(7), Some(Arc::clone(shared) as _)).unwrap()
+    };
+    let shared = Arc::new(Shared::default());
+    let (active, spare) = (member(first.path(), &shared), member(second.path(), &Arc::default()));
+    let follow = || {
+        group::merge(spare.history(), root, START, shared.0.lock().unwrap().as_ref().unwrap()).unwrap();
+        spare.load_brakes().unwrap();
+        spare.is_braked(OWNER)
+    };
+    active.engage_brake(OWNER, SLASHED);
+    assert!(matches!(active.save_brakes(), Err(HistoryError::Fenced)) && active.is_braked(OWNER));
+    *shared.0.lock().unwrap() = Some(Vec::new());
+    active.save_brakes().unwrap();
+    assert!(follow());
+    assert!(matches!(spare.release_brakes(OWNER), Err(HistoryError::Fenced)) && spare.is_braked(OWNER));
+    let founded = group::rows(braked(third.path()).history()).unwrap();
+    assert_eq!(Some(founded), *shared.0.lock().unwrap(), "a new group begins with the brakes of its founder");
+
+    active.release_brakes(OWNER).unwrap();
+    assert!(!follow());
+}
