@@ -18,6 +18,9 @@ pub enum Withheld {
     /// The own beacon nodes know the head only as optimistic: no execution client has verified it.
     #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
+    /// A validator of its owner was slashed, and nobody has released the brake.
+    #[error("the slashing brake is engaged for this validator's owner")]
+    SlashingBrake,
 }
 
 impl Withheld {
@@ -27,6 +30,7 @@ impl Withheld {
         match self {
             Self::Refused => FailureReason::SigningRefused,
             Self::HeadUnverified => FailureReason::HeadUnverified,
+            Self::SlashingBrake => FailureReason::SlashingBrake,
             Self::Doppelganger => FailureReason::Doppelganger,
             Self::RegistryTooOld => FailureReason::RegistryTooOld,
         }
@@ -37,6 +41,7 @@ impl Withheld {
     pub const fn warning(self) -> Option<Warning> {
         match self {
             Self::Refused | Self::HeadUnverified => None,
+            Self::SlashingBrake => Some(Warning::Braked),
             Self::Doppelganger => Some(Warning::UnderObservation),
             Self::RegistryTooOld => Some(Warning::RegistryLag),
         }

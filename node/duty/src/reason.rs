@@ -107,6 +107,8 @@ pub enum FailureReason {
     RegistryTooOld,
     /// The own beacon nodes know the head only as optimistic, so the own signature was withheld.
     HeadUnverified,
+    /// A validator of its owner was slashed, so the own signature was withheld.
+    SlashingBrake,
     /// Fewer partial signatures than a quorum arrived.
     PartialSignaturesMissing,
     /// A quorum of partial signatures arrived, but too many of them are bad.
@@ -119,7 +121,7 @@ pub enum FailureReason {
 
 impl FailureReason {
     /// Every reason, for tables and tests.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 23] = [
         Self::NeverStarted,
         Self::NodeStopped,
         Self::CommitteeLeft,
@@ -138,6 +140,7 @@ impl FailureReason {
         Self::Doppelganger,
         Self::RegistryTooOld,
         Self::HeadUnverified,
+        Self::SlashingBrake,
         Self::PartialSignaturesMissing,
         Self::PartialSignaturesInvalid,
         Self::SubmissionRefused,
@@ -160,9 +163,11 @@ impl FailureReason {
             | Self::NotDecided
             | Self::DecidedValueRefused
             | Self::NotInDecidedValue => DutyPhase::Consensus,
-            Self::SigningRefused | Self::Doppelganger | Self::RegistryTooOld | Self::HeadUnverified => {
-                DutyPhase::Vault
-            }
+            Self::SigningRefused
+            | Self::Doppelganger
+            | Self::RegistryTooOld
+            | Self::HeadUnverified
+            | Self::SlashingBrake => DutyPhase::Vault,
             Self::PartialSignaturesMissing | Self::PartialSignaturesInvalid => DutyPhase::PostConsensus,
             Self::SubmissionRefused | Self::SubmissionUnanswered => DutyPhase::Submission,
         }
@@ -197,6 +202,7 @@ impl FailureReason {
             Self::Doppelganger => "doppelganger",
             Self::RegistryTooOld => "registry_too_old",
             Self::HeadUnverified => "head_unverified",
+            Self::SlashingBrake => "slashing_brake",
             Self::PartialSignaturesMissing => "partial_signatures_missing",
             Self::PartialSignaturesInvalid => "partial_signatures_invalid",
             Self::SubmissionRefused => "submission_refused",
@@ -256,6 +262,9 @@ impl FailureReason {
             Self::HeadUnverified => {
                 "The committee decided on a block that none of this node's execution clients has verified, so this node did not sign."
             }
+            Self::SlashingBrake => {
+                "A validator of the same owner was slashed, so this node did not sign (safety.slashing_brake)."
+            }
             Self::PartialSignaturesMissing => {
                 "The committee decided, but too few operators sent their partial signature afterwards."
             }
@@ -299,6 +308,9 @@ impl FailureReason {
             }
             Self::HeadUnverified => {
                 "Your beacon node is optimistic: wait until its execution client has synced. If that client is healthy, the block is invalid: contact the round leader."
+            }
+            Self::SlashingBrake => {
+                "Have the owner find and stop whatever else signs with its keys. Then run `capstan release-brake OWNER`; `capstan status` names the owner."
             }
             Self::PreSignaturesInvalid | Self::PartialSignaturesInvalid => {
                 "Contact the listed operators: their share or their software is faulty. If this node is listed, check that it uses the operator key that it was registered with."

@@ -25,6 +25,8 @@ pub enum Warning {
     UnderObservation,
     /// This node withheld its own signature: it had not read the contract for too long.
     RegistryLag,
+    /// This node withheld its own signature: a validator of the same owner was slashed.
+    Braked,
     /// This node's clock was off.
     ClockOff,
     /// The fees of the block that this node's beacon node made go elsewhere.
@@ -35,7 +37,7 @@ pub enum Warning {
 
 impl Warning {
     /// Every warning, for tables and tests.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::NotIncluded,
         Self::IncludedLate,
         Self::WrongHead,
@@ -46,6 +48,7 @@ impl Warning {
         Self::Reassigned,
         Self::UnderObservation,
         Self::RegistryLag,
+        Self::Braked,
         Self::ClockOff,
         Self::OtherFeeRecipient,
         Self::NotPublished,
@@ -65,6 +68,7 @@ impl Warning {
             | Self::Reassigned => true,
             Self::UnderObservation
             | Self::RegistryLag
+            | Self::Braked
             | Self::ClockOff
             | Self::OtherFeeRecipient
             | Self::NotPublished => false,
@@ -85,6 +89,7 @@ impl Warning {
             Self::Reassigned => "reassigned",
             Self::UnderObservation => "under_observation",
             Self::RegistryLag => "registry_lag",
+            Self::Braked => "braked",
             Self::ClockOff => "clock_off",
             Self::OtherFeeRecipient => "other_fee_recipient",
             Self::NotPublished => "not_published",
@@ -124,6 +129,9 @@ impl Warning {
             }
             Self::RegistryLag => {
                 "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."
+            }
+            Self::Braked => {
+                "This node did not sign, because a validator of the same owner was slashed (safety.slashing_brake); the duty was left to the rest of the committee."
             }
             Self::ClockOff => {
                 "When the duty started, this node's clock differed from its beacon nodes' clocks by more than 100 ms."
@@ -168,6 +176,9 @@ impl Warning {
             }
             Self::RegistryLag => {
                 "Check that your execution client is running, synced and reachable. Add a fallback to execution.urls for when it fails."
+            }
+            Self::Braked => {
+                "If the committee still signs, too few of its operators have the brake on: tell them and the owner. `capstan release-brake OWNER` ends it here."
             }
             Self::ClockOff => {
                 "Check that chrony or systemd-timesyncd runs on this machine and at the beacon nodes."

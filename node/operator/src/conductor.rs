@@ -190,6 +190,7 @@ impl Conductor {
             .with_newest_block(move || ChainWitness::of(&nodes.status()).newest_block);
         let signer = Signer::new(vault, Arc::clone(&clock), watch, freshness.clone())
             .with_time_of(beacon.clone())
+            .with_owners_of(Arc::clone(&directory))
             .with_pool(identity.is_local().then(|| pool.clone()));
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let patience = patience(rules.network.slot_millis());

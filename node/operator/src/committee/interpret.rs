@@ -363,7 +363,8 @@ impl Interpreter {
             }
             let signed = context.votes.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
             // The others may complete the vote, but then they have no operator to spare.
-            if let Some(withheld) = signed.iter().find_map(|one| one.signature.err()) {
+            let mut withheld = signed.iter().filter_map(|one| one.signature.err());
+            if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake) {
                 context.judge_vote(slot, committee, End::Failed(withheld.reason()));
             }
             for one in &signed {

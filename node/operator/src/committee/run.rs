@@ -202,6 +202,10 @@ impl Run {
 
     /// Whether this is a vote, and the first of its validators to end in this way.
     pub(crate) fn is_first_word(&mut self, end: End) -> bool {
+        // One owner's brake says nothing of the node, and must not hide how the other owners' validators fare.
+        if end == End::Failed(FailureReason::SlashingBrake) {
+            return false;
+        }
         let told = if end == End::Submitted { &mut self.told.0 } else { &mut self.told.1 };
         matches!(self.machine, Machine::Vote(_)) && !std::mem::replace(told, true)
     }
@@ -210,7 +214,8 @@ impl Run {
     /// shows only later: a vote that waited for a decision may be decided on a value that this node refuses.
     pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
         let Machine::Vote(machine) = &self.machine else { return None };
-        let reason = machine.obstacles().max_by_key(|reason| reason.is_own())?;
+        let obstacles = machine.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
+        let reason = obstacles.max_by_key(|reason| reason.is_own())?;
         let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
         (self.is_first_word(End::Failed(reason)) || is_first_own).then_some(reason)
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
 use duty::runner::{AggregateObject, ShareObject, ShareRequest, ShareTask};
 use duty::{SignRequest, Signed, SigningObject, SigningTask, Watermark, Withheld};
@@ -18,6 +19,7 @@ use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizo
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
 use crate::safety::waits::Waits;
+use crate::state::directory::Directory;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
 pub(crate) const LOOKS_A_SLOT: u64 = 120;
@@ -70,6 +72,8 @@ pub(crate) struct Signer {
     watch: Watch,
     freshness: Freshness,
     beacon: Option<BeaconNodes>,
+    /// Tells the owners of validators, for the slashing brake.
+    directory: Arc<ArcSwap<Directory>>,
     /// Where signatures that can wait are made; none if a remote signer makes them.
     pool: Option<CryptoPool>,
     /// How long writes of the history take, with whatever else a signature waits for.
@@ -79,7 +83,17 @@ pub(crate) struct Signer {
 impl Signer {
     /// `watch` says which validators are under observation, `freshness` whether the registry is recent enough to sign by.
     pub(crate) fn new(vault: Arc<Vault>, clock: Arc<SlotClock>, watch: Watch, freshness: Freshness) -> Self {
-        Self { vault, clock, watch, freshness, beacon: None, pool: None, waits: Waits::default() }
+        let (directory, waits) = (Arc::default(), Waits::default());
+        Self { vault, clock, watch, freshness, beacon: None, directory, pool: None, waits }
+    }
+
+    /// Signs nothing slashable for a validator of this directory whose owner is stopped by the slashing brake.
+    pub(crate) fn with_owners_of(self, directory: Arc<ArcSwap<Directory>>) -> Self {
+        Self { directory, ..self }
+    }
+
+    fn is_braked(&self, validator: &PublicKeyBytes) -> bool {
+        self.directory.load().own(validator).is_some_and(|own| self.vault.is_braked(own.owner))
     }
 
     /// Signs nothing slashable for a time that these beacon nodes know to be in the future, and nothing for a head that they have not verified.
@@ -287,7 +301,11 @@ impl Signer {
                 .get(&task.validator)
                 .is_none_or(|signer| self.freshness.covers_validator(slot, &signer.validator))
         };
+        let is_braked = |task: &SigningTask| {
+            signers.get(&task.validator).is_some_and(|signer| self.is_braked(&signer.validator))
+        };
         let why = |task: &SigningTask| match task.object {
+            SigningObject::Attestation(_) if is_braked(task) => Some(Withheld::SlashingBrake),
             SigningObject::Attestation(_) | SigningObject::SyncMessage(_) if is_unverified => {
                 Some(Withheld::HeadUnverified)
             }
@@ -335,8 +353,11 @@ impl Signer {
         let heads =
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
         let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
-        let (watch, freshness) = (self.watch.clone(), self.freshness.clone());
+        let (watch, freshness, signer) = (self.watch.clone(), self.freshness.clone(), self.clone());
         let withheld = move |task: &ShareTask, duty: Slot| {
+            if matches!(task.object, ShareObject::Block(_)) && signer.is_braked(&task.public_key) {
+                return Some(Withheld::SlashingBrake);
+            }
             if task.object.head().is_some_and(|head| unverified.contains(&head)) {
                 return Some(Withheld::HeadUnverified);
             }

@@ -3,6 +3,7 @@
 
 mod aggregated;
 mod bounds;
+mod braked;
 mod gas_limit;
 mod heard;
 mod late_block;
@@ -209,7 +210,8 @@ impl World {
         let ledger = Arc::new(Ledger::new(Some(own), Arc::clone(&directory), Arc::clone(&clock)));
         let vault = Arc::new(vault);
         let (registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
-        let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone());
+        let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
+            .with_owners_of(Arc::clone(&directory));
         let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
         let pool = CryptoPool::start().unwrap();
         let worker = Worker::new(pool.clone());
