@@ -21,13 +21,20 @@ groups:
           summary: "{{ $labels.instance }} cannot do its duties"
           description: "/v1/status says why under not_ready_because, with the part that is at fault."
 
-      # The next four wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
+      # The next five wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
       - alert: CapstanValidatorSlashed
         expr: capstan_validator_slashed == 1
         labels: { severity: page }
         annotations:
           summary: "The validator {{ $labels.validator }} of {{ $labels.instance }} was slashed"
           description: "Its key may sign elsewhere too, and so may the owner's other keys. Tell the owner and the other operators now."
+
+      - alert: CapstanSlashingBrakeEngaged
+        expr: capstan_slashing_brake_engaged == 1
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has stopped the validators of the owner {{ $labels.owner }} after a slashing"
+          description: "Have the owner stop whatever else signs with its keys. Then run `capstan release-brake {{ $labels.owner }}`."
 
       - alert: CapstanProposalFailed
         expr: capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0

@@ -96,6 +96,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'capstan_validator_slashed{job="capstan", instance="new", validator="0x01"}', values: '_x20 1' }
+      - { series: 'capstan_slashing_brake_engaged{job="capstan", instance="new", owner="0x0a"}', values: '_x20 1' }
       - { series: 'capstan_recent_proposals_failed{job="capstan", instance="new"}', values: '_x20 1' }
       - { series: 'capstan_proposals_failed_total{job="capstan", instance="new"}', values: '_x20 1' }
       - { series: 'capstan_recent_proposals_lost{job="capstan", instance="new"}', values: '_x20 1' }
@@ -111,6 +112,7 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="CapstanValidatorSlashed", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanSlashingBrakeEngaged", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanProposalFailed", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanProposalLost", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanJournalFailed", instance="new"}', value: 1 }

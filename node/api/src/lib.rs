@@ -40,8 +40,8 @@ mod view;
 pub use api_client::{
     Balance, Basis, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
     OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Relay,
-    Results, Safety, Signer, Snapshot, Stake, StakedValidator, Stakes, Standby, StandbyMachine, Status,
-    TrustedPeer, Validator, Validators, ValidatorsStatus, WrongBlocks,
+    Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes, Standby,
+    StandbyMachine, Status, StoppedOwner, TrustedPeer, Validator, Validators, ValidatorsStatus, WrongBlocks,
 };
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};

@@ -1,9 +1,9 @@
-//! The safety guards (clock, registry age, doppelganger, builder registrations, wrong blocks), in the status and as metrics.
+//! The safety guards (clock, registry age, doppelganger, slashing brake, builder registrations, wrong blocks), in the status and as metrics.
 
 use api_client::Safety;
 use prometheus_client::registry::Registry;
 
-use crate::series::{count, counters, gauge, gauges, signed_gauge};
+use crate::series::{by, count, counters, gauge, gauges, signed_gauge};
 
 /// The same as metrics. What is not known, or off, is left out.
 pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
@@ -23,6 +23,15 @@ pub(crate) fn register(registry: &mut Registry, safety: &Safety) {
         let help = "Validators in the doppelganger check, which sign nothing slashable yet";
         gauge(registry, "validators_under_observation", help, count(doppelganger.under_observation));
     }
+    let help = "Owners whose attestations and blocks are stopped after a slashing";
+    gauges(
+        registry,
+        "slashing_brake_engaged",
+        help,
+        by("owner", safety.brake.stopped.iter().map(|one| (&one.owner, 1))),
+    );
+    let help = "Validators that a beacon node reports as slashed, without proof";
+    gauge(registry, "slashings_unconfirmed", help, count(safety.brake.unconfirmed.len()));
     let help = "Blocks from this node's beacon node whose fee recipient is not the owner's";
     gauge(registry, "blocks_with_other_fee_recipient", help, safety.blocks_with_other_fee_recipient);
     let rows = safety

@@ -11,7 +11,7 @@ use crate::commands::backup::restore::{self, RestoreArgs};
 use crate::commands::backup::save::{self, BackupArgs};
 use crate::commands::checkpoint::{self, CheckpointCommand};
 use crate::commands::cluster::{self, ClusterCommand};
-use crate::commands::control::{self, DrainArgs, ReloadArgs};
+use crate::commands::control::{self, DrainArgs, ReleaseBrakeArgs, ReloadArgs};
 use crate::commands::dkg::{self, DkgCommand};
 use crate::commands::doctor::{self, DoctorArgs};
 use crate::commands::duty::{self, DutiesArgs, DutyArgs};
@@ -84,6 +84,8 @@ pub enum Command {
     Reload(ReloadArgs),
     /// Stop a running node when no block proposal is due
     Drain(DrainArgs),
+    /// Let an owner's validators sign again after a slashing
+    ReleaseBrake(ReleaseBrakeArgs),
     /// Back up a running or stopped node to one file
     Backup(BackupArgs),
     /// Restore a node from a backup
@@ -211,6 +213,7 @@ impl Cli {
             Command::Trial(args) => trial::run(&args, out),
             Command::Reload(args) => control::reload(&args, out),
             Command::Drain(args) => control::drain(&args, out),
+            Command::ReleaseBrake(args) => control::release_brake(&args, out),
             Command::Backup(args) => save::run(&args, out),
             Command::Restore(args) => restore::run(&args, out),
             Command::Import(command) => import::run(&command, out),

@@ -20,6 +20,7 @@ pub mod reach;
 mod readiness;
 pub mod rewards;
 pub mod setup;
+pub mod slashings;
 pub mod tasks;
 pub mod traces;
 pub mod trial;

@@ -36,6 +36,7 @@ use crate::checkpoints::{self, Checkpoints};
 use crate::keys::network_key::KeyLock;
 use crate::reach;
 use crate::readiness::{self, Registration};
+use crate::slashings::{self, Slashings};
 use crate::tasks::accounting::{Accounting, operator_ids};
 
 /// The parts of a running node.
@@ -60,6 +61,8 @@ pub struct View {
     pub overview: Arc<ArcSwapOption<Overview>>,
     /// This machine in its standby group, if it has one.
     pub standby: Option<Arc<standby::Member>>,
+    /// Slashings of its validators, and their brakes.
+    pub slashings: Arc<Slashings>,
     /// Proposals that turned out to be lost only in the finalized chain.
     pub lost_at_finality: AtomicU64,
     /// On the network key's file.
@@ -177,7 +180,13 @@ impl View {
             return Vec::new();
         };
         let (set, active) = (known.registry.set(), health::active(conductor, known.selection.is_observer()));
-        overview.validators().into_iter().map(|one| validator(one, &set, active.as_deref())).collect()
+        let is_braked = |one: &AssignedValidator| {
+            set.validator(&one.public_key).is_some_and(|row| self.slashings.is_braked(row.owner))
+        };
+        let describe = |one| {
+            validator(one, &set, if is_braked(&one) { Some(health::BRAKED) } else { active.as_deref() })
+        };
+        self.slashings.validators(&overview).into_iter().map(describe).collect()
     }
 
     /// Everything that keeps the node from its duties, the nearest cause first.
@@ -233,6 +242,8 @@ impl NodeView for View {
         let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let mut notes = Vec::from_iter(health::slashing_note(&validators));
+        let brake = self.slashings.status(&validators);
+        notes.extend(slashings::notes(&brake));
         notes.extend(self.key_lock.conflict());
         notes.extend(known.iter().flat_map(|known| reach::notes(&known.network.reach().borrow())));
         notes.extend(self.standby.iter().filter_map(|member| member.status().note));
@@ -287,7 +298,7 @@ impl NodeView for View {
             journal_failure: self.log.failure(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
-            safety: safety(&status, self.overview.load().as_deref()),
+            safety: safety(&status, self.overview.load().as_deref(), brake),
             signer: known.and_then(Known::signer_status),
             standby: self.standby.as_deref().map(standby_group::status),
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
@@ -437,7 +448,7 @@ fn validator(one: AssignedValidator, set: &ValidatorSet, active: Option<&str>) -
         committee_id: hex(&one.committee.0),
         state: one.cause.condition().name().to_owned(),
         because: active
-            .filter(|_| one.cause == operator::Cause::Active)
+            .filter(|_| one.cause == operator::Cause::Active && !one.slashed)
             .map_or_else(|| one.because(), str::to_owned),
         owner: row.map(|row| hex(row.owner.as_slice())),
         operators: row.map(|row| operator_ids(row)).unwrap_or_default(),
@@ -468,7 +479,7 @@ fn fork(notice: &ForkNotice) -> Fork {
     }
 }
 
-fn safety(status: &operator::Status, overview: Option<&Overview>) -> Safety {
+fn safety(status: &operator::Status, overview: Option<&Overview>, brake: api::SlashingBrake) -> Safety {
     let operator::ClockState { ahead_millis, error_millis, is_off } = status.clock;
     let doppelganger =
         status.observation.map(|open| Doppelganger { under_observation: open.watched, alive: open.alive });
@@ -482,6 +493,7 @@ fn safety(status: &operator::Status, overview: Option<&Overview>) -> Safety {
         registrations_differ,
         blocks_with_other_fee_recipient: status.strange_blocks,
         wrong_blocks: overview.into_iter().flat_map(Overview::wrong_blocks).map(wrong_blocks).collect(),
+        brake,
     }
 }
 

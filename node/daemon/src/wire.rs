@@ -37,6 +37,7 @@ use crate::lock_wait::when_free;
 use crate::ports::Ports;
 use crate::rewards;
 use crate::setup::{Setup, key_text};
+use crate::slashings::{self, Slashings};
 use crate::tasks::accounting::Accounting;
 use crate::tasks::ceremonies;
 use crate::tasks::journal_upkeep;
@@ -124,6 +125,7 @@ async fn start_tasks(
         known: ArcSwapOption::empty(),
         overview: Arc::clone(&overview),
         standby: member.clone(),
+        slashings: Arc::new(Slashings::new(setup.config.safety.slashing_brake && key.is_some())),
         lost_at_finality: 0.into(),
         key_lock,
         stop: stop.clone(),
@@ -165,6 +167,10 @@ async fn start_tasks(
     let fast = if holds_shares { spawn_blocking(move || choice.decide()).await? } else { None };
     let vault = vault.map(|vault| vault.with_fast_arithmetic(fast));
     let signing = key.zip(vault.map(|vault| Arc::clone(control.vault.get_or_init(|| Arc::new(vault)))));
+    signing.iter().for_each(|(_, vault)| view.slashings.keep_brakes_in(vault));
+    tasks.open("slashings", STOP_TIMEOUT, |stop| {
+        slashings::watch::run(Arc::clone(&view), clock.clone(), stop)
+    });
 
     let justified = Justified::default();
     if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {

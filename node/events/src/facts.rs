@@ -49,7 +49,9 @@ facts! {
     "validator.share_unusable" ValidatorShareUnusable(ValidatorChange) "This node's share of a validator cannot sign."
     "validator.exiting" ValidatorExiting(ValidatorChange) "The beacon chain has scheduled a validator's exit."
     "validator.exited" ValidatorExited(ValidatorChange) "A validator has exited the beacon chain, or was slashed."
-    "validator.slashed" ValidatorSlashed(ValidatorChange) "The beacon chain has slashed a validator. Act immediately."
+    "validator.slashed" ValidatorSlashed(ValidatorChange) "A validator was slashed, or has signed a slashable pair. Act immediately."
+    "brake.engaged" BrakeEngaged(BrakeChange) "After a slashing, this operator stopped signing attestations and blocks for the owner's validators."
+    "brake.released" BrakeReleased(BrakeChange) "A person released the brake that a slashing had engaged."
     "cluster.runway_low" ClusterRunwayLow(LowRunway) "A cluster's runway fell below 30 days, 7 days or 1 day."
     "cluster.runway_falling" ClusterRunwayFalling(FallingRunway) "A cluster will soon pay more: for a larger effective balance, or a declared fee."
     "duty.missed" DutyMissed(MissedDuty) "A duty failed at this node, or its result did not reach the chain."
@@ -158,6 +160,15 @@ pub(crate) struct ValidatorChange {
     /// Whether the beacon chain has slashed it. Absent in events that an older version wrote.
     #[schemars(skip_serializing_if = "std::ops::Not::not")]
     pub slashed: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct BrakeChange {
+    /// The operator whose brake it is.
+    pub operator: OperatorId,
+    pub owner: Account,
+    /// The validator that was slashed.
+    pub validator: PublicKeyBytes,
 }
 
 #[derive(Serialize, JsonSchema)]

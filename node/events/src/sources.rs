@@ -2,6 +2,7 @@
 //! All calls block.
 
 mod attendance;
+mod brakes;
 mod contract;
 mod duties;
 mod finality;
@@ -12,6 +13,7 @@ mod states;
 mod validators;
 
 pub use attendance::{Absences, Vote};
+pub use brakes::Brake;
 pub use duties::DutyEvents;
 pub use finality::{OpenProposal, Verdict};
 pub use outlook::{ClusterOutlook, FeeRaise};

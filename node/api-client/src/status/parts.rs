@@ -121,6 +121,31 @@ pub struct Safety {
     /// Wrong blocks that leaders proposed since the node started, by leader and flaw.
     #[serde(default)]
     pub wrong_blocks: Vec<WrongBlocks>,
+    /// The slashing brake.
+    #[serde(default)]
+    pub brake: SlashingBrake,
+}
+
+/// The slashing brake.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SlashingBrake {
+    /// Whether a slashing engages it (`safety.slashing_brake`). An engaged brake holds either way.
+    pub is_on: bool,
+    /// The owners for whom this node signs no attestations or blocks.
+    pub stopped: Vec<StoppedOwner>,
+    /// Validators that a beacon node reports as slashed, without proof. They engage no brake.
+    pub unconfirmed: Vec<String>,
+}
+
+/// An owner whose brake is engaged.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct StoppedOwner {
+    /// The owner's address.
+    pub owner: String,
+    /// The public keys of the validators whose slashing engaged the brake.
+    pub slashed: Vec<String>,
+    /// How many validators the owner has on this node.
+    pub validators: usize,
 }
 
 /// One leader's blocks with one flaw.

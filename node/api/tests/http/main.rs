@@ -49,6 +49,15 @@ fn safety() -> Safety {
         }],
         blocks_with_other_fee_recipient: 5,
         wrong_blocks: vec![api::WrongBlocks { leader: 4, flaw: "unpaid".to_owned(), count: 2 }],
+        brake: api::SlashingBrake {
+            is_on: true,
+            stopped: vec![api::StoppedOwner {
+                owner: "0x0a".to_owned(),
+                slashed: vec!["0x07".to_owned()],
+                validators: 3,
+            }],
+            unconfirmed: vec!["0x08".to_owned()],
+        },
     }
 }
 
@@ -231,6 +240,8 @@ async fn what_the_guards_found_is_in_the_status_and_the_metrics() {
         "capstan_standby_fenced_total 3",
         "capstan_registry_age_seconds 400",
         "capstan_registry_too_old 1",
+        "capstan_slashing_brake_engaged{owner=\"0x0a\"} 1",
+        "capstan_slashings_unconfirmed 1",
         "capstan_blocks_with_other_fee_recipient 5",
         "capstan_validators_under_observation 1",
         "capstan_registrations_differ{operator=\"3\",differs=\"gas_limit\"} 2",

@@ -1,10 +1,11 @@
-//! `capstan reload` and `capstan drain`.
+//! `capstan reload`, `capstan drain` and `capstan release-brake`.
 
+use alloy_primitives::Address;
 use clap::{Args, value_parser};
 use common::words::plural;
 use daemon::control::client::Control;
 use daemon::control::reload::Reloaded;
-use daemon::control::{Drained, Request};
+use daemon::control::{Drained, Released, Request};
 
 use super::node_args::NodeArgs;
 use crate::output::Output;
@@ -49,6 +50,41 @@ pub struct DrainArgs {
     /// Which node
     #[command(flatten)]
     pub node: NodeArgs,
+}
+
+/// `capstan release-brake`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+With safety.slashing_brake, a slashing stops the attestations and blocks of all validators of its
+owner on this node. Release them only when the owner has stopped whatever else signs with its keys.
+The slashings proven so far never engage the brake again; that of another validator does. Each
+operator releases its own brake. In a standby group, run this on the active machine.
+
+Example:
+  capstan release-brake 0x70997970c51812dc3a010c7d01b50e0d17dc79c8 --config capstan.toml
+
+Exit codes:
+  0 released   1 no node answers, or it has released nothing   2 configuration")]
+pub struct ReleaseBrakeArgs {
+    /// The owner's address, as `capstan status` shows it
+    pub owner: Address,
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+}
+
+/// Runs `capstan release-brake`.
+///
+/// # Errors
+/// No node answers, no brake of this owner is engaged, or the release cannot be stored.
+pub fn release_brake(args: &ReleaseBrakeArgs, out: Output) -> anyhow::Result<()> {
+    let request = Request::ReleaseBrake { owner: args.owner };
+    let done: Released = Control::connect(&args.node.folder()?)?.ask(&request)?;
+    let (owner, slashings) = (done.owner, plural(done.slashed.len(), "slashing"));
+    out.result(
+        &done,
+        format_args!("released after {slashings}: this node signs for the owner {owner:#x} again"),
+    )
 }
 
 /// Runs `capstan reload`.

@@ -154,6 +154,7 @@ pub const KEYS: &[Key] = &[
     Key::new("consensus.skip_silent_leaders", YES_NO).or("true"),
     Key::new("safety.doppelganger", YES_NO).or("false"),
     Key::new("safety.second_copy", YES_NO).or("true"),
+    Key::new("safety.slashing_brake", YES_NO).or("false"),
     Key::new("safety.registry_max_age_s", Kind::Number(1, MAX_REGISTRY_AGE_S)),
     Key::new("safety.fast_arithmetic", YES_NO).or("false"),
     Key::new("safety.plain_blst", YES_NO).or("false"),

@@ -167,6 +167,8 @@ pub struct SafetySection {
     pub doppelganger: bool,
     /// Exit with code 3 on detecting a duplicate instance of this operator.
     pub second_copy: bool,
+    /// When a validator is slashed, sign no attestation or block for its owner until `capstan release-brake`.
+    pub slashing_brake: bool,
     /// Stop attesting and proposing while the registry is older; one epoch if unset.
     pub registry_max_age_s: Option<u64>,
     /// Sign with Capstan's faster, unaudited arithmetic instead of `blst` alone, if it passes a self-test at the start.

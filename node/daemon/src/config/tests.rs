@@ -94,6 +94,7 @@ fn the_protections_are_switched_by_true_and_false() {
     let section = |doppelganger, second_copy| SafetySection {
         doppelganger,
         second_copy,
+        slashing_brake: false,
         registry_max_age_s: None,
         fast_arithmetic: false,
         plain_blst: false,

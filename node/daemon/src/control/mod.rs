@@ -13,6 +13,7 @@ use std::os::fd::AsRawFd;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use types::{Address, PublicKeyBytes};
 
 const SOCKET: &str = "control.sock";
 
@@ -33,6 +34,11 @@ pub enum Request {
     History,
     /// Answered with [`Process`].
     Process,
+    /// Answered with [`Released`].
+    ReleaseBrake {
+        /// Whose validators are to sign again.
+        owner: Address,
+    },
 }
 
 #[derive(Serialize, Deserialize)]
@@ -47,6 +53,15 @@ enum Answer<T> {
 pub struct Drained {
     /// The last slot that it worked in; none if it had no duties.
     pub last_slot: Option<u64>,
+}
+
+/// The slashing brake that was released.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Released {
+    /// Whose validators sign again.
+    pub owner: Address,
+    /// The validators whose slashing had engaged it, and never will again.
+    pub slashed: Vec<PublicKeyBytes>,
 }
 
 /// Open files of a process, where the system tells.

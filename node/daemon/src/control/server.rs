@@ -58,7 +58,7 @@ impl Socket {
             fs::set_permissions(&path, fs::Permissions::from_mode(0o600))?;
             Ok(Self { listener, owner: fs::metadata(&path)?.uid(), path })
         });
-        bound.inspect_err(|error| tracing::warn!(%error, "cannot create the control socket in the data directory: reload, drain and backup cannot reach this node")).ok()
+        bound.inspect_err(|error| tracing::warn!(%error, "cannot create the control socket in the data directory: reload, drain and backup cannot reach this node, nor can release-brake")).ok()
     }
 
     async fn serve(self, node: &Arc<Controlled>) {
@@ -144,6 +144,7 @@ impl Controlled {
                 }
                 None => to_value(&self.history_at_start)?,
             },
+            Request::ReleaseBrake { owner } => to_value(self.view.slashings.release(owner).await?)?,
             Request::Process => to_value(Process::own())?,
         })
     }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use api::NodeView;
 use events::sources::{
-    Absences, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
+    Absences, Brake, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
     ValidatorState, Vote,
 };
 use events::{EventLog, EventsError};
@@ -40,6 +40,9 @@ struct Watcher {
     committees: BTreeSet<CommitteeId>,
     runways_of: Option<Epoch>,
     absences: Absences,
+    brakes: Vec<Brake>,
+    /// A slashing or a release does not wait for the next slot.
+    is_urgent: bool,
 }
 
 /// What the events of validators follow from.
@@ -94,6 +97,7 @@ async fn keep_polling(
         match &mut watcher.activity {
             Some(activity) => tokio::select! {
                 Ok(()) = activity.changed() => {}
+                () = view.slashings.news.notified() => watcher.is_urgent = true,
                 () = tokio::time::sleep_until(due) => {}
             },
             None => tokio::time::sleep_until(due).await,
@@ -111,9 +115,10 @@ impl Watcher {
         let Some(known) = view.known.load_full() else { return Ok(()) };
         let (log, now) = (view.events.deliveries.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
-        let overview = view.overview.load_full().filter(|_| self.slots.is_none_or(|(_, last)| last != now));
+        let is_due = std::mem::take(&mut self.is_urgent) || self.slots.is_none_or(|(_, last)| last != now);
+        let overview = view.overview.load_full().filter(|_| is_due);
         let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_shares() > 0);
-        let validators = overview.map(|overview| overview.validators());
+        let validators = overview.map(|overview| view.slashings.validators(&overview));
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
         let (Some(activity), set) = (activity, known.registry.set()) else { return Ok(()) };
@@ -121,7 +126,9 @@ impl Watcher {
         self.reported = Some(activity.clone());
         log.report_forks(forks(view, &known))?;
         let Some(validators) = validators else { return Ok(()) };
+        let operator = set.own_operator;
         self.report_validators(log, Survey { validators, set, activity, has_waiting })?;
+        operator.map_or(Ok(()), |operator| self.report_brakes(view, log, operator))?;
         // Finding the clusters takes a pass over all validators of the network.
         let epoch = Some(known.clock.rules().network.epoch_of(now));
         if self.runways_of != epoch {
@@ -147,6 +154,21 @@ impl Watcher {
         log.report_validators(set.own_operator, &own, activity)?;
         self.committees = validators.iter().map(|one| one.committee).collect();
         self.surveyed = Some(survey);
+        Ok(())
+    }
+
+    fn report_brakes(
+        &mut self,
+        view: &View,
+        log: &EventLog,
+        operator: OperatorId,
+    ) -> Result<(), EventsError> {
+        let brake = |vault::Brake { owner, validator, is_released }| Brake { owner, validator, is_released };
+        let brakes: Vec<_> = view.slashings.brakes().into_iter().map(brake).collect();
+        if brakes != self.brakes {
+            log.report_brakes(operator, &brakes)?;
+            self.brakes = brakes;
+        }
         Ok(())
     }
 

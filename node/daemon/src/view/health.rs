@@ -3,6 +3,9 @@
 use api::Validator;
 use common::words::plural;
 
+/// What to say of an active validator whose owner is stopped.
+pub(super) const BRAKED: &str = "the validator is active, but the slashing brake stops its attestations and blocks here: see `capstan status`";
+
 pub(super) fn results(results: &operator::Results) -> api::Results {
     api::Results {
         judged: results.judged,

@@ -64,3 +64,15 @@ fn a_refusal_reaches_the_owner_that_was_refused_and_leaves_with_its_block() {
     assert_eq!(kinds, ["validator.refused", "event.reverted"]);
     assert_eq!(found[0].data["reason"], "other_owner");
 }
+
+#[test]
+fn a_brake_and_its_release_are_reported_once_each() {
+    let (mut journal, validator) = (Journal::new(), types::PublicKeyBytes([1; 48]));
+    for is_released in [false, false, true, true] {
+        let brake = crate::sources::Brake { owner: Address::ZERO, validator, is_released };
+        journal.log.report_brakes(OperatorId(1), &[brake]).unwrap();
+        journal = journal.restarted();
+        assert_eq!(journal.kinds(), ["brake.engaged", "brake.released"][..=usize::from(is_released)]);
+    }
+    assert_eq!(schema_problem(&journal.all()), "");
+}

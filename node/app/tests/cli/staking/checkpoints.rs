@@ -79,25 +79,31 @@ impl Pruned {
     }
 }
 
-struct Node {
-    process: Option<Process>,
-    place: Place,
+pub(super) struct Node {
+    pub process: Option<Process>,
+    pub place: Place,
     /// The section of its configuration that says whom it works for.
-    role: String,
+    pub role: String,
+    pub beacon: Vec<String>,
 }
 
 impl Node {
-    fn new() -> Self {
+    pub fn new() -> Self {
         let place = place_with(nowhere(), nowhere());
         place.write("network.toml", &network_file(5, 3), 0o600);
-        Self { process: None, place, role: format!("[observer]\nowners = [\"{OWNER}\"]") }
+        Self {
+            process: None,
+            place,
+            beacon: vec![node::start()],
+            role: format!("[observer]\nowners = [\"{OWNER}\"]"),
+        }
     }
 
-    fn start(&mut self, execution: &str, more: &str) {
+    pub fn start(&mut self, execution: &str, more: &str) {
         self.stop();
-        let (address, beacon, role) = (self.place.address, node::start(), &self.role);
+        let (address, beacon, role) = (self.place.address, &self.beacon, &self.role);
         let config = format!(
-            "[network]\nfile = \"network.toml\"\n[beacon]\nurls = [\"{beacon}\"]\n{role}\n[p2p]\nlisten = \"{address}\"\n\
+            "[network]\nfile = \"network.toml\"\n[beacon]\nurls = {beacon:?}\n{role}\n[p2p]\nlisten = \"{address}\"\n\
              tcp_port = 23001\nudp_port = 22001\n[api]\nlisten = \"{address}\"\nport = 26000\n[execution]\nurls = [\"{execution}\"]\n{more}"
         );
         self.place.write("capstan.toml", &config, 0o644);
@@ -112,7 +118,7 @@ impl Node {
         assert_eq!(process.0.wait().unwrap().code(), Some(0), "{}", self.log());
     }
 
-    fn log(&self) -> String {
+    pub fn log(&self) -> String {
         std::fs::read_to_string(self.place.path("log")).unwrap()
     }
 
@@ -120,7 +126,7 @@ impl Node {
         format!("http://{}:26000", self.place.address)
     }
 
-    fn get(&self, path: &str) -> Option<String> {
+    pub fn get(&self, path: &str) -> Option<String> {
         let (mut connection, mut answer) =
             (TcpStream::connect((self.place.address, 26000)).ok()?, String::new());
         connection.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).ok()?;
@@ -130,7 +136,7 @@ impl Node {
 
     /// The first answer that fits.
     #[track_caller]
-    fn until(&self, path: &str, fits: impl Fn(&Value) -> bool) -> Value {
+    pub fn until(&self, path: &str, fits: impl Fn(&Value) -> bool) -> Value {
         let began = Instant::now();
         loop {
             let answer = self.get(path).and_then(|text| text.parse().ok()).unwrap_or_default();
@@ -149,7 +155,7 @@ impl Node {
 }
 
 #[track_caller]
-fn has(text: impl std::fmt::Display, words: &str) {
+pub(super) fn has(text: impl std::fmt::Display, words: &str) {
     let text = format!("{text}");
     assert!(text.contains(words), "no `{words}` in: {text}");
 }

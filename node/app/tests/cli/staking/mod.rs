@@ -2,6 +2,7 @@
 
 #![allow(clippy::expect_used, reason = "a test fails by panicking")]
 
+mod brake;
 mod bulk;
 mod calls;
 mod checkpoints;

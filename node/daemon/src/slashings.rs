@@ -1,0 +1,149 @@
+//! Slashings of this node's validators, and the brake that they engage (`decisions/0146-slashing-brake.md`).
+//!
+//! [`watch`] hears them and decides what is believed, by [`proof`]. The vault keeps the brakes, and the operator's signer obeys them. Here is what
+//! the status and the commands see of it.
+//!
+//! **Bound**: entries for this node's validators only.
+
+mod proof;
+pub(crate) mod watch;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use anyhow::{Context, bail, ensure};
+use common::words::plural;
+use operator::{AssignedValidator, Cause, Overview};
+use tokio::sync::Notify;
+use tokio::task::spawn_blocking;
+use types::{Address, PublicKeyBytes};
+use vault::{Brake, HistoryError, Vault};
+
+use crate::control::Released;
+
+/// Owners that get a note of their own; `safety.brake` of the status has all.
+const NAMED: usize = 3;
+
+/// What is known of slashings.
+#[derive(Default)]
+pub struct Slashings {
+    /// `safety.slashing_brake`. A brake that is engaged holds without it.
+    is_on: bool,
+    /// Set once the chain is known; an observer has none.
+    vault: OnceLock<Arc<Vault>>,
+    found: Mutex<Found>,
+    /// Notified when there is something to write to the event log.
+    pub(crate) news: Notify,
+}
+
+#[derive(Default)]
+struct Found {
+    /// Proven since the start, with whether that slashing is recent enough to brake.
+    proven: HashMap<PublicKeyBytes, bool>,
+    /// Called slashed by a beacon node, and neither proven nor refuted.
+    unconfirmed: BTreeSet<PublicKeyBytes>,
+}
+
+impl Slashings {
+    pub(crate) fn new(is_on: bool) -> Self {
+        Self { is_on, ..Self::default() }
+    }
+
+    pub(crate) fn keep_brakes_in(&self, vault: &Arc<Vault>) {
+        self.vault.get_or_init(|| Arc::clone(vault));
+    }
+
+    /// Engaged and released ones.
+    pub(crate) fn brakes(&self) -> Vec<Brake> {
+        self.vault.get().map(|vault| vault.brakes()).unwrap_or_default()
+    }
+
+    pub(crate) fn is_braked(&self, owner: Address) -> bool {
+        self.vault.get().is_some_and(|vault| vault.is_braked(owner))
+    }
+
+    /// The node's validators, with the slashings that their status does not show yet.
+    pub(crate) fn validators(&self, overview: &Overview) -> Vec<AssignedValidator> {
+        let (mut all, found) = (overview.validators(), self.found());
+        // Once it has left, its status tells, also that its stake is free again.
+        for one in all.iter_mut().filter(|one| !matches!(one.cause, Cause::Left { .. })) {
+            one.slashed |= found.proven.contains_key(&one.public_key);
+        }
+        all
+    }
+
+    pub(crate) fn status(&self, validators: &[api::Validator]) -> api::SlashingBrake {
+        let mut engaged: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for brake in self.brakes().into_iter().filter(|brake| !brake.is_released) {
+            engaged.entry(format!("{:#x}", brake.owner)).or_default().push(brake.validator.to_string());
+        }
+        let stopped = |(owner, slashed): (String, _)| api::StoppedOwner {
+            validators: validators.iter().filter(|one| one.owner.as_ref() == Some(&owner)).count(),
+            owner,
+            slashed,
+        };
+        api::SlashingBrake {
+            is_on: self.is_on,
+            stopped: engaged.into_iter().map(stopped).collect(),
+            unconfirmed: self.found().unconfirmed.iter().map(ToString::to_string).collect(),
+        }
+    }
+
+    /// Releases an owner's brake, durably.
+    pub(crate) async fn release(&self, owner: Address) -> anyhow::Result<Released> {
+        let vault = self.vault.get().cloned();
+        let vault =
+            vault.context("nothing was released: the node is an observer, or waits for its beacon node")?;
+        let slashed = match spawn_blocking(move || vault.release_brakes(owner)).await? {
+            Err(error @ HistoryError::Fenced) => {
+                bail!("nothing was released: {error}; run this on the active machine")
+            }
+            released => released.context("nothing was released")?,
+        };
+        ensure!(
+            !slashed.is_empty(),
+            "no brake is engaged for the owner {owner:#x}: `capstan status` names the stopped owners"
+        );
+        tracing::warn!(
+            owner = format!("{owner:#x}"),
+            slashings = slashed.len(),
+            "slashing brake released: this owner's validators attest and propose again"
+        );
+        self.news.notify_one();
+        Ok(Released { owner, slashed })
+    }
+
+    // The lock is held for plain map operations that do not panic half-way.
+    fn found(&self) -> MutexGuard<'_, Found> {
+        self.found.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Notes, not obstacles: one owner must not make the node unready for the others.
+pub(crate) fn notes(brake: &api::SlashingBrake) -> Vec<String> {
+    let stopped = |api::StoppedOwner { owner, validators, .. }: &api::StoppedOwner| {
+        format!(
+            "slashing brake engaged: no attestations or blocks are signed here for {} of the owner {owner}; when nothing else signs with its \
+             keys, run `capstan release-brake {owner}`",
+            plural(*validators, "validator")
+        )
+    };
+    let mut notes: Vec<_> = brake.stopped.iter().take(NAMED).map(stopped).collect();
+    if let more @ 1.. = brake.stopped.len().saturating_sub(NAMED) {
+        notes.push(format!(
+            "slashing brake engaged for {}: see `capstan status --json`",
+            plural(more, "more owner")
+        ));
+    }
+    if let Some(first) = brake.unconfirmed.first() {
+        notes.push(format!(
+            "slashing not confirmed, so it engages no brake: a beacon node reports it for {}, such as {first}, and neither signatures nor \
+             another beacon node prove it; check a block explorer and the beacon nodes",
+            plural(brake.unconfirmed.len(), "validator")
+        ));
+    }
+    notes
+}
+
+#[cfg(test)]
+mod tests;

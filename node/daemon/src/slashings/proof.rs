@@ -1,0 +1,74 @@
+//! Whether validators have signed both messages of a slashing.
+//!
+//! An aggregate signature proves nothing under keys that its sender chooses: with the key `x - ours` for a co-signer, whoever knows `x` signs for
+//! both. So our validators' keys come from the registry, whatever their index is said to be, and all others from beacon nodes that agree.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use beacon::{BeaconNodes, SignedMessage, Slashable, Slashing};
+use crypto::bls::{self, PublicKey, Signature};
+use crypto::field::Scalar;
+use tokio::task::spawn_blocking;
+use types::{ChainRules, Epoch, PublicKeyBytes, ValidatorIndex};
+use vault::Message;
+
+type Keys = BTreeMap<ValidatorIndex, PublicKeyBytes>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Verdict {
+    Proven,
+    /// A signature is wrong, or a signer does not exist.
+    Forged,
+    /// The beacon nodes do not answer, or do not agree, about the co-signers' keys.
+    Open,
+}
+
+/// `ours` tells the key of a validator of this node.
+pub(super) async fn judge(
+    slashing: Arc<Slashing>,
+    ours: impl Fn(ValidatorIndex) -> Option<PublicKeyBytes>,
+    beacon: &BeaconNodes,
+    chain: Arc<ChainRules>,
+) -> Verdict {
+    let (mut keys, mut others) = (Keys::new(), BTreeSet::new());
+    for index in slashing.messages().iter().flat_map(|one| &one.signers) {
+        if let Some(key) = ours(*index) {
+            keys.insert(*index, key);
+        } else {
+            others.insert(*index);
+        }
+    }
+    if !others.is_empty() {
+        let Some(agreed) = beacon.agreed_keys(&others).await else { return Verdict::Open };
+        keys.extend(agreed);
+    }
+    let check = move || slashing.messages().iter().all(|one| is_signed(one, &keys, &chain).unwrap_or(false));
+    match spawn_blocking(check).await {
+        Ok(true) => Verdict::Proven,
+        Ok(false) => Verdict::Forged,
+        Err(_) => Verdict::Open,
+    }
+}
+
+/// `None` if a key is missing, or a key or the signature is no point.
+fn is_signed(signed: &SignedMessage, keys: &Keys, chain: &ChainRules) -> Option<bool> {
+    let signature = Signature::from_bytes(&signed.signature).ok()?;
+    let signers = signed.signers.iter().map(|index| PublicKey::from_bytes(keys.get(index)?).ok());
+    let signers: Vec<_> = signers.collect::<Option<_>>()?;
+    let sum = PublicKey::combine(signers.iter().map(|key| (key, Scalar::ONE))).ok()?;
+    let message = match signed.message {
+        Slashable::Attestation(data) => Message::Vote(data),
+        Slashable::Block(header) => Message::Block(header),
+    };
+    Some(bls::verify(&sum, message.signing_root(chain), &signature))
+}
+
+/// The epoch of the later message. It is signed, so whoever repeats an old slashing cannot make it look new.
+pub(super) fn epoch_of(slashing: &Slashing, chain: &ChainRules) -> Epoch {
+    let [first, second] = slashing.messages().each_ref().map(|one| match one.message {
+        Slashable::Attestation(data) => data.target.epoch,
+        Slashable::Block(header) => chain.network.epoch_of(header.slot),
+    });
+    first.max(second)
+}

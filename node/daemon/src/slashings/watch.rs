@@ -1,0 +1,344 @@
+//! The task that hears slashings and believes them as far as they are proven: by their signatures, or by two beacon nodes.
+//!
+//! Two loops run side by side. One checks the slashings that events and blocks bring. The other asks every beacon node about the validators that
+//! were accused or whose status is slashed, and reads past blocks for what was missed.
+
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use beacon::{BeaconNodes, HeardSlashing, SaidSlashed};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use operator::{AssignedValidator, Cause, Condition, SlotClock, Unusable};
+use registry::{ShareFault, ValidatorSet};
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use types::{Address, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
+
+use super::Slashings;
+use super::proof::{self, Verdict};
+use crate::view::View;
+
+/// An older slashing engages no brake: it does not show that keys sign in two places now. About 27 hours.
+pub(super) const RECENT_EPOCHS: u64 = 256;
+/// For so long the beacon nodes are asked about an accused validator, and so far back blocks are read: a status is that old at most.
+const OPEN_EPOCHS: u64 = 2;
+/// The signers of one source's slashings that may be under way or unproven in an epoch: those of the largest slashing.
+/// Beyond that its accusations are only asked about, so a flood of forgeries delays no other source.
+const BUDGET: usize = 1 << 18;
+/// What the smallest slashing counts for.
+pub(super) const LEAST_COST: usize = BUDGET / 64;
+/// The part of a slot for which the list of validators is reused. Making it takes a pass over all of them.
+const REUSED: u32 = 12;
+/// Slots that one search of blocks may take.
+const SEARCH_SLOTS: u32 = 4;
+
+/// A validator of this node.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Own {
+    pub key: PublicKeyBytes,
+    /// By the registry, in which the validator's key has signed for it.
+    pub owner: Address,
+    /// By its status, on the word of one beacon node.
+    pub is_said_slashed: bool,
+}
+
+/// By their indices, which are one beacon node's word too.
+pub(super) type Ours = HashMap<ValidatorIndex, Own>;
+
+/// An accused validator.
+struct Suspect {
+    until: Epoch,
+    /// Its slashing could not be checked.
+    is_open: bool,
+}
+
+/// What the questions remember.
+#[derive(Default)]
+pub(super) struct Asked {
+    /// Slashed long ago.
+    old: HashSet<PublicKeyBytes>,
+    searched: Option<Epoch>,
+    has_failed_to_save: bool,
+}
+
+pub(super) struct Watch {
+    beacon: BeaconNodes,
+    clock: SlotClock,
+    slashings: Arc<Slashings>,
+    ours: Box<dyn Fn() -> Ours + Send + Sync>,
+    /// False while another machine of the standby group is active.
+    may_write: Box<dyn Fn() -> bool + Send + Sync>,
+    suspects: Mutex<HashMap<PublicKeyBytes, Suspect>>,
+}
+
+/// Runs until the node stops.
+pub(crate) async fn run(view: Arc<View>, clock: SlotClock, stop: CancellationToken) -> anyhow::Result<()> {
+    let (beacon, slashings, member) =
+        (view.beacon.clone(), Arc::clone(&view.slashings), view.standby.clone());
+    let ours = move || {
+        let Some((known, overview)) = view.known.load_full().zip(view.overview.load_full()) else {
+            return Ours::new();
+        };
+        let set = known.registry.set();
+        overview.validators().iter().filter_map(|one| own(one, &set)).collect()
+    };
+    let may_write = move || member.as_deref().is_none_or(operator::Lease::is_held);
+    let watch = Watch::new(beacon, clock, slashings, ours, may_write);
+    let ask = async {
+        let mut asked = Asked::default();
+        loop {
+            watch.ask(&mut asked).await;
+            sleep(watch.slot()).await;
+        }
+    };
+    tokio::select! {
+        () = stop.cancelled() => Ok(()),
+        () = ask => Ok(()),
+        () = watch.hear() => anyhow::bail!("slashings are not heard any more: restart the node, and report this with the log"),
+    }
+}
+
+fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<(ValidatorIndex, Own)> {
+    // Only a checkpoint says whose these are.
+    let is_in_doubt = matches!(
+        one.cause,
+        Cause::Unusable(Unusable::Share(ShareFault::Unproven | ShareFault::RegisteredTwice))
+    );
+    let row = set
+        .validator(&one.public_key)
+        .filter(|_| !is_in_doubt && one.cause.condition() != Condition::Removed)?;
+    Some((one.index?, Own { key: one.public_key, owner: row.owner, is_said_slashed: one.slashed }))
+}
+
+impl Watch {
+    pub(super) fn new(
+        beacon: BeaconNodes,
+        clock: SlotClock,
+        slashings: Arc<Slashings>,
+        ours: impl Fn() -> Ours + Send + Sync + 'static,
+        may_write: impl Fn() -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let (ours, may_write) = (Box::new(ours), Box::new(may_write));
+        Self { beacon, clock, slashings, ours, may_write, suspects: Mutex::default() }
+    }
+
+    fn slot(&self) -> Duration {
+        Duration::from_millis(self.clock.rules().network.slot_millis())
+    }
+
+    fn is_recent(&self, epoch: Epoch) -> bool {
+        epoch.saturating_add(RECENT_EPOCHS) >= self.clock.epoch()
+    }
+
+    /// Checks what events and blocks bring, until the beacon nodes are given up.
+    pub(super) async fn hear(&self) {
+        let (mut slashings, mut checks) = (self.beacon.slashings(), FuturesUnordered::new());
+        let (mut spent, mut epoch) = (HashMap::<_, usize>::new(), self.clock.epoch());
+        let (mut ours, mut listed) = (Arc::new((self.ours)()), Instant::now());
+        loop {
+            let heard = tokio::select! {
+                Some((source, refund)) = checks.next() => {
+                    let spent = spent.entry(source).or_default();
+                    *spent = spent.saturating_sub(refund);
+                    continue;
+                }
+                heard = slashings.next() => heard,
+            };
+            let Some(heard) = heard else { return };
+            if listed.elapsed() >= self.slot() / REUSED {
+                (ours, listed) = (Arc::new((self.ours)()), Instant::now());
+            }
+            let accused = self.accuse(&heard, &ours);
+            if std::mem::replace(&mut epoch, self.clock.epoch()) != epoch {
+                spent.clear();
+            }
+            let source = heard.node.as_ref().map(|(id, _)| *id);
+            let spent = spent.entry(source).or_default();
+            if accused.is_empty() || *spent >= BUDGET {
+                continue;
+            }
+            let cost =
+                heard.slashing.messages().iter().map(|one| one.signers.len()).sum::<usize>().max(LEAST_COST);
+            *spent = spent.saturating_add(cost);
+            let ours = Arc::clone(&ours);
+            checks.push(async move {
+                let is_proven = self.check(heard, &ours, &accused).await == Verdict::Proven;
+                (source, if is_proven { cost } else { 0 })
+            });
+        }
+    }
+
+    /// Our validators of which a slashing would be news. They are asked about from now on.
+    pub(super) fn accuse(&self, heard: &HeardSlashing, ours: &Ours) -> Vec<Own> {
+        let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, self.clock.rules()));
+        let mut accused: Vec<_> =
+            heard.slashing.offenders().filter_map(|index| ours.get(&index)).copied().collect();
+        let found = self.slashings.found();
+        accused.retain(|one| found.proven.get(&one.key).is_none_or(|was_recent| is_recent && !was_recent));
+        drop(found);
+        let (until, mut suspects) = (self.clock.epoch().saturating_add(OPEN_EPOCHS), self.suspects());
+        for one in &accused {
+            suspects.entry(one.key).or_insert(Suspect { until, is_open: false }).until = until;
+        }
+        accused
+    }
+
+    pub(super) async fn check(&self, heard: HeardSlashing, ours: &Ours, accused: &[Own]) -> Verdict {
+        let chain = Arc::clone(self.clock.rules());
+        let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, &chain));
+        let epoch = self.slot().saturating_mul(u32::try_from(chain.network.slots_per_epoch()).unwrap_or(1));
+        let key = |index| ours.get(&index).map(|one| one.key);
+        let verdict = timeout(epoch, proof::judge(heard.slashing, key, &self.beacon, chain)).await;
+        let verdict = verdict.unwrap_or(Verdict::Open);
+        let source = heard.node.as_ref().map_or("a block", |(_, name)| name.as_str());
+        let (validator, validators) = (accused.first().map(|one| one.key.to_string()), accused.len());
+        match verdict {
+            Verdict::Proven => {
+                accused.iter().for_each(|one| self.believe(one, is_recent, "signatures"));
+                // `ask` tries again, and tells of a failure.
+                let _unsaved = self.save().await;
+            }
+            Verdict::Forged => {
+                tracing::warn!(
+                    source,
+                    validator,
+                    validators,
+                    "forged slashing ignored: its signatures are wrong; check that beacon node"
+                );
+            }
+            Verdict::Open => {
+                tracing::warn!(
+                    source,
+                    validator,
+                    validators,
+                    "slashing not confirmed: too few beacon nodes agree on the keys of its signers; check a block explorer and the beacon nodes"
+                );
+                let mut suspects = self.suspects();
+                for one in accused {
+                    suspects.entry(one.key).and_modify(|suspect| suspect.is_open = true);
+                }
+                drop(suspects);
+                let found = &mut *self.slashings.found();
+                found
+                    .unconfirmed
+                    .extend(accused.iter().map(|one| one.key).filter(|key| !found.proven.contains_key(key)));
+            }
+        }
+        verdict
+    }
+
+    /// Reports a slashing, and engages the brake if that is asked for.
+    fn believe(&self, Own { key, owner, .. }: &Own, is_recent: bool, proof: &str) {
+        let vault = self.slashings.vault.get().filter(|_| is_recent && self.slashings.is_on);
+        let has_engaged = vault.is_some_and(|vault| vault.engage_brake(*owner, *key));
+        let mut found = self.slashings.found();
+        found.unconfirmed.remove(key);
+        let before = found.proven.get(key).copied();
+        found.proven.insert(*key, is_recent || before == Some(true));
+        drop(found);
+        let owner = format!("{owner:#x}");
+        if is_recent && before != Some(true) {
+            tracing::error!(
+                validator = %key, owner, proof,
+                "slashing proven: this validator's key and the owner's other keys may be signing elsewhere; notify the owner and the committee now"
+            );
+        } else if before.is_none() {
+            tracing::info!(validator = %key, owner, proof, "a validator was slashed long ago: that engages no brake");
+        }
+        if has_engaged {
+            tracing::error!(
+                validator = %key, owner,
+                "slashing brake engaged: this owner's validators sign no attestations or blocks here until `capstan release-brake OWNER`"
+            );
+        }
+        self.slashings.news.notify_one();
+    }
+
+    /// Stores the brakes. A machine that stands by reads those of its group instead, and keeps its own until it is active.
+    async fn save(&self) -> anyhow::Result<()> {
+        let Some(vault) = self.slashings.vault.get().cloned() else { return Ok(()) };
+        let may_write = (self.may_write)();
+        Ok(spawn_blocking(move || if may_write { vault.save_brakes() } else { vault.load_brakes() })
+            .await??)
+    }
+
+    /// One round of questions about the validators that are in doubt. As a rule there are none, and nothing is asked.
+    pub(super) async fn ask(&self, asked: &mut Asked) {
+        let (doubted, now) = (self.doubted(asked), self.clock.epoch());
+        let keys: Vec<_> = doubted.keys().copied().collect();
+        let said =
+            if keys.is_empty() { Vec::new() } else { self.beacon.said_slashed(&keys, self.slot()).await };
+        let (needed, mut unproven) = (self.beacon.witnesses_needed(), Vec::new());
+        for one in said {
+            let (Some(own), is_recent) = (doubted.get(&one.public_key), self.is_recent(one.epoch)) else {
+                continue;
+            };
+            // A status has no signature, so that of the only node is not enough to brake.
+            if one.witnesses >= if is_recent { needed.max(2) } else { needed } {
+                self.believe(own, is_recent, "beacon nodes");
+                asked.old.extend((!is_recent).then_some(own.key));
+            } else if is_recent {
+                unproven.push(one);
+            }
+        }
+        let saved = self.save().await;
+        if let (Err(error), false) = (&saved, asked.has_failed_to_save) {
+            tracing::error!(%error, "cannot store or read the slashing brake: it holds, but perhaps not after a restart; retrying");
+        }
+        asked.has_failed_to_save = saved.is_err();
+        self.note_unconfirmed(&unproven);
+        if !unproven.is_empty() && asked.searched.replace(now) != Some(now) {
+            let _next_epoch = timeout(self.slot() * SEARCH_SLOTS, self.search(&unproven)).await;
+        }
+    }
+
+    /// Those that were accused lately, and with the brake on those whose status is slashed; unless there is nothing more to learn of them.
+    fn doubted(&self, asked: &mut Asked) -> HashMap<PublicKeyBytes, Own> {
+        let mut ours: HashMap<_, _> = (self.ours)().into_values().map(|one| (one.key, one)).collect();
+        let braked: HashSet<_> =
+            self.slashings.brakes().iter().map(|brake| (brake.owner, brake.validator)).collect();
+        let (now, mut suspects, mut found) = (self.clock.epoch(), self.suspects(), self.slashings.found());
+        found.proven.retain(|key, _| ours.contains_key(key));
+        asked.old.retain(|key| ours.contains_key(key));
+        suspects.retain(|key, suspect| suspect.until >= now && ours.contains_key(key));
+        ours.retain(|key, one| {
+            let is_settled = found.proven.get(key) == Some(&true)
+                || asked.old.contains(key)
+                || braked.contains(&(one.owner, *key));
+            !is_settled && (suspects.contains_key(key) || (one.is_said_slashed && self.slashings.is_on))
+        });
+        ours
+    }
+
+    fn note_unconfirmed(&self, unproven: &[SaidSlashed]) {
+        let (suspects, mut found) = (self.suspects(), self.slashings.found());
+        let open = suspects.iter().filter(|(_, suspect)| suspect.is_open).map(|(key, _)| *key);
+        let all = open.chain(unproven.iter().map(|one| one.public_key));
+        found.unconfirmed = all.filter(|key| !found.proven.contains_key(key)).collect();
+    }
+
+    /// Reads the blocks in which these slashings may be, the newest first; [`Self::hear`] gets what is in them.
+    async fn search(&self, unproven: &[SaidSlashed]) {
+        let (network, now) = (&self.clock.rules().network, self.clock.slot());
+        let epoch = network.epoch_of(now);
+        let latest = (0..=OPEN_EPOCHS).map(|back| epoch.saturating_sub(back));
+        let epochs: BTreeSet<_> =
+            unproven.iter().map(|one| one.epoch).filter(|named| *named <= epoch).chain(latest).collect();
+        for epoch in epochs.into_iter().rev() {
+            for slot in (network.first_slot(epoch).get()..=network.last_slot(epoch).min(now).get()).rev() {
+                if self.slashings.found().unconfirmed.is_empty() {
+                    return;
+                }
+                let _empty_slot = self.beacon.block_votes(Slot(slot)).await;
+            }
+        }
+    }
+
+    // The lock is held for plain map operations that do not panic half-way. It is taken before that of `Found`.
+    fn suspects(&self) -> MutexGuard<'_, HashMap<PublicKeyBytes, Suspect>> {
+        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
