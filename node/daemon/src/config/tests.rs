@@ -379,7 +379,7 @@ fn parts_that_a_log_filter_can_name_are_those_of_the_node() {
         .filter(|path| path.join("src/lib.rs").exists())
         .map(|path| path.file_name().unwrap().to_string_lossy().into_owned())
         .filter(|name| {
-            !["bench", "conformance", "feature-set", "fuzz", "test-support", "testkit"]
+            !["bench", "conformance", "feature-set", "fuzz", "models", "test-support", "testkit"]
                 .contains(&name.as_str())
         })
         .collect();
