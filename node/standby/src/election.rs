@@ -218,24 +218,32 @@ impl Election {
             && fitness != Fitness::Barred
             && (!is_outdone || is_overdue)
         {
-            let is_raised = self.raise_after_pause(head.head.slot).await?;
-            self.replica.take_over(head, lease, is_raised).await?;
+            let raised = self.raise_after_pause(&head.head).await?;
+            self.replica.take_over(head, lease, raised).await?;
         }
         Ok(())
     }
 
     /// While the group was down, a person may have run the operator from a backup. Such a node votes from the epoch after its start on, so
-    /// after a pause that reaches into a new epoch the group leaves that epoch out. Returns whether it does.
-    async fn raise_after_pause(&self, last_claim: Option<Slot>) -> Result<bool, StandbyError> {
+    /// after a pause that reaches into a new epoch the group leaves that epoch out. The holder that ends the pause can raise only the shares
+    /// that it has, so a later one with further shares does the same. Returns the epoch that is left out.
+    async fn raise_after_pause(&self, head: &Head) -> Result<Option<Epoch>, StandbyError> {
         let (now, network) = (self.clock.slot(), &self.clock.rules().network);
-        let last = last_claim.unwrap_or(Slot(0));
-        if now <= last.saturating_add(SHORT_PAUSE) || network.epoch_of(last) == network.epoch_of(now) {
-            return Ok(false);
+        let (last, epoch) = (head.slot.unwrap_or(Slot(0)), network.epoch_of(now));
+        let has_paused = now > last.saturating_add(SHORT_PAUSE) && network.epoch_of(last) != epoch;
+        if !has_paused && !self.replica.lacks_floor(head).await? {
+            return Ok(None);
         }
         let machine = Arc::clone(&self.machine);
         spawn_blocking(move || machine.raise_to_present()).await?.map_err(StandbyError::NoFloor)?;
-        tracing::warn!(%last, "no machine in the standby group has been active in this epoch: shares attest from the next epoch");
-        Ok(true)
+        if has_paused {
+            tracing::warn!(%last, "no machine in the standby group has been active in this epoch: shares attest from the next epoch");
+        } else {
+            tracing::warn!(
+                "watermarks are older than the standby group's last pause: shares attest from the next epoch"
+            );
+        }
+        Ok(Some(epoch))
     }
 
     /// Checks that etcd has lost nothing. A standby merges the shared history twice a slot, and before it tries to take over.

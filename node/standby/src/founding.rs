@@ -30,6 +30,7 @@ pub async fn found(group: &Group, db: &HistoryDb) -> Result<usize, StandbyError>
         is_alone: false,
         cleared: None,
         is_lost: false,
+        resumed: None,
     };
     if !group.create(&head, &rows).await? {
         return Err(StandbyError::Exists);
@@ -72,6 +73,8 @@ async fn remove(group: &Group, db: &HistoryDb, force: bool) -> Result<(), Standb
         if force { state.head.as_ref().ok_or(StandbyError::NoGroup) } else { state.head_after(seen) }?;
     // After a failure from here on, the history must still know that etcd is behind it.
     let position = seen.filter(|_| force).unwrap_or(stored.head.position);
-    history::merge(db, stored.head.chain, position, &group.rows(&stored.head, 0).await?)?;
+    let rows = group.rows(&stored.head, 0).await?;
+    history::merge(db, stored.head.chain, position, &rows)?;
+    history::disarm_uncovered(db, &rows, stored.head.resumed)?;
     if group.remove(stored, db.id()).await? { Ok(()) } else { Err(StandbyError::Changed) }
 }

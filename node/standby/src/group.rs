@@ -11,7 +11,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::FileId;
-use types::{Root, Slot};
+use types::{Epoch, Root, Slot};
 use vault::group::{Position, SharedRow};
 
 use crate::error::StandbyError;
@@ -42,6 +42,8 @@ pub(crate) struct Head {
     pub cleared: Option<Root>,
     /// A machine has seen a later head than this one: etcd has lost records.
     pub is_lost: bool,
+    /// The epoch to which a holder last raised its marks after a pause. Every later holder owes that floor, also for shares which that one lacked.
+    pub resumed: Option<Epoch>,
 }
 
 impl Head {
@@ -235,8 +237,9 @@ impl Group {
         last: &StoredHead,
         writer: u64,
         lease: i64,
+        raised: Option<Epoch>,
     ) -> Result<Option<Head>, StandbyError> {
-        let mut next = Head { writer, ..last.head.next() };
+        let mut next = Head { writer, resumed: raised.or(last.head.resumed), ..last.head.next() };
         next.position.term = next.position.term.saturating_add(1);
         let conditions = [equals(&self.key(HEAD), &last.bytes), absent(&self.key(HOLDER))];
         let hold = put(&self.key(HOLDER), &serde_json::to_vec(&next)?, Some(lease));

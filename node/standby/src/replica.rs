@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use tokio::task::spawn_blocking;
+use types::Epoch;
 use vault::Vault;
 use vault::group::{self, Position, SharedRow};
 
@@ -35,6 +36,12 @@ impl Replica {
         .await??)
     }
 
+    /// Whether a share of this machine lacks the floor of the group's last pause. Call after [`Self::follow`].
+    pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool, StandbyError> {
+        let (Some(resumed), vault) = (head.resumed, Arc::clone(&self.vault)) else { return Ok(false) };
+        Ok(spawn_blocking(move || vault.has_share_below(resumed)).await??)
+    }
+
     /// Merges what was written since the last call.
     pub(crate) async fn follow(&mut self, stored: &StoredHead) -> Result<(), StandbyError> {
         let last = self.followed.take().filter(|last| last.head.position.group == stored.head.position.group);
@@ -47,20 +54,20 @@ impl Replica {
 
     /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write.
     /// False if another machine was faster, or a write was not confirmed.
-    /// With `share_all` the group first gets the whole own history, so that its floor holds for successors too.
+    /// If the marks were `raised` to an epoch, the group first gets the whole own history, so that this floor holds for successors too.
     pub(crate) async fn take_over(
         &self,
         last: &StoredHead,
         lease: i64,
-        share_all: bool,
+        raised: Option<Epoch>,
     ) -> Result<bool, StandbyError> {
-        let Some(head) = self.member.group.begin_term(last, self.member.id, lease).await? else {
+        let Some(head) = self.member.group.begin_term(last, self.member.id, lease, raised).await? else {
             return Ok(false);
         };
         let (rows, vault) = (self.merge(head, 0).await?, Arc::clone(&self.vault));
         spawn_blocking(move || vault.load_brakes().and_then(|()| vault.inherit_open_floors(&rows))).await??;
         let term = Term::new(Arc::clone(&self.member.group), head, self.member.lease_length);
-        if share_all {
+        if raised.is_some() {
             let vault = Arc::clone(&self.vault);
             term.record(spawn_blocking(move || group::rows(vault.history())).await??).await;
         }

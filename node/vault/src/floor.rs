@@ -33,8 +33,9 @@
 //!     `s >= t - 2 >= f - 1 >= s'`.
 //!
 //! The last case rests on the old vote having been an honest one: signed for a source that was justified in blocks which
-//! a synced node has. A node that is not synced when the share is armed may have missed them, so then the plain rule holds. What remains is a fork
-//! that justified an epoch in blocks withheld from us while a quorum voted on it, and an execution chain that loses the blocks of more than an epoch.
+//! a synced node has. A node that is not synced when the share is armed may have missed them, so then the plain rule holds. All of this needs one
+//! branch: it fails if another justified an epoch that our node does not know, or lacks the move. For a validator that came from other operators,
+//! `operator::Handover` waits until there is no sign of that.
 //!
 //! # What is not known is not stored
 //!
@@ -112,14 +113,16 @@ impl Floor {
     }
 
     /// An open floor for a share with this target mark. That may be the end of a waiting period, of which a restart knows nothing else.
-    pub(crate) fn up_to(self, target: Epoch) -> Self {
+    #[must_use]
+    pub fn up_to(self, target: Epoch) -> Self {
         let target = self.target.max(target);
         let plain = if self.certainty == Certainty::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
         Self { source: self.source.max(plain), target, ..self }
     }
 
     /// The marks to be stored for a share with this floor, each the higher of old and new.
-    pub(crate) fn raise(self, old: Option<Marks>) -> Marks {
+    #[must_use]
+    pub fn raise(self, old: Option<Marks>) -> Marks {
         let Self { source, target, slot, certainty } = self;
         let source = if certainty == Certainty::Known { source } else { Epoch(0) };
         old.unwrap_or_default().raised_to(Marks { source, target, slot })

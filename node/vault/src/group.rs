@@ -1,7 +1,9 @@
 //! The signing history of a machine in a standby group. `decisions/0095-standby-groups.md` argues why it is safe.
 
+use std::collections::BTreeMap;
+
 use store::{HistoryDb, HistoryTable};
-use types::{PublicKeyBytes, Root, Slot};
+use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::backup::{HistoryBackup, RESTORED};
 use crate::brake::{self, Brake};
@@ -87,6 +89,17 @@ impl Vault {
             }
             Ok(())
         })
+    }
+
+    /// Whether a share that [`Vault::raise_all`] would raise has its target mark below this epoch.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn has_share_below(&self, target: Epoch) -> Result<bool, HistoryError> {
+        let is_below = |(share, row): &(PublicKeyBytes, MarksRow)| {
+            row.marks.target < target && (row.armed || self.keys.floors.get(share).is_some())
+        };
+        Ok(history::shares(&self.history)?.iter().any(is_below))
     }
 }
 
@@ -202,6 +215,36 @@ pub fn merge(
         tables.bind(chain)?;
         rows.iter().try_for_each(|row| tables.merge(row))?;
         tables.set_position(position)
+    })
+}
+
+/// Disarms the shares whose marks lack a floor of the group, so that the next start gives them a new one: a source floor that a holder had open,
+/// or the floor of the epoch in which the group `resumed` after a pause. For the history of a stopped node, after [`merge`] with the same rows.
+///
+/// # Errors
+/// The rows are of another layout; a failure of the history. Nothing is changed then.
+pub fn disarm_uncovered(
+    db: &HistoryDb,
+    rows: &[SharedRow],
+    resumed: Option<Epoch>,
+) -> Result<(), HistoryError> {
+    let mut open = BTreeMap::new();
+    for row in rows {
+        let Some((&MARKS, share)) = row.key.split_first() else { continue };
+        let (share, MarksRow { armed, marks, .. }) = read_marks(share, &row.value)?;
+        if !armed {
+            open.insert(share, Floor::now(marks.target, marks.slot, None).source);
+        }
+    }
+    let shares = history::shares(db)?;
+    db.transact(|transaction| {
+        let mut tables = Tables(transaction);
+        for (share, row) in shares {
+            if Some(row.marks.target) < resumed || Some(&row.marks.source) < open.get(&share) {
+                tables.set_marks(&share, &MarksRow { armed: false, ..row })?;
+            }
+        }
+        Ok(())
     })
 }
 

@@ -1,6 +1,7 @@
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
 
-use operator::{Lease as _, SlotClaim, SlotClock};
+use operator::{Armory, ChainWitness, Justified, Lease as _, SlotClaim, SlotClock};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -34,10 +35,20 @@ struct Candidate {
 
 impl Candidate {
     async fn start(server: &Server, folder: TempDir, lease_length: Duration) -> Self {
+        Self::start_after(server, folder, lease_length, |_| ()).await
+    }
+
+    async fn start_after(
+        server: &Server,
+        folder: TempDir,
+        lease_length: Duration,
+        prepare: impl FnOnce(&Vault),
+    ) -> Self {
         let (line, stop) = (Line::to(server).await, CancellationToken::new());
         let mut node = Node::start(group(&[&line.url]), folder, lease_length);
         // A machine that has just joined would not be eligible in this epoch.
         node.replica.follow(&server.group().state().await.unwrap().head.unwrap()).await.unwrap();
+        block_in_place(|| prepare(&node.vault));
         let host = Arc::new(Host(Mutex::default(), node.vault.clone()));
         let election = Election::new(
             node.member.clone(),
@@ -81,6 +92,64 @@ async fn the_lease_is_handed_to_the_machine_that_is_better_off() {
     *second.host.0.lock().unwrap() = Fitness::Barred;
     until("even the last machine resigns when it is barred", async || !second.node.member.status().is_active)
         .await;
+}
+
+/// A new machine ends the pause since slot 1, claims the present slot and stops. The founder takes over from it.
+async fn founder_after_a_pause(server: &Server, prepare_first: impl FnOnce(&Vault)) -> Candidate {
+    let founder = founder(server).await;
+    let first = Candidate::start_after(server, folder(), LONG, prepare_first).await;
+    until("the first machine is active", async || first.node.member.status().is_active).await;
+    let slot = SlotClock::new(chain()).slot();
+    assert!(first.node.member.claim(SlotClaim { slot, is_alone: true, cleared: None }).await);
+    first.stop.cancel();
+    first.task.await.unwrap();
+    let second = Candidate::start(server, founder, LONG).await;
+    until("the founder is active", async || second.node.member.status().is_active).await;
+    second
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_floor_after_a_pause_reaches_a_share_that_the_first_holder_lacked() {
+    let server = Server::start().await;
+    let founder = founder_after_a_pause(&server, |vault| vault.disarm(&[share().signer()]).unwrap()).await;
+    assert!(vote(&founder.node.vault, (6, 7), 1).is_err(), "a copy may have voted in the pause");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_floor_after_a_pause_is_not_raised_again_for_a_share_that_has_it() {
+    let server = Server::start().await;
+    let epoch = SlotClock::new(chain()).epoch();
+    let raise = |vault: &Vault| vault.raise_all(Floor::known(epoch, epoch.next(), Slot(0))).unwrap();
+    let founder = founder_after_a_pause(&server, raise).await;
+    assert_eq!(founder.node.vault.open_floors(vault::Certainty::OpenSource), 0, "raising opens it");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_that_dissolves_the_group_keeps_the_floor_after_a_pause() {
+    let server = Server::start().await;
+    let founder = founder(&server).await;
+    let lacks_the_share = |vault: &Vault| vault.disarm(&[share().signer()]).unwrap();
+    let first = Candidate::start_after(&server, folder(), LONG, lacks_the_share).await;
+    until("the first machine is active", async || first.node.member.status().is_active).await;
+    first.stop.cancel();
+    first.task.await.unwrap();
+    until("it has left", async || server.group().state().await.unwrap().machines.is_empty()).await;
+    dissolve(&server.group(), &db(&founder), false).await.unwrap();
+    assert!(vote(&alone_in(&founder, 7), (6, 7), 1).is_err(), "a copy may have voted in the pause");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_floor_after_a_pause_reaches_shares_that_a_failed_write_has_stopped() {
+    let (vault, is_broken) = Vault::on_faulty_disk(chain()).unwrap();
+    let (vault, clock) = (Arc::new(armed(vault)), SlotClock::new(chain()));
+    is_broken.store(true, Ordering::SeqCst);
+    assert_eq!(vote(&vault, (0, 1), 1), Err(Refused::Stopped));
+    is_broken.store(false, Ordering::SeqCst);
+    let (epoch, head) = (clock.epoch(), Some(clock.slot()));
+    let witness = move || ChainWitness { newest_block: head, common_block: head, ..ChainWitness::default() };
+    Armory::new(Arc::clone(&vault), clock, Justified::default(), witness).raise_to_present().unwrap();
+    vault.recover().unwrap();
+    assert!(!vault.has_share_below(epoch).unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -90,3 +90,23 @@ async fn only_the_machine_that_dissolved_the_group_leaves_it_after_a_lost_answer
     let first = alone(&first);
     assert!(vote(&first, (1, 2), 1).is_err() && vote(&first, (2, 3), 1).is_ok());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_that_dissolves_the_group_keeps_a_source_floor_that_another_had_open() {
+    let server = Server::start().await;
+    let (first, second) = (founder(&server).await, server.node(folder()));
+    block_in_place(|| second.vault.raise_all(Floor::now(Epoch(20), Slot(640), None))).unwrap();
+    assert!(second.take_over_sharing(&server, true).await.unwrap());
+    dissolve(&server.group(), &db(&first), false).await.unwrap();
+    let first = alone_in(&first, 20);
+    assert!(vote(&first, (3, 21), 1).is_err(), "it would surround a vote made in the pause");
+    vote(&first, (19, 21), 1).unwrap();
+}
+
+#[test]
+fn a_head_of_an_earlier_version_is_read() {
+    let position = r#"{"group":1,"term":2,"sequence":3}"#;
+    let rest = r#""writer":4,"slot":null,"is_alone":true,"cleared":null,"is_lost":false"#;
+    let head = format!(r#"{{"position":{position},"chain":"{}",{rest}}}"#, Root::ZERO);
+    assert_eq!(serde_json::from_str::<crate::group::Head>(&head).unwrap().resumed, None);
+}

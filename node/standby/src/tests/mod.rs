@@ -70,6 +70,13 @@ fn alone(folder: &TempDir) -> Vault {
     armed(Vault::open(db(folder), chain()).unwrap())
 }
 
+/// The same, started in this epoch without knowing the justified one.
+fn alone_in(folder: &TempDir, epoch: u64) -> Vault {
+    let vault = Vault::open(db(folder), chain()).unwrap();
+    vault.arm(vec![share()], Floor::now(Epoch(epoch), Slot(epoch * 32), None), Arming::Resume).unwrap();
+    vault
+}
+
 /// The folder of a node that voted for target 1 and spoke in slot 1, and then founded the group.
 async fn founder(server: &Server) -> TempDir {
     let folder = folder();
@@ -152,7 +159,7 @@ impl Node {
             .take_over(
                 group.intact_head(&state, self.replica.position().await?).await?,
                 group.etcd.grant(LONG).await?.0,
-                share_all,
+                share_all.then_some(Epoch(0)),
             )
             .await
     }
