@@ -131,7 +131,8 @@ impl Armory {
     /// # Errors
     /// The clock is in doubt, or the history failed.
     pub fn raise_to_present(&self) -> Result<(), ArmFailed> {
-        if self.vault.ready() == 0 {
+        // A share that a failed write has stopped signs again soon.
+        if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
             return Ok(());
         }
         let now = self.present(None)?;
