@@ -57,3 +57,11 @@ pub use state::directory::{Committee, Directory, OwnValidator};
 pub use state::selection::{Selected, Selection};
 pub use state::survey::Surveyor;
 pub use state::validator_statuses::Statuses;
+
+/// The pure rules of a block's rounds, for the model in `node/models`.
+pub mod block_rounds {
+    pub use crate::committee::block_check::Objection;
+    pub use crate::committee::deadlines::cut_off;
+    pub use crate::committee::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+    pub use crate::committee::round_times::RoundTimes;
+}

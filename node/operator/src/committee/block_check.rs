@@ -22,7 +22,7 @@ const FORMER_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
 /// What speaks against a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Objection {
+pub enum Objection {
     /// The chain has moved on from its parent.
     OldParent,
     /// Its parent is no head that this node has seen, although it has the block of the slot before.

@@ -44,7 +44,7 @@ pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u6
 }
 
 /// The round at which consensus of a duty stops: no peer listens beyond the last useful round of the role.
-pub(crate) fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
+pub fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
     let last = rules.role_rules(slot, role).and_then(|rules| rules.max_round);
     let cut_off = rules.network.timeouts.cutoff_round;
     last.map_or(cut_off, |last| cut_off.min(Round(last.get().saturating_add(1))))

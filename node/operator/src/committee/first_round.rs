@@ -13,7 +13,7 @@ use crate::committee::round_times::RoundTimes;
 
 /// Who has said what about one block.
 #[derive(Debug, Default)]
-pub(crate) struct Heard {
+pub struct Heard {
     /// Anything at all. Whoever takes part sends its RANDAO signature as the slot begins.
     pub alive: BTreeSet<OperatorId>,
     /// When the first round's proposal came, in milliseconds after the start of the slot.
@@ -28,7 +28,8 @@ pub(crate) struct Heard {
 
 /// A block that is kept from consensus: the leader's proposal, or this operator's own block if it leads.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Held {
+pub struct Held {
+    /// What speaks against it.
     pub objection: Objection,
     /// When the proposal came, or the own beacon node's first block, in milliseconds after the start of the slot.
     pub since: u64,
@@ -36,19 +37,22 @@ pub(crate) struct Held {
 
 /// What this operator could propose in the second round.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum OwnBlock {
+pub enum OwnBlock {
+    /// Nothing yet.
     #[default]
     Missing,
     /// On an old parent.
     Stale,
     /// It pays a stranger.
     Unpaid,
+    /// Nothing speaks against it.
     Sound,
 }
 
 /// What to do now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
+    /// Nothing yet.
     Stay,
     /// Give the held block to consensus.
     Release,
@@ -57,26 +61,34 @@ pub(crate) enum Verdict {
 }
 
 /// The first round as one operator sees it at one moment.
-pub(crate) struct FirstRound<'a> {
+pub struct FirstRound<'a> {
+    /// The committee.
     pub members: &'a [OperatorId],
+    /// This operator.
     pub own: OperatorId,
+    /// The leader of the first round.
     pub leader: OperatorId,
     /// The leader of the second round.
     pub next_leader: OperatorId,
     /// Those that have been silent for many slots.
     pub silent: &'a [OperatorId],
+    /// What was said so far.
     pub heard: &'a Heard,
+    /// What this operator could propose.
     pub own_block: OwnBlock,
+    /// The wrong block, if there is one.
     pub held: Option<Held>,
     /// The round timer has run out.
     pub is_overdue: bool,
     /// Milliseconds after the start of the slot.
     pub now: u64,
+    /// The deadlines of this proposal.
     pub times: RoundTimes,
 }
 
 impl FirstRound<'_> {
-    pub(crate) fn verdict(&self) -> Verdict {
+    /// What to do now.
+    pub fn verdict(&self) -> Verdict {
         match self.held.map_or(Verdict::Stay, |held| self.of_held(held)) {
             Verdict::Stay if self.is_lost() || self.has_run_out() => Verdict::Leave,
             verdict @ (Verdict::Stay | Verdict::Release | Verdict::Leave) => verdict,
@@ -84,7 +96,7 @@ impl FirstRound<'_> {
     }
 
     /// Whether time alone can still change the verdict.
-    pub(crate) fn depends_on_time(&self) -> bool {
+    pub fn depends_on_time(&self) -> bool {
         let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
         waits && self.now < self.times.due.max(self.times.round)
     }

@@ -18,7 +18,7 @@ const CHANGE_HOPS: u64 = 3;
 
 /// The times of one proposal, in milliseconds; moments count from the start of its slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct RoundTimes {
+pub struct RoundTimes {
     /// The length of a round.
     pub round: u64,
     /// When attestations are due.
@@ -30,7 +30,7 @@ pub(crate) struct RoundTimes {
 
 impl RoundTimes {
     /// Those of a slot of `fork` in which a quorum was heard at this moment.
-    pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, quorum_heard: u64) -> Self {
+    pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_heard: u64) -> Self {
         let slot = rules.slot_millis();
         let hop = quorum_heard.max(slot / SHORTEST_HOP);
         Self { round: rules.timeouts.proposer_ms, due: rules.votes_due_millis(fork), hop, slot }
