@@ -12,7 +12,7 @@ use crate::history::{self, History};
 use crate::injection::{INJECTION, Injection};
 use crate::invariants::Invariant::{self, Agreement, NoEquivocation, Quorum};
 use crate::invariants::VIOLATION;
-use crate::invariants::exemption::Exemption::{self, OwnSteps, WholeInstance};
+use crate::invariants::exemption::Exemption::{self, OwnSteps, SecondValue};
 use crate::invariants::exemption::{ceiling, check_share};
 use crate::invariants::instance::{Instance, Step};
 use crate::report::Totals;
@@ -37,9 +37,14 @@ enum Event {
 const FIRST_ERRS: &[Event] = &[Says(1, Prepare, A), Forgets(1), Says(1, Prepare, B)];
 const SECOND_ERRS: &[Event] = &[Says(2, Prepare, A), Forgets(2), Says(2, Prepare, B)];
 const THIRD_EQUIVOCATES: &[Event] = &[Says(3, Prepare, A), Says(3, Prepare, B)];
-/// A quorum of four only with the vote of a faulty operator.
-const TWO_DECIDE: &[Event] =
-    &[Says(2, Prepare, A), Says(3, Prepare, A), Says(2, Commit, A), Says(3, Commit, A), Decides(A)];
+const THIRD_ERRS: &[Event] = &[Says(3, Prepare, A), Forgets(3), Says(3, Prepare, B)];
+const FIRST_REPEATS: &[Event] = &[Says(1, Prepare, A), Forgets(1), Says(1, Prepare, A)];
+
+/// Operators 1 to 3 prepare, commit and decide a value.
+fn quorum_decides(root: Root) -> Vec<Event> {
+    let all = |kind| (1..=3).map(move |operator| Says(operator, kind, root));
+    all(Prepare).chain(all(Commit)).chain([Decides(root)]).collect()
+}
 
 /// The first violation and the widest exemption of these events, in a committee of `size`.
 fn judge(size: u64, traitors: usize, events: &[&[Event]]) -> (Option<Invariant>, Option<Exemption>) {
@@ -49,10 +54,10 @@ fn judge(size: u64, traitors: usize, events: &[&[Event]]) -> (Option<Invariant>,
         match event {
             Says(operator, kind, root) => {
                 let step = Step { operator, kind, round: Round::FIRST, root, data_round: Round::NONE };
-                widest = widest.max(instance.check_step(step));
+                widest = widest.max(instance.check_step(step).max());
             }
             Forgets(operator) => instance.forget(operator),
-            Decides(root) => instance.check_decision(Round::FIRST, root),
+            Decides(root) => widest = widest.max(instance.check_decision(Round::FIRST, root)),
         }
     }
     (VIOLATION.take().map(|violation| violation.invariant), widest)
@@ -61,39 +66,52 @@ fn judge(size: u64, traitors: usize, events: &[&[Event]]) -> (Option<Invariant>,
 /// Written transcripts on both sides of each boundary of the exemption.
 pub fn transcripts() -> Result<()> {
     let own = |violated| (violated, Some(OwnSteps));
+    let (first, second) = (&quorum_decides(A)[..], &quorum_decides(B)[..]);
+    let all_forget = &[Forgets(1), Forgets(2), Forgets(3)][..];
     let cases = [
         ("its own second vote", judge(4, 0, &[FIRST_ERRS]), own(None)),
-        ("a quorum with its vote", judge(4, 0, &[FIRST_ERRS, TWO_DECIDE]), own(None)),
+        ("the same vote again", judge(4, 0, &[FIRST_REPEATS]), (None, None)),
+        (
+            "a second vote after that",
+            judge(4, 0, &[FIRST_REPEATS, &[Says(1, Prepare, B)]]),
+            (Some(NoEquivocation), None),
+        ),
+        ("its third vote", judge(4, 0, &[FIRST_ERRS, &[Says(1, Prepare, A)]]), own(Some(NoEquivocation))),
         ("another's second vote", judge(4, 0, &[FIRST_ERRS, THIRD_EQUIVOCATES]), own(Some(NoEquivocation))),
-        ("two decisions", judge(4, 0, &[FIRST_ERRS, TWO_DECIDE, &[Decides(B)]]), own(Some(Agreement))),
+        (
+            "two decisions beside one faulty operator",
+            judge(4, 0, &[first, &[Forgets(1), Says(1, Prepare, B), Decides(B)]]),
+            own(Some(Agreement)),
+        ),
         ("a decision without commits", judge(4, 0, &[FIRST_ERRS, &[Decides(A)]]), own(Some(Quorum))),
         (
             "its vote counted twice",
-            judge(4, 0, &[FIRST_ERRS, &[Says(2, Prepare, A), Says(2, Commit, A)]]),
-            own(Some(Quorum)),
+            judge(4, 0, &[FIRST_REPEATS, &[Says(2, Prepare, A), Says(2, Commit, A)]]),
+            (Some(Quorum), None),
         ),
         (
             "a lost record of nothing",
             judge(4, 0, &[&[Forgets(3)], THIRD_EQUIVOCATES]),
             (Some(NoEquivocation), None),
         ),
+        ("all decide the same again", judge(4, 0, &[first, all_forget, first]), (None, None)),
         (
-            "silence after the loss",
-            judge(4, 1, &[&[Says(1, Prepare, A), Forgets(1)], THIRD_EQUIVOCATES]),
-            (Some(NoEquivocation), None),
+            "two decisions, though nobody has contradicted itself",
+            judge(4, 0, &[first, all_forget, first, &[Decides(B)]]),
+            (Some(Agreement), None),
         ),
-        ("f with a traitor", judge(7, 1, &[FIRST_ERRS, THIRD_EQUIVOCATES]), own(Some(NoEquivocation))),
+        ("f + 1 faulty, and no second value", judge(4, 0, &[FIRST_ERRS, SECOND_ERRS, THIRD_ERRS]), own(None)),
         (
-            "f lost records",
-            judge(7, 0, &[FIRST_ERRS, SECOND_ERRS, THIRD_EQUIVOCATES]),
+            "f + 1 faulty, and another's second vote",
+            judge(4, 0, &[FIRST_ERRS, SECOND_ERRS, THIRD_EQUIVOCATES]),
             own(Some(NoEquivocation)),
         ),
-        ("f + 1 with a traitor", judge(4, 1, &[FIRST_ERRS, THIRD_EQUIVOCATES]), (None, Some(WholeInstance))),
         (
-            "f + 1 lost records",
-            judge(4, 0, &[FIRST_ERRS, SECOND_ERRS, &[Decides(A), Decides(B)]]),
-            (None, Some(WholeInstance)),
+            "f + 1 faulty, and a decision without commits",
+            judge(4, 1, &[FIRST_ERRS, &[Decides(A)]]),
+            own(Some(Quorum)),
         ),
+        ("all decide another value", judge(4, 0, &[first, all_forget, second]), (None, Some(SecondValue))),
     ];
     for (name, found, expected) in cases {
         ensure!(found == expected, "{name}: {found:?} in place of {expected:?}");

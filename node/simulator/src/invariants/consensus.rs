@@ -67,7 +67,8 @@ impl World {
         if id.role() == RunnerRole::Committee {
             self.consensus.votes_decided_ms.entry(slot).or_insert(now_ms());
         }
-        self.instance(id, slot).check_decision(step.round, root);
+        let exemption = self.instance(id, slot).check_decision(step.round, root);
+        self.exemptions.extend(exemption);
     }
 
     /// The last slot whose consensus is on the current host's disk (layout: `migrations/history`).

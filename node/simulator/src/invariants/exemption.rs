@@ -2,18 +2,18 @@
 
 use anyhow::{Result, ensure};
 
-/// Of the histories, in percent. The scenarios aim at lost records, and a little under 1 % of them get there.
+/// Of the histories, in percent. The scenarios aim at lost records.
 const CEILING_PERCENT: u64 = 1;
 /// Standard deviations above that share that a range of seeds may have by chance.
 const DEVIATIONS: u64 = 3;
 
-/// A check that was not made, because a node could not know what it had said.
+/// A check that has failed and is excused, because a node could not know what it had said.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Exemption {
-    /// The operator spoke again in a consensus instance. Its own steps there are not checked; it counts as one of the f.
+    /// The operator contradicted a step of its own in a consensus instance. It counts as one of the f there.
     OwnSteps,
-    /// With the traitors, more than f operators of an instance are faulty, so QBFT promises nothing for it.
-    WholeInstance,
+    /// With the traitors, more than f operators of an instance are faulty, and a second value is prepared or decided.
+    SecondValue,
     /// The node took a replay of its own message for a second copy.
     SecondCopy,
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use types::{QbftMessageType as Kind, Root, Round, Slot};
 
 use super::exemption::Exemption;
-use super::{Invariant, require};
+use super::{Invariant, require, violate};
 use crate::scenario::Committee;
 
 /// What honest operators said and decided in one instance.
@@ -13,12 +13,9 @@ pub struct Instance {
     slot: Slot,
     committee: Committee,
     traitors: usize,
-    /// Without the steps of the faulty operators.
     said: Vec<Said>,
     decided: Option<Root>,
-    /// Operators that spoke in it with a clock that was ahead, and were restored from a backup before its slot had come.
-    forgetful: BTreeSet<u64>,
-    /// Those of them that spoke again. Like traitors, they are taken to have signed whatever does harm.
+    /// Operators that have contradicted a step of which they had lost the record.
     faulty: BTreeSet<u64>,
 }
 
@@ -33,142 +30,134 @@ pub struct Step {
     pub data_round: Round,
 }
 
-#[derive(PartialEq)]
 struct Said {
     operator: u64,
     kind: Kind,
     round: Round,
     /// Zero for round changes.
     root: Root,
+    /// Its operator cannot know of it any more.
+    is_lost: bool,
+}
+
+impl Said {
+    /// The rule that a later step of the same operator breaks, if any.
+    fn forbids(&self, step: Step) -> Option<(Invariant, &'static str)> {
+        match (self.kind, step.kind) {
+            // A round change promises that no earlier round gets another vote.
+            (Kind::RoundChange, Kind::Prepare | Kind::Commit) if self.round > step.round => {
+                Some((Invariant::Justification, "after a change to a later round"))
+            }
+            (Kind::Commit, Kind::RoundChange) if step.data_round < self.round && self.round < step.round => {
+                Some((Invariant::Justification, "hides the prepared value"))
+            }
+            _ if (self.kind, self.round) == (step.kind, step.round) && self.root != step.root => {
+                Some((Invariant::NoEquivocation, "is the second of its kind"))
+            }
+            _ => None,
+        }
+    }
 }
 
 impl Instance {
     /// An instance in which nobody has spoken, in a committee with so many traitors.
     pub const fn new(slot: Slot, committee: Committee, traitors: usize) -> Self {
-        Self {
-            slot,
-            committee,
-            traitors,
-            said: Vec::new(),
-            decided: None,
-            forgetful: BTreeSet::new(),
-            faulty: BTreeSet::new(),
-        }
+        Self { slot, committee, traitors, said: Vec::new(), decided: None, faulty: BTreeSet::new() }
     }
 
     /// An operator loses its record of this instance.
     pub fn forget(&mut self, operator: u64) {
-        if self.said.iter().any(|said| said.operator == operator) {
-            self.forgetful.insert(operator);
-        }
+        self.said.iter_mut().filter(|said| said.operator == operator).for_each(|said| said.is_lost = true);
     }
 
-    /// Checks an honest operator's step, or returns why it is not checked.
-    pub fn check_step(&mut self, step: Step) -> Option<Exemption> {
-        if self.forgetful.remove(&step.operator) {
-            self.faulty.insert(step.operator);
-            // Each quorum is granted its vote from now on, so its earlier votes would count twice.
-            self.said.retain(|said| said.operator != step.operator);
-        }
-        let Some(needed) = self.correct_in_quorum() else { return Some(Exemption::WholeInstance) };
-        if self.faulty.contains(&step.operator) {
-            return Some(Exemption::OwnSteps);
-        }
-        self.record(step);
-        self.check_grounds(step, needed);
-        None
+    /// Checks an honest operator's step, and returns what had to be excused.
+    pub fn check_step(&mut self, step: Step) -> impl Iterator<Item = Exemption> + use<> {
+        let step = Step { root: if step.kind == Kind::RoundChange { Root::ZERO } else { step.root }, ..step };
+        [self.record(step), self.check_grounds(step)].into_iter().flatten()
     }
 
-    /// Checks an honest operator's decision, also after it has lost its record: a decision rests on the commits of a quorum, not on memory.
-    pub fn check_decision(&mut self, round: Round, root: Root) {
-        let (slot, Some(needed)) = (self.slot, self.correct_in_quorum()) else { return };
-        require!(
-            *self.decided.get_or_insert(root) == root,
-            Invariant::Agreement,
-            "two decisions in slot {slot}"
-        );
+    /// Checks an honest operator's decision, and returns what had to be excused.
+    pub fn check_decision(&mut self, round: Round, root: Root) -> Option<Exemption> {
+        let (slot, is_same) = (self.slot, *self.decided.get_or_insert(root) == root);
+        let exemption = self.unless_too_many_are_faulty(is_same, Invariant::Agreement, "two decisions");
         let commits = self.count(Kind::Commit, round, root);
         require!(
-            commits >= needed,
+            commits >= self.honest_in_quorum(),
             Invariant::Quorum,
             "a decision in slot {slot} on {commits} honest commits"
         );
+        exemption
     }
 
-    /// How many correct operators make a quorum if all others join them; `None` if more than f are faulty.
-    fn correct_in_quorum(&self) -> Option<usize> {
-        let faulty = self.traitors + self.faulty.len();
-        (faulty <= self.committee.tolerated()).then(|| self.committee.quorum() - faulty)
+    /// How many honest operators make a quorum if every traitor joins them. All their steps are known, also those that they have forgotten.
+    fn honest_in_quorum(&self) -> usize {
+        self.committee.quorum() - self.traitors
     }
 
-    /// Notes a step, which must not contradict an earlier one of its operator.
-    fn record(&mut self, Step { operator, kind, round, root, .. }: Step) {
-        let slot = self.slot;
-        // A round change promises that no earlier round gets another vote.
-        let has_left =
-            |old: &Said| old.operator == operator && old.kind == Kind::RoundChange && old.round > round;
+    /// For what follows from two quorums having a correct operator in common. Nothing else depends on f.
+    fn unless_too_many_are_faulty(&self, holds: bool, invariant: Invariant, what: &str) -> Option<Exemption> {
+        let are_too_many = self.traitors + self.faulty.len() > self.committee.tolerated();
+        require!(holds || are_too_many, invariant, "{what} in slot {}", self.slot);
+        (!holds && are_too_many).then_some(Exemption::SecondValue)
+    }
+
+    /// Notes a step, which must not contradict one that its operator knows of.
+    fn record(&mut self, step @ Step { operator, kind, round, root, .. }: Step) -> Option<Exemption> {
+        let (mut exemption, mut is_new) = (None, true);
+        for old in self.said.iter_mut().filter(|old| old.operator == operator) {
+            match old.forbids(step) {
+                Some(_) if old.is_lost => {
+                    self.faulty.insert(operator);
+                    exemption = Some(Exemption::OwnSteps);
+                }
+                Some((invariant, what)) => {
+                    violate(invariant, format!("{kind:?} in slot {}, round {round} {what}", self.slot));
+                }
+                None if (old.kind, old.round) == (kind, round) => (old.is_lost, is_new) = (false, false),
+                None => {}
+            }
+        }
+        if is_new {
+            self.said.push(Said { operator, kind, round, root, is_lost: false });
+        }
+        exemption
+    }
+
+    /// A step must follow from the steps of a quorum. That rests on what its operator has heard, not on its memory.
+    fn check_grounds(&self, Step { kind, round, root, .. }: Step) -> Option<Exemption> {
+        let (slot, needed) = (self.slot, self.honest_in_quorum());
+        if kind == Kind::Commit {
+            let prepares = self.count(Kind::Prepare, round, root);
+            require!(
+                prepares >= needed,
+                Invariant::Quorum,
+                "a commit in slot {slot} on {prepares} honest prepares"
+            );
+        }
+        if kind != Kind::Prepare || round <= Round::FIRST {
+            return None;
+        }
+        let asked = self.count(Kind::RoundChange, round, Root::ZERO);
         require!(
-            !matches!(kind, Kind::Prepare | Kind::Commit) || !self.said.iter().any(has_left),
+            asked >= needed,
             Invariant::Justification,
-            "{kind:?} in slot {slot}, round {round} after a change to a later round"
+            "a prepare in round {round} on {asked} honest round changes"
         );
-        let said =
-            Said { operator, kind, round, root: if kind == Kind::RoundChange { Root::ZERO } else { root } };
-        match self.said.iter().find(|old| (old.operator, old.kind, old.round) == (operator, kind, round)) {
-            Some(old) => require!(
-                *old == said,
-                Invariant::NoEquivocation,
-                "two of {kind:?} in slot {slot}, round {round}"
-            ),
-            None => self.said.push(said),
-        }
-    }
-
-    /// A step must follow from the earlier ones, of which a quorum has `needed`.
-    fn check_grounds(&self, Step { operator, kind, round, root, data_round }: Step, needed: usize) {
-        let slot = self.slot;
-        match kind {
-            Kind::Commit => {
-                let prepares = self.count(Kind::Prepare, round, root);
-                require!(
-                    prepares >= needed,
-                    Invariant::Quorum,
-                    "a commit in slot {slot} on {prepares} honest prepares"
-                );
-            }
-            Kind::Prepare if round > Round::FIRST => {
-                let asked = self.count(Kind::RoundChange, round, Root::ZERO);
-                require!(
-                    asked >= needed,
-                    Invariant::Justification,
-                    "a prepare in round {round} on {asked} honest round changes"
-                );
-                let is_locked =
-                    |old: &Said| old.root != root && self.count(Kind::Commit, old.round, old.root) >= needed;
-                require!(
-                    !self.commits_before(round).any(is_locked),
-                    Invariant::Justification,
-                    "a prepare in round {round} although another value may be decided"
-                );
-            }
-            Kind::RoundChange => {
-                let hides =
-                    self.commits_before(round).any(|old| old.operator == operator && old.round > data_round);
-                require!(
-                    !hides,
-                    Invariant::Justification,
-                    "a round change in slot {slot} hides the prepared value"
-                );
-            }
-            Kind::Proposal | Kind::Prepare | Kind::Other(_) => {}
-        }
+        let may_be_decided = |old: &Said| {
+            old.kind == Kind::Commit
+                && old.round < round
+                && old.root != root
+                && self.count(Kind::Commit, old.round, old.root) >= needed
+        };
+        let is_free = !self.said.iter().any(may_be_decided);
+        self.unless_too_many_are_faulty(
+            is_free,
+            Invariant::Justification,
+            "a prepare although another value may be decided",
+        )
     }
 
     fn count(&self, kind: Kind, round: Round, root: Root) -> usize {
         self.said.iter().filter(|said| (said.kind, said.round, said.root) == (kind, round, root)).count()
-    }
-
-    fn commits_before(&self, round: Round) -> impl Iterator<Item = &Said> {
-        self.said.iter().filter(move |said| said.kind == Kind::Commit && said.round < round)
     }
 }
