@@ -7,9 +7,19 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// `crypto` defines them and `vault` calls them. `app` splits validator keys and signs owner nonces with them, `testkit`,
-/// `test-support`, `simulator`, `conformance`, `bench` and `dkg` are no part of a running node's duties.
-const MAY_SIGN: [&str; 9] =
-    ["crypto", "vault", "app", "testkit", "test-support", "simulator", "conformance", "bench", "dkg"];
+/// `test-support`, `simulator`, `models`, `conformance`, `bench` and `dkg` are no part of a running node's duties.
+const MAY_SIGN: [&str; 10] = [
+    "crypto",
+    "vault",
+    "app",
+    "testkit",
+    "test-support",
+    "simulator",
+    "models",
+    "conformance",
+    "bench",
+    "dkg",
+];
 
 fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
