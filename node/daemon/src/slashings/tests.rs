@@ -19,7 +19,7 @@ use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, Root, S
 use vault::Message;
 
 use super::proof::Verdict;
-use super::watch::{Asked, LEAST_COST, Ours, Own, RECENT_EPOCHS, Watch};
+use super::watch::{Asked, LEAST_COST, Ours, Own, RECENT_EPOCHS, Watch, by_index};
 use super::*;
 
 const OWNER: Address = Address::repeat_byte(0xaa);
@@ -43,12 +43,12 @@ fn key(index: u64) -> PublicKeyBytes {
     secret(number(index)).public_key().to_bytes()
 }
 
-fn ours(said_slashed: &[u64]) -> Ours {
-    let own = |(index, owner)| {
-        (
-            ValidatorIndex(index),
-            Own { key: key(index), owner, is_said_slashed: said_slashed.contains(&index) },
-        )
+fn ours(said_slashed: &[u64]) -> Vec<Own> {
+    let own = |(index, owner)| Own {
+        key: key(index),
+        index: Some(ValidatorIndex(index)),
+        owner,
+        is_said_slashed: said_slashed.contains(&index),
     };
     (0..).zip([OWNER, OWNER, NEIGHBOUR]).map(own).collect()
 }
@@ -58,8 +58,9 @@ struct World {
     rules: Arc<ChainRules>,
     slashings: Arc<Slashings>,
     watch: Arc<Watch>,
-    /// Whether validator 0 is slashed by the status that this node has.
-    is_said_slashed: Arc<AtomicBool>,
+    /// The validators, by the statuses that this node has.
+    ours: Arc<Mutex<Vec<Own>>>,
+    is_active: Arc<AtomicBool>,
     _folder: tempfile::TempDir,
 }
 
@@ -84,12 +85,15 @@ impl World {
         let (folder, slashings) = (tempfile::tempdir().unwrap(), Arc::new(Slashings::new(is_on)));
         let vault = Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&rules)).unwrap();
         slashings.keep_brakes_in(&Arc::new(vault));
-        let is_said_slashed = Arc::new(AtomicBool::new(false));
-        let said = Arc::clone(&is_said_slashed);
-        let list = move || ours(if said.load(Ordering::Relaxed) { &[0] } else { &[] });
+        let ours = Arc::new(Mutex::new(ours(&[])));
+        let listed = Arc::clone(&ours);
+        let list = move || listed.lock().unwrap().clone();
+        let is_active = Arc::new(AtomicBool::new(true));
+        let active = Arc::clone(&is_active);
+        let may_write = move || active.load(Ordering::Relaxed);
         let clock = SlotClock::new(Arc::clone(&rules));
-        let watch = Arc::new(Watch::new(beacon, clock, Arc::clone(&slashings), list, || true));
-        Self { chains, rules, slashings, watch, is_said_slashed, _folder: folder }
+        let watch = Arc::new(Watch::new(beacon, clock, Arc::clone(&slashings), list, may_write));
+        Self { chains, rules, slashings, watch, ours, is_active, _folder: folder }
     }
 
     async fn listen(&self) {
@@ -151,12 +155,12 @@ impl World {
     }
 
     async fn judge(&self, pair: [SignedMessage; 2]) -> Option<Verdict> {
-        self.judge_with(pair, &ours(&[])).await
+        self.judge_with(pair, &by_index(ours(&[]))).await
     }
 
     /// This node says that validator 0 was slashed in this epoch.
     fn slash(&self, node: usize, epoch: u64) {
-        self.is_said_slashed.store(true, Ordering::Relaxed);
+        *self.ours.lock().unwrap() = ours(&[0]);
         // The mock's stake is free 256 epochs after the exit, and must be locked for 64 after a slashing.
         self.chains[node]
             .change(key(0), |one| (one.status, one.exit_epoch) = ("exited_slashed", epoch + 64 - 256));
@@ -221,7 +225,7 @@ async fn wrong_signatures_and_a_wrong_index_stop_nobody() {
         assert_eq!(world.judge([forged, honest()]).await, Some(Verdict::Forged));
     }
     // The beacon node has given our validator the index of a stranger that is truly slashed.
-    let misled = Ours::from([(ValidatorIndex(STRANGER), ours(&[])[&ValidatorIndex(0)])]);
+    let misled = Ours::from([(ValidatorIndex(STRANGER), ours(&[])[0])]);
     let pair = world.double_vote(&[STRANGER], &[STRANGER], NOW);
     assert_eq!(world.judge_with(pair, &misled).await, Some(Verdict::Forged));
     world.ask().await;
@@ -250,8 +254,6 @@ async fn a_key_that_one_node_makes_up_for_a_co_signer_proves_nothing() {
 async fn a_status_alone_takes_two_nodes_and_a_recent_slashing() {
     for (epoch, is_braked) in [(NOW - RECENT_EPOCHS, true), (NOW - RECENT_EPOCHS - 1, false)] {
         let world = World::start(3, true).await;
-        world.ask().await;
-        assert!(world.chains[0].node.seen(PATH_VALIDATORS).is_empty(), "nobody is in doubt");
         world.slash(0, NOW);
         world.slash(1, epoch);
         world.ask().await;
@@ -288,13 +290,102 @@ async fn a_flood_of_forgeries_silences_its_node_and_no_other() {
     (0..(1 << 18) / LEAST_COST).for_each(|_| world.tell(0, &forged));
     // True, but no longer checked: the nodes are asked about it.
     world.tell(0, &world.double_block(2, 2));
+    let mut rounds = Asked::default();
+    // The first round of an epoch asks about all.
+    world.watch.ask(&mut rounds).await;
     until("the neighbour's validator is asked about", async || {
-        world.ask().await;
-        let asked = world.chains[1].node.seen(PATH_VALIDATORS);
+        world.watch.ask(&mut rounds).await;
+        let asked = world.chains[1].node.seen(PATH_VALIDATORS).split_off(1);
         asked.iter().any(|seen| String::from_utf8_lossy(&seen.body).contains(&key(2).to_string()))
     })
     .await;
     world.tell(1, &world.double_block(1, 1));
     until("the brake is engaged", async || world.braked()[0]).await;
     assert_eq!(world.slashings.brakes(), [Brake { owner: OWNER, validator: key(1), is_released: false }]);
+}
+
+#[tokio::test]
+async fn slashings_that_want_a_second_node_hide_none_that_proves_itself() {
+    let world = World::start(2, true).await;
+    world.chains[1].change(key(STRANGER), |one| one.key = key(9));
+    world.listen().await;
+    let [first, second] = world.double_vote(&[0], &[0, STRANGER], NOW).map(|one| {
+        let Slashable::Attestation(data) = one.message else { panic!("a block") };
+        let signers: Vec<_> = one.signers.iter().map(|index| index.get().to_string()).collect();
+        json!({ "attesting_indices": signers, "data": data, "signature": one.signature })
+    });
+    let pair = json!({ "attestation_1": first, "attestation_2": second });
+    for _ in 0..(1 << 18) / LEAST_COST {
+        world.chains[0].node.send_event(&format!("event: attester_slashing\ndata: {pair}\n\n"));
+    }
+    until("they are heard", async || world.notes().contains("not confirmed")).await;
+    world.tell(0, &world.double_block(2, 2));
+    until("the neighbour is stopped", async || world.braked() == [false, true]).await;
+}
+
+#[tokio::test]
+async fn the_node_that_gives_indices_and_statuses_hides_no_slashing_from_two_others() {
+    for index in [Some(ValidatorIndex(0)), Some(ValidatorIndex(STRANGER)), None] {
+        let (world, mut rounds) = (World::start(3, true).await, Asked::default());
+        world.ours.lock().unwrap().clear();
+        world.watch.ask(&mut rounds).await;
+        // The second of the two is a round behind.
+        for (node, is_braked) in [(1, false), (2, true)] {
+            world.slash(node, NOW);
+            *world.ours.lock().unwrap() = ours(&[]);
+            world.ours.lock().unwrap()[0].index = index;
+            world.watch.ask(&mut rounds).await;
+            assert_eq!(world.braked(), [is_braked, false], "{index:?}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn without_a_doubt_only_the_brake_asks_once_an_epoch_and_never_the_only_node() {
+    for (nodes, is_on, questions) in [(2, true, 1), (2, false, 0), (1, true, 0)] {
+        let (world, mut rounds) = (World::start(nodes, is_on).await, Asked::default());
+        for _ in 0..2 {
+            world.watch.ask(&mut rounds).await;
+        }
+        assert_eq!(world.chains[0].node.seen(PATH_VALIDATORS).len(), questions);
+    }
+}
+
+#[tokio::test]
+async fn the_question_about_all_reports_no_slashing_of_long_ago() {
+    let world = World::start(2, true).await;
+    (0..2).for_each(|node| world.slash(node, NOW - RECENT_EPOCHS - 1));
+    *world.ours.lock().unwrap() = ours(&[]);
+    world.ask().await;
+    assert!(world.slashings.found().proven.is_empty());
+}
+
+#[tokio::test]
+async fn proven_slashings_use_up_no_budget() {
+    let world = World::start(1, false).await;
+    world.listen().await;
+    let pair = world.double_block(0, 0);
+    for _ in 0..=(1 << 18) / LEAST_COST {
+        world.tell(0, &pair);
+        until("it is proven", async || world.slashings.found().proven.remove(&key(0)).is_some()).await;
+    }
+}
+
+#[tokio::test]
+async fn a_brake_is_stored_at_once_or_when_the_machine_becomes_active() {
+    let world = World::start(1, true).await;
+    let stored = || {
+        let backup = vault::HistoryBackup::of(world.slashings.vault.get().unwrap().history()).unwrap();
+        json!(backup)["brakes"].as_array().map_or(0, Vec::len)
+    };
+    world.judge(world.double_vote(&[0], &[0], NOW)).await;
+    assert_eq!(stored(), 1);
+
+    world.is_active.store(false, Ordering::Relaxed);
+    world.judge(world.double_vote(&[2], &[2], NOW)).await;
+    world.ask().await;
+    assert_eq!((stored(), world.braked()), (1, [true; 2]));
+    world.is_active.store(true, Ordering::Relaxed);
+    world.ask().await;
+    assert_eq!(stored(), 2);
 }

@@ -1,13 +1,13 @@
 //! The task that hears slashings and believes them as far as they are proven: by their signatures, or by two beacon nodes.
 //!
 //! Two loops run side by side. One checks the slashings that events and blocks bring. The other asks every beacon node about the validators that
-//! were accused or whose status is slashed, and reads past blocks for what was missed.
+//! were accused or whose status is slashed, and once an epoch about all. It reads past blocks for what was missed.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use beacon::{BeaconNodes, HeardSlashing, SaidSlashed};
+use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use operator::{AssignedValidator, Cause, Condition, SlotClock, Unusable};
@@ -27,6 +27,7 @@ pub(super) const RECENT_EPOCHS: u64 = 256;
 const OPEN_EPOCHS: u64 = 2;
 /// The signers of one source's slashings that may be under way or unproven in an epoch: those of the largest slashing.
 /// Beyond that its accusations are only asked about, so a flood of forgeries delays no other source.
+/// Slashings without co-signers have as much again: they can be proven while the others fail for want of a second beacon node.
 const BUDGET: usize = 1 << 18;
 /// What the smallest slashing counts for.
 pub(super) const LEAST_COST: usize = BUDGET / 64;
@@ -39,13 +40,15 @@ const SEARCH_SLOTS: u32 = 4;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Own {
     pub key: PublicKeyBytes,
+    /// On the word of one beacon node, which may also deny that there is one.
+    pub index: Option<ValidatorIndex>,
     /// By the registry, in which the validator's key has signed for it.
     pub owner: Address,
     /// By its status, on the word of one beacon node.
     pub is_said_slashed: bool,
 }
 
-/// By their indices, which are one beacon node's word too.
+/// Those that have an index.
 pub(super) type Ours = HashMap<ValidatorIndex, Own>;
 
 /// An accused validator.
@@ -60,6 +63,10 @@ struct Suspect {
 pub(super) struct Asked {
     /// Slashed long ago.
     old: HashSet<PublicKeyBytes>,
+    /// Called slashed in the last round, by too few.
+    unproven: HashSet<PublicKeyBytes>,
+    /// When all validators were last asked about.
+    polled: Option<Epoch>,
     searched: Option<Epoch>,
     has_failed_to_save: bool,
 }
@@ -68,7 +75,7 @@ pub(super) struct Watch {
     beacon: BeaconNodes,
     clock: SlotClock,
     slashings: Arc<Slashings>,
-    ours: Box<dyn Fn() -> Ours + Send + Sync>,
+    ours: Box<dyn Fn() -> Vec<Own> + Send + Sync>,
     /// False while another machine of the standby group is active.
     may_write: Box<dyn Fn() -> bool + Send + Sync>,
     suspects: Mutex<HashMap<PublicKeyBytes, Suspect>>,
@@ -80,7 +87,7 @@ pub(crate) async fn run(view: Arc<View>, clock: SlotClock, stop: CancellationTok
         (view.beacon.clone(), Arc::clone(&view.slashings), view.standby.clone());
     let ours = move || {
         let Some((known, overview)) = view.known.load_full().zip(view.overview.load_full()) else {
-            return Ours::new();
+            return Vec::new();
         };
         let set = known.registry.set();
         overview.validators().iter().filter_map(|one| own(one, &set)).collect()
@@ -101,7 +108,7 @@ pub(crate) async fn run(view: Arc<View>, clock: SlotClock, stop: CancellationTok
     }
 }
 
-fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<(ValidatorIndex, Own)> {
+fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
     // Only a checkpoint says whose these are.
     let is_in_doubt = matches!(
         one.cause,
@@ -110,7 +117,16 @@ fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<(ValidatorIndex, O
     let row = set
         .validator(&one.public_key)
         .filter(|_| !is_in_doubt && one.cause.condition() != Condition::Removed)?;
-    Some((one.index?, Own { key: one.public_key, owner: row.owner, is_said_slashed: one.slashed }))
+    Some(Own { key: one.public_key, index: one.index, owner: row.owner, is_said_slashed: one.slashed })
+}
+
+pub(super) fn by_index(all: Vec<Own>) -> Ours {
+    all.into_iter().filter_map(|one| Some((one.index?, one))).collect()
+}
+
+/// Whether the proof needs keys that only beacon nodes can tell.
+fn has_co_signers(slashing: &Slashing, ours: &Ours) -> bool {
+    slashing.messages().iter().flat_map(|one| &one.signers).any(|index| !ours.contains_key(index))
 }
 
 impl Watch {
@@ -118,7 +134,7 @@ impl Watch {
         beacon: BeaconNodes,
         clock: SlotClock,
         slashings: Arc<Slashings>,
-        ours: impl Fn() -> Ours + Send + Sync + 'static,
+        ours: impl Fn() -> Vec<Own> + Send + Sync + 'static,
         may_write: impl Fn() -> bool + Send + Sync + 'static,
     ) -> Self {
         let (ours, may_write) = (Box::new(ours), Box::new(may_write));
@@ -137,7 +153,7 @@ impl Watch {
     pub(super) async fn hear(&self) {
         let (mut slashings, mut checks) = (self.beacon.slashings(), FuturesUnordered::new());
         let (mut spent, mut epoch) = (HashMap::<_, usize>::new(), self.clock.epoch());
-        let (mut ours, mut listed) = (Arc::new((self.ours)()), Instant::now());
+        let (mut ours, mut listed) = (Arc::new(by_index((self.ours)())), Instant::now());
         loop {
             let heard = tokio::select! {
                 Some((source, refund)) = checks.next() => {
@@ -149,13 +165,13 @@ impl Watch {
             };
             let Some(heard) = heard else { return };
             if listed.elapsed() >= self.slot() / REUSED {
-                (ours, listed) = (Arc::new((self.ours)()), Instant::now());
+                (ours, listed) = (Arc::new(by_index((self.ours)())), Instant::now());
             }
             let accused = self.accuse(&heard, &ours);
             if std::mem::replace(&mut epoch, self.clock.epoch()) != epoch {
                 spent.clear();
             }
-            let source = heard.node.as_ref().map(|(id, _)| *id);
+            let source = (heard.node.as_ref().map(|(id, _)| *id), has_co_signers(&heard.slashing, &ours));
             let spent = spent.entry(source).or_default();
             if accused.is_empty() || *spent >= BUDGET {
                 continue;
@@ -191,13 +207,16 @@ impl Watch {
         let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, &chain));
         let epoch = self.slot().saturating_mul(u32::try_from(chain.network.slots_per_epoch()).unwrap_or(1));
         let key = |index| ours.get(&index).map(|one| one.key);
+        // The person who is called must know that one beacon node could have made this up.
+        let is_one_word = self.beacon.witnesses_needed() == 1 && has_co_signers(&heard.slashing, ours);
+        let proof = if is_one_word { "signatures, under the only beacon node's keys" } else { "signatures" };
         let verdict = timeout(epoch, proof::judge(heard.slashing, key, &self.beacon, chain)).await;
         let verdict = verdict.unwrap_or(Verdict::Open);
         let source = heard.node.as_ref().map_or("a block", |(_, name)| name.as_str());
         let (validator, validators) = (accused.first().map(|one| one.key.to_string()), accused.len());
         match verdict {
             Verdict::Proven => {
-                accused.iter().for_each(|one| self.believe(one, is_recent, "signatures"));
+                accused.iter().for_each(|one| self.believe(one, is_recent, proof));
                 // `ask` tries again, and tells of a failure.
                 let _unsaved = self.save().await;
             }
@@ -265,7 +284,7 @@ impl Watch {
             .await??)
     }
 
-    /// One round of questions about the validators that are in doubt. As a rule there are none, and nothing is asked.
+    /// One round of questions about the validators that are in doubt. As a rule there are none.
     pub(super) async fn ask(&self, asked: &mut Asked) {
         let (doubted, now) = (self.doubted(asked), self.clock.epoch());
         let keys: Vec<_> = doubted.keys().copied().collect();
@@ -276,6 +295,10 @@ impl Watch {
             let (Some(own), is_recent) = (doubted.get(&one.public_key), self.is_recent(one.epoch)) else {
                 continue;
             };
+            // The record says `slashed` for ever, also when the stake has long been withdrawn.
+            if !is_recent && !own.is_said_slashed && !self.suspects().contains_key(&own.key) {
+                continue;
+            }
             // A status has no signature, so that of the only node is not enough to brake.
             if one.witnesses >= if is_recent { needed.max(2) } else { needed } {
                 self.believe(own, is_recent, "beacon nodes");
@@ -289,26 +312,32 @@ impl Watch {
             tracing::error!(%error, "cannot store or read the slashing brake: it holds, but perhaps not after a restart; retrying");
         }
         asked.has_failed_to_save = saved.is_err();
+        asked.unproven = unproven.iter().map(|one| one.public_key).collect();
         self.note_unconfirmed(&unproven);
         if !unproven.is_empty() && asked.searched.replace(now) != Some(now) {
             let _next_epoch = timeout(self.slot() * SEARCH_SLOTS, self.search(&unproven)).await;
         }
     }
 
-    /// Those that were accused lately, and with the brake on those whose status is slashed; unless there is nothing more to learn of them.
+    /// Those that were accused lately, and with the brake on those that a beacon node calls slashed; unless there is nothing more to learn of them.
+    ///
+    /// Indices and statuses come from one beacon node, which could hide a slashing from the others' events. So once an epoch the brake doubts all.
     fn doubted(&self, asked: &mut Asked) -> HashMap<PublicKeyBytes, Own> {
-        let mut ours: HashMap<_, _> = (self.ours)().into_values().map(|one| (one.key, one)).collect();
+        let mut ours: HashMap<_, _> = (self.ours)().into_iter().map(|one| (one.key, one)).collect();
         let braked: HashSet<_> =
             self.slashings.brakes().iter().map(|brake| (brake.owner, brake.validator)).collect();
         let (now, mut suspects, mut found) = (self.clock.epoch(), self.suspects(), self.slashings.found());
         found.proven.retain(|key, _| ours.contains_key(key));
         asked.old.retain(|key| ours.contains_key(key));
         suspects.retain(|key, suspect| suspect.until >= now && ours.contains_key(key));
+        let can_poll = !ours.is_empty() && self.beacon.witnesses_needed() > 1;
+        let doubts_all = can_poll && asked.polled.replace(now) != Some(now);
         ours.retain(|key, one| {
             let is_settled = found.proven.get(key) == Some(&true)
                 || asked.old.contains(key)
                 || braked.contains(&(one.owner, *key));
-            !is_settled && (suspects.contains_key(key) || (one.is_said_slashed && self.slashings.is_on))
+            let is_doubted = doubts_all || one.is_said_slashed || asked.unproven.contains(key);
+            !is_settled && (suspects.contains_key(key) || (is_doubted && self.slashings.is_on))
         });
         ours
     }
