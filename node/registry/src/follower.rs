@@ -434,17 +434,24 @@ impl Follower {
         let proven = self.prove(client, head).await;
         let publish = self.unpublished || !self.live;
         let left_over = (!self.live && !self.needs_second_reading()).then(|| self.setup.folder.clone());
-        let (set, block, digest) = self
+        let (set, moves, block, digest) = self
             .with_keeper(move |keeper| {
                 keeper.arrive()?;
                 if let Some(folder) = left_over {
                     SecondReading::discard(&folder);
                 }
                 let set = publish.then(|| Arc::new(keeper.set()));
-                Ok((set, keeper.cursor(), keeper.digest()))
+                let moves = publish.then(|| Arc::new(keeper.activity().moves()));
+                Ok((set, moves, keeper.cursor(), keeper.digest()))
             })
             .await?;
         self.publish_activity();
+        // Before the set: whoever finds a validator there must find its move.
+        if let Some(moves) = moves {
+            self.senders
+                .status
+                .send_if_modified(|status| std::mem::replace(&mut status.moves, moves) != status.moves);
+        }
         self.move_tip(head, set.as_deref());
         if let Some(set) = set {
             self.senders.set.send_replace(set);

@@ -73,6 +73,7 @@ pub use storage::activity::{Action, Activity, Entry, Finalized, RefusalReason, R
 pub use storage::basis::Basis;
 pub use storage::binding::unbind_history;
 pub use storage::db::LogPlace;
+pub use storage::moves::Move;
 pub use storage::origin::{Finding, Milestone, Origin};
 
 #[cfg(test)]

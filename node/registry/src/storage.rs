@@ -4,4 +4,5 @@ pub(crate) mod activity;
 pub(crate) mod basis;
 pub(crate) mod binding;
 pub(crate) mod db;
+pub(crate) mod moves;
 pub(crate) mod origin;

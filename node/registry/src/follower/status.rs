@@ -1,12 +1,13 @@
 //! The status of the registry, for readiness and for people.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use execution::{BlockRef, Syncing};
 use types::{Address, PublicKeyBytes, Root};
 
 use crate::storage::basis::Basis;
+use crate::storage::moves::Move;
 use crate::storage::origin::Origin;
 
 /// What keeps the registry from following the chain.
@@ -127,6 +128,9 @@ pub struct RegistryStatus {
     pub tip: Option<Arc<Tip>>,
     /// The number of the tip's last block.
     pub tip_block: Option<u64>,
+    /// The validators, of any operators, that came from others by `block`. Only the newest events are kept, so a move may be missing that is
+    /// older than those or than the checkpoint.
+    pub moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     /// The execution client's head, as last seen.
     pub head_block: Option<u64>,
     /// Digest of the state at `block`; computed once the history was read.

@@ -68,6 +68,29 @@ fn refusals_and_declared_fees_are_kept_where_earlier_versions_do_not_look() {
 }
 
 #[test]
+fn a_validator_has_moved_if_other_operators_had_it() {
+    const OTHERS: [u64; 4] = [1, 2, 3, 5];
+    let (folder, spy, mut keeper) = one_validator();
+    let removed_in = |keeper: &Keeper| {
+        Vec::from_iter(keeper.activity().moves().into_iter().map(|(key, moved)| (key, moved.removed_block)))
+    };
+    let again = vec![operator_added(5), removal(owner(1), &FOUR, 50), registration(owner(1), 1, &FOUR, 50)];
+    keeper.apply(&events(3, again)).unwrap();
+    keeper
+        .apply(&events(4, vec![removal(owner(1), &FOUR, 50), registration(owner(1), 2, &OTHERS, 51)]))
+        .unwrap();
+    assert_eq!(removed_in(&keeper), [], "the same operators, and a new validator");
+    keeper.apply(&events(5, vec![registration(owner(1), 3, &OTHERS, 50)])).unwrap();
+    assert_eq!(removed_in(&keeper), [(key(50), 4)]);
+    keeper.apply(&events(6, vec![removal(owner(1), &OTHERS, 50)])).unwrap();
+    assert_eq!(removed_in(&keeper), []);
+    keeper.apply(&events(7, vec![registration(owner(1), 4, &OTHERS, 50)])).unwrap();
+    drop(keeper);
+    let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+    assert_eq!(removed_in(&keeper), [(key(50), 4)], "neither a second registration nor a restart hides it");
+}
+
+#[test]
 fn a_repaired_hole_brings_its_events() {
     let (folders, spy) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Spy::new());
     let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(folders[one].path(), &spy));
