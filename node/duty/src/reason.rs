@@ -254,7 +254,7 @@ impl FailureReason {
                 "Slashing protection refused the signature, or its database could not be written."
             }
             Self::Doppelganger => {
-                "The validator may also be running elsewhere, so this node did not sign during the doppelganger check."
+                "The validator may also be running elsewhere, so this node did not sign during the doppelganger check, or while a moved validator waits for the chain."
             }
             Self::RegistryTooOld => {
                 "This node's registry was out of date, or a block that is not applied yet removes the validator. It may have moved to other operators, so this node did not sign."
@@ -301,7 +301,7 @@ impl FailureReason {
                 "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
             }
             Self::Doppelganger => {
-                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it."
+                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it. A moved validator begins by itself once the chain justifies and has nearly all its blocks."
             }
             Self::RegistryTooOld => {
                 "`capstan status` shows whether the execution client is behind or the chain has no new blocks. Signing resumes automatically with the next block. If the client was at fault, add a fallback to execution.urls."

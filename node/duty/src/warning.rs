@@ -125,7 +125,7 @@ impl Warning {
                 "A reorg changed the epoch's duties after this one was scheduled: on the canonical chain the validator has a different assignment, so this attestation cannot be included."
             }
             Self::UnderObservation => {
-                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger); the duty was left to the rest of the committee."
+                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger, or after a move); the duty was left to the rest of the committee."
             }
             Self::RegistryLag => {
                 "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."

@@ -45,6 +45,7 @@ pub use safety::clock_offset::ClockState;
 pub use safety::doppelganger::Observation;
 pub use safety::freshness::{Awaited, Freshness, RegistryAge};
 pub use safety::guards::LIVENESS_FLAGS;
+pub use safety::handover::{BlockAt, Handover};
 pub use safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
 pub use safety::lag::Lag;
 pub use safety::lease::{Lease, SlotClaim};

@@ -76,6 +76,8 @@ pub struct Status {
     pub waiting_shares: usize,
     /// Shares that are held to the plain floor until a beacon node tells the justified epoch.
     pub open_sources: usize,
+    /// Validators that came from other operators, and wait until the chain shows no sign of a split.
+    pub held_after_moves: usize,
     /// Shares whose marks are ahead of the chain, so that they refuse its votes.
     pub blocked_shares: usize,
     /// No share votes for the rest of this epoch: the history is new, restored or long unused, or the registry was rebuilt.
@@ -156,6 +158,7 @@ impl Overview {
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
             open_sources: signer.map_or(0, |signer| signer.open_sources()),
+            held_after_moves: signer.map_or(0, |signer| signer.held_after_moves()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),
             unknown_validators,

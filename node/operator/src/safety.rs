@@ -6,6 +6,7 @@ pub(crate) mod clock_offset;
 pub(crate) mod doppelganger;
 pub(crate) mod freshness;
 pub(crate) mod guards;
+pub(crate) mod handover;
 pub(crate) mod identity;
 pub(crate) mod lag;
 pub(crate) mod lease;

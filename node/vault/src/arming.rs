@@ -1,6 +1,6 @@
 //! Arming lets a share sign, above a floor; disarming ends that.
 
-use types::PublicKeyBytes;
+use types::{Epoch, PublicKeyBytes};
 
 use crate::error::{ArmError, HistoryError};
 use crate::floor::{Certainty, Floor};
@@ -43,6 +43,14 @@ impl Vault {
             self.keys.hold(share.signer(), Some(share.secret));
         }
         Ok(())
+    }
+
+    /// The target of the latest attestation that the history holds of a share. Unlike its mark, that is never a floor.
+    ///
+    /// # Errors
+    /// A failure of the history.
+    pub fn last_target(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
+        Ok(history::votes(&self.history, share)?.last().map(|vote| vote.target))
     }
 
     /// Writes the marks of shares that are being armed, in one transaction, and returns them.

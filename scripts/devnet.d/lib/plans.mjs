@@ -70,14 +70,14 @@ export const ALL_DUTIES = {
 /**
  * What the scenario `moved` runs: two committees, each with a beacon node and a graffiti of its own, so that a slot for which both sign
  * has two blocks. Each has validators that stay; those of the last cluster move from one to the other and back. The helper keeps
- * the chain going meanwhile.
+ * the chain justifying meanwhile, even with a side down: new operators wait for that.
  * @satisfies {Plan}
  */
 export const MOVED = {
   name: "moved",
   operators: range({ first: 1, last: 8 }),
-  validators: 128,
-  helper: { first: 64, last: 127 },
+  validators: 256,
+  helper: { first: 64, last: 255 },
   sides: [
     { name: "first", operators: [1, 2, 3, 4], beacons: ["beacon"] },
     { name: "second", operators: [5, 6, 7, 8], beacons: ["beacon-b"] },

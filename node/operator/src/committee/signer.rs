@@ -18,6 +18,7 @@ use crate::pool::{CryptoPool, Priority};
 use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizon};
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
+use crate::safety::handover::Handovers;
 use crate::safety::waits::Waits;
 use crate::state::directory::Directory;
 
@@ -71,6 +72,7 @@ pub(crate) struct Signer {
     clock: Arc<SlotClock>,
     watch: Watch,
     freshness: Freshness,
+    handovers: Handovers,
     beacon: Option<BeaconNodes>,
     /// Tells the owners of validators, for the slashing brake.
     directory: Arc<ArcSwap<Directory>>,
@@ -84,7 +86,8 @@ impl Signer {
     /// `watch` says which validators are under observation, `freshness` whether the registry is recent enough to sign by.
     pub(crate) fn new(vault: Arc<Vault>, clock: Arc<SlotClock>, watch: Watch, freshness: Freshness) -> Self {
         let (directory, waits) = (Arc::default(), Waits::default());
-        Self { vault, clock, watch, freshness, beacon: None, directory, pool: None, waits }
+        let handovers = freshness.handovers();
+        Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits }
     }
 
     /// Signs nothing slashable for a validator of this directory whose owner is stopped by the slashing brake.
@@ -249,6 +252,17 @@ impl Signer {
         self.vault.open_floors(Certainty::OpenSource)
     }
 
+    /// How many moved validators wait for the chain.
+    pub(crate) fn held_after_moves(&self) -> usize {
+        self.handovers.held()
+    }
+
+    /// Whether no former operators of this validator can still be signing on another branch. `source` is that of an attestation.
+    fn is_handed_over(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
+        let last_target = |share: &PublicKeyBytes| self.vault.last_target(share).ok().flatten();
+        signer.is_none_or(|signer| self.handovers.allow(signer, (slot, source), last_target))
+    }
+
     /// Why the history takes no writes at the moment.
     pub(crate) fn failure(&self) -> Option<String> {
         self.vault.failure().or_else(|| self.hang())
@@ -310,6 +324,11 @@ impl Signer {
                 Some(Withheld::HeadUnverified)
             }
             SigningObject::Attestation(_) if !is_covered(task) => Some(Withheld::RegistryTooOld),
+            SigningObject::Attestation(data)
+                if !self.is_handed_over(signers.get(&task.validator), slot, Some(data.source.epoch)) =>
+            {
+                Some(Withheld::Doppelganger)
+            }
             SigningObject::Attestation(_) if !self.watch.is_safe(task.validator) => {
                 Some(Withheld::Doppelganger)
             }
@@ -354,6 +373,14 @@ impl Signer {
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
         let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
         let (watch, freshness, signer) = (self.watch.clone(), self.freshness.clone(), self.clone());
+        let mut moved = Vec::new();
+        for (signers, request) in &requests {
+            let is_held = |task: &&ShareTask| {
+                matches!(&task.object, ShareObject::Block(header)
+                    if !self.is_handed_over(signers.get(&task.validator), header.slot, None))
+            };
+            moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
+        }
         let withheld = move |task: &ShareTask, duty: Slot| {
             if matches!(task.object, ShareObject::Block(_)) && signer.is_braked(&task.public_key) {
                 return Some(Withheld::SlashingBrake);
@@ -366,6 +393,9 @@ impl Signer {
                 && !freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
                 return Some(Withheld::RegistryTooOld);
+            }
+            if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
+                return Some(Withheld::Doppelganger);
             }
             let is_held_back = guarded(&task.object).is_some() && !watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)

@@ -62,6 +62,10 @@ impl Status {
             };
             notes.push(format!("other operators hold up duties: {failed} of the last {judged} attestations failed or were late, most often for {reason}; {whom}"));
         }
+        // No obstacle: any owner can move a validator here, and another machine would wait as well.
+        if let count @ 1.. = self.held_after_moves {
+            notes.push(format!("{count} {}", crate::safety::handover::WAITING));
+        }
         if self.open_sources > 0 {
             let count = self.open_sources;
             notes.push(format!(

@@ -10,6 +10,8 @@
 //!   They may be replaced unnoticed, as far back as the follow distance in slots. So the slot must also be no later than the epoch after
 //!   that point.
 //!
+//! Neither sees a removal on another branch, which is left to the new operators ([`crate::safety::handover`]).
+//!
 //! Decision 0044 has the argument. What counts is the time of blocks and slots, never this machine's clock: a clock that is wrong shifts the
 //! slots that are signed for as it shifts the age.
 
@@ -21,6 +23,7 @@ use tokio::sync::watch;
 use types::{Address, PublicKeyBytes, Slot};
 
 use crate::clock::SlotClock;
+use crate::safety::handover::Handovers;
 
 /// Slots that the limit must leave beyond the follow distance: that of a block to be proposed, and two without a block before it.
 const LEAST_ROOM: u64 = 3;
@@ -154,6 +157,13 @@ impl Freshness {
     #[must_use]
     pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
         self.reach(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
+    }
+
+    /// The other side of a move, over the same registry. Who sets a limit above an epoch has accepted that two committees may overlap.
+    pub(crate) fn handovers(&self) -> Handovers {
+        let epoch = self.seconds_of(self.clock.rules().network.slots_per_epoch());
+        let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
+        Handovers::new(Arc::clone(&self.clock), registry)
     }
 
     /// Whether this node has read every block that another operator can have applied by this slot: those lie the follow distance back.

@@ -9,6 +9,7 @@ mod heard;
 mod late_block;
 mod leaders_block;
 mod leaving;
+mod moved;
 mod observed;
 mod old_registry;
 mod overload;

@@ -1,0 +1,62 @@
+use super::*;
+
+const REMOVED: u64 = 100;
+
+fn network() -> NetworkRules {
+    NetworkRules::builtin("mainnet").unwrap()
+}
+
+/// The first epoch, counted from the removal, in which a validator attests that was removed and registered in one block. The chain is told by
+/// the slots since then, and by how far the source lies back in each epoch.
+fn begins(has_block: impl Fn(u64) -> bool, lag: impl Fn(u64) -> u64) -> Option<u64> {
+    let (network, first) = (network(), REMOVED * 32);
+    let mut newest = BlockAt { number: 7, slot: Slot(first) };
+    let mut handover = Handover::new(&network, newest, Slot(first));
+    for since in 1..300 * 32 {
+        let (slot, epoch) = (Slot(first + since), since / 32);
+        if has_block(since) {
+            newest = BlockAt { number: newest.number + 1, slot };
+        }
+        let source = Epoch(REMOVED + epoch - lag(epoch));
+        if since % 32 == 5 && epoch >= 2 && handover.allows(&network, slot, Some(source), newest) {
+            return Some(epoch);
+        }
+    }
+    None
+}
+
+#[test]
+fn a_whole_chain_costs_no_epoch() {
+    assert_eq!(begins(|_| true, |_| 1), Some(2));
+    assert_eq!(begins(|slot| slot % 16 != 0, |_| 2), Some(2));
+    assert_eq!(begins(|slot| slot > 4, |_| 1), Some(2), "a few empty slots");
+}
+
+#[test]
+fn the_wait_lasts_while_another_branch_has_blocks() {
+    for one_in in [2, 3, 5, 8, 12] {
+        let began = begins(|slot| slot % one_in != 0 || slot > 40 * 32, |_| 1).unwrap();
+        assert!((42..=46).contains(&began), "one slot in {one_in} until epoch 40: {began}");
+    }
+    assert_eq!(begins(|slot| slot < 20 || slot > 70, |_| 1), Some(8), "no block was read for the last slots");
+}
+
+#[test]
+fn the_wait_lasts_an_epoch_longer_than_the_chain_does_not_justify() {
+    assert_eq!(begins(|_| true, |epoch| if epoch <= 9 { epoch + 1 } else { 1 }), Some(11));
+    assert_eq!(begins(|_| true, |epoch| epoch + 1), None);
+    assert_eq!(begins(|_| true, |epoch| epoch.max(3)), None, "the removal is never justified");
+}
+
+#[test]
+fn a_chain_that_always_lacks_blocks_need_only_justify_in_the_end() {
+    assert_eq!(begins(|slot| slot % 5 != 0, |_| 1), Some(WATCHED_EPOCHS + 1));
+}
+
+#[test]
+fn a_clock_that_was_ahead_prolongs_nothing() {
+    let (network, at) = (network(), |slot| BlockAt { number: slot, slot: Slot(slot) });
+    let mut handover = Handover::new(&network, at(3_200), Slot(3_200));
+    assert!(!handover.allows(&network, Slot(6_400), Some(Epoch(99)), at(3_210)));
+    assert!(handover.allows(&network, Slot(103 * 32), Some(Epoch(102)), at(103 * 32)));
+}
