@@ -10,10 +10,11 @@ use contracts_abi::{Call, ClusterRef};
 use serde::Serialize;
 use types::{OperatorId, PublicKeyBytes};
 
+use crate::branches::RISK;
 use crate::chain::bulk::{Batch, Bulk, Work};
 use crate::chain::history::History;
 use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
-use crate::{Error, Result, Selected, Signing, Staking};
+use crate::{Error, Move, Result, Selected, Signing, Staking};
 
 /// Validators in one transaction, as the public tools limit it.
 const MAX_VALIDATORS: usize = 500;
@@ -95,6 +96,17 @@ impl Staking {
         named: &[Selected],
         signing: Signing,
     ) -> Result<ValidatorsLeft> {
+        Box::pin(self.leave_for(leaving, None, named, signing)).await
+    }
+
+    /// The same, also as the first step of a move.
+    pub(crate) async fn leave_for(
+        &self,
+        leaving: Leaving,
+        moving: Option<Move>,
+        named: &[Selected],
+        signing: Signing,
+    ) -> Result<ValidatorsLeft> {
         let (registry, Leaving { work, operators, allow_live }) = (&self.registry, leaving);
         let caller = Caller::open(registry, signing, named.iter().find_map(|one| one.owner)).await?;
         named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
@@ -113,9 +125,13 @@ impl Staking {
                 plural(registered.len(), "validator")
             ))?;
         } else if !registered.is_empty() {
-            registry
-                .must_have_exited(&registered.iter().map(|one| one.key).collect::<Vec<_>>(), allow_live)
-                .await?;
+            let keys: Vec<_> = registered.iter().map(|one| one.key).collect();
+            if allow_live {
+                Box::pin(must_be_heard(registry, moving, &keys, &clusters, &history)).await?;
+            }
+            if moving.is_none() {
+                registry.must_have_exited(&keys, allow_live).await?;
+            }
         }
         let size = usize::try_from(registry.gas_for_validators().await? / GAS_PER_VALIDATOR)
             .unwrap_or(usize::MAX)
@@ -137,6 +153,36 @@ impl Staking {
             bulk,
         })
     }
+}
+
+/// A move ends here, while the validators still have operators, if those may miss the removal. `--allow-live` has overridden that already.
+async fn must_be_heard(
+    registry: &Registry,
+    moving: Option<Move>,
+    keys: &[PublicKeyBytes],
+    clusters: &Clusters,
+    history: &History,
+) -> Result<()> {
+    let Some(beacon) = registry.beacon().filter(|_| moving.is_none_or(|how| !how.trust_removal)) else {
+        return Ok(());
+    };
+    let running = clusters.iter().filter(|(ids, _)| history.cluster(ids).cluster.active);
+    let running: Vec<_> = running.map(|(_, keys)| keys.as_slice()).collect();
+    let mut doubt = registry.doubt_before_removal(beacon, keys, &running).await;
+    if matches!(doubt, Ok(None)) && moving.is_none_or(|how| !how.allow_unfinalized) {
+        doubt = registry.unjustified(beacon).await;
+    }
+    if moving.is_some() {
+        return doubt?.map_or(Ok(()), |why| {
+            Err(Error::Live(format!(
+                "{why}; {RISK}. Nothing was removed: wait, or make sure that they follow this chain or are stopped and pass --trust-removal"
+            )))
+        });
+    }
+    if let Some(why) = doubt.unwrap_or_else(|error| Some(error.to_string())) {
+        registry.out.note(format_args!("warning: {why}; {RISK}"));
+    }
+    Ok(())
 }
 
 /// Those that are registered now. A removal skips what an interrupted run has removed; an exit that nobody would sign is an error.

@@ -18,6 +18,7 @@
 //!
 //! What these pages show keeps working in later releases. Enums and option structs may grow.
 
+mod branches;
 #[doc(hidden)]
 pub mod chain;
 mod check;

@@ -3,15 +3,17 @@
 use common::words::{by_count, plural};
 use types::PublicKeyBytes;
 
+use crate::branches::RISK;
 use crate::chain::Registry;
 use crate::chain::beacon::{Beacon, Sighting};
+use crate::chain::history::History;
 use crate::{Error, Result};
 
 /// For whoever splits or registers keys of which nothing is known.
 pub(crate) const STOP_OLD_CLIENT: &str = "warning: operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
      validators will be slashed: for running validators, use `capstan validator move`";
 /// How many in a thousand other validators a beacon node must see at work for its silence to be of use.
-const LEAST_SEEN: usize = 667;
+pub(crate) const LEAST_SEEN: usize = 667;
 
 /// Names validators that were seen at work, if there are any.
 pub(crate) fn attested(live: &[PublicKeyBytes]) -> Option<String> {
@@ -29,11 +31,16 @@ impl Registry {
         beacon: &Beacon,
         keys: &[PublicKeyBytes],
     ) -> Result<Vec<PublicKeyBytes>> {
+        Ok(self.lately(beacon, keys).await?.map(|sighting| sighting.live).unwrap_or_default())
+    }
+
+    /// The same with all that was seen; `None` if none of them is active.
+    pub(crate) async fn lately(&self, beacon: &Beacon, keys: &[PublicKeyBytes]) -> Result<Option<Sighting>> {
         let slot = beacon.slot();
-        let Some([Sighting { mut live, mut seen }, current]) =
+        let Some([Sighting { active, mut live, mut seen }, current]) =
             beacon.sightings(keys, slot, &self.rules).await?
         else {
-            return Ok(Vec::new());
+            return Ok(None);
         };
         if seen < LEAST_SEEN
             && let Some(older) = beacon.older_sighting(keys, self.rules.epoch_of(slot)).await
@@ -50,21 +57,38 @@ impl Registry {
         live.extend(current.live);
         live.sort_unstable();
         live.dedup();
-        Ok(live)
+        Ok(Some(Sighting { active, live, seen }))
     }
 
     /// Before a registration. It warns of what no beacon node can rule out.
-    pub(crate) async fn must_be_silent(&self, keys: &[PublicKeyBytes], is_allowed: bool) -> Result<()> {
+    pub(crate) async fn must_be_silent(
+        &self,
+        history: &History,
+        keys: &[PublicKeyBytes],
+        is_allowed: bool,
+    ) -> Result<()> {
         if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
-            if let Some(why) = attested(&self.lately_live(beacon, keys).await?) {
+            let lately = self.lately(beacon, keys).await?;
+            if let Some(why) = lately.as_ref().and_then(|lately| attested(&lately.live)) {
                 return Err(Error::Live(format!(
                     "{why}, and a second signer would get them slashed: use `capstan validator move`, which waits until they \
                      stop attesting, or pass --allow-live"
                 )));
             }
+            if let Some(why) =
+                Box::pin(self.doubt_after_removal(beacon, history, keys, lately.is_some())).await?
+            {
+                return Err(Error::Live(format!(
+                    "{why}; {RISK}: make sure that they follow this chain or are stopped, then pass --allow-live"
+                )));
+            }
             if beacon.not_yet_active(keys, beacon.epoch(&self.rules)).await?.is_empty() {
                 return Ok(());
             }
+        } else if keys.iter().any(|key| history.claim(key).released.is_some()) {
+            self.out.note(format_args!(
+                "warning: some of these validators were with operators before. In a chain split {RISK}: `capstan validator move` checks that"
+            ));
         }
         self.out.note(format_args!("{STOP_OLD_CLIENT}"));
         Ok(())
@@ -74,7 +98,8 @@ impl Registry {
     pub(crate) async fn must_have_exited(&self, keys: &[PublicKeyBytes], is_allowed: bool) -> Result<()> {
         let Some(beacon) = self.beacon().filter(|_| !is_allowed) else {
             self.out.note(format_args!(
-                "warning: a removed validator that has not exited is offline and penalised, and its operators can no longer exit it"
+                "warning: a removed validator that has not exited is offline and penalised, and its operators can no longer exit it. \
+                 In a chain split they may not see the removal and keep signing: start its key elsewhere only through `capstan validator move`"
             ));
             return Ok(());
         };

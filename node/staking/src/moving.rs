@@ -42,6 +42,8 @@ pub struct Move {
     pub allow_pending: bool,
     /// End a move out of SSV even while the chain does not finalise.
     pub allow_unfinalized: bool,
+    /// Go on although the old operators may follow another branch of the chain. If they do, and still run, the validators get slashed.
+    pub trust_removal: bool,
 }
 
 impl Move {
@@ -52,6 +54,7 @@ impl Move {
             max_epochs: 10,
             allow_pending: false,
             allow_unfinalized: false,
+            trust_removal: false,
         }
     }
 }
@@ -238,7 +241,9 @@ impl<'a> Mover<'a> {
         self.registry.lately_live(self.beacon, &self.keys).await?;
         self.registry.out.note(format_args!("step: removing"));
         let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true };
-        moved.removed = Some(self.staking.leave_as(leaving, named, self.signing.clone()).await?);
+        moved.removed = Some(
+            Box::pin(self.staking.leave_for(leaving, Some(self.how), named, self.signing.clone())).await?,
+        );
         self.registry.out.note(format_args!(
             "an empty cluster keeps its balance until you run `capstan cluster withdraw --all`"
         ));

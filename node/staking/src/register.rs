@@ -56,7 +56,7 @@ pub struct Register {
     pub trust_logs: bool,
     /// Also write Safe files that cannot check that the file before them was executed.
     pub trust_order: bool,
-    /// Register validators even if the beacon node sees them at work. If anything else still signs for them, they get slashed.
+    /// Register validators even if the beacon node sees them at work, or cannot show that their former operators have stopped. If anything else still signs for them, they get slashed.
     pub allow_live: bool,
     /// Register validators even if another owner has them. Nodes ignore such a registration, and it is paid for all the same.
     pub ignore_other_owner: bool,
@@ -133,7 +133,7 @@ impl Staking {
         let Plan { parts, batches, deposits } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
         if !items.is_empty() && !is_silent {
-            registry.must_be_silent(&keys[done.len()..], how.allow_live).await?;
+            registry.must_be_silent(&history, &keys[done.len()..], how.allow_live).await?;
         }
         caller.must_afford(&deposits).await?;
         let mut count = Work::Register.count_in_one_run(&caller, &batches);

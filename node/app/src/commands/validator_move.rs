@@ -44,6 +44,9 @@ struct Risks {
     /// Complete a move out of SSV even while the chain is not finalizing
     #[arg(long, requires = "out")]
     allow_unfinalized: bool,
+    /// Move validators whose old operators may follow another branch of the chain. If they do, and still run, the validators will be slashed
+    #[arg(long)]
+    trust_removal: bool,
 }
 
 /// Runs the command.
@@ -64,6 +67,7 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     let mut how = Move::new(args.funding.funding());
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
+    how.trust_removal = args.risks.trust_removal;
     let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
     let signing = args.send.signing(out)?;
     let moved = match &target {

@@ -58,6 +58,8 @@ struct Queues {
 /// What a beacon node saw of some validators in one epoch.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Sighting {
+    /// Those that had duties.
+    pub active: Vec<PublicKeyBytes>,
     /// Those that were at work.
     pub live: Vec<PublicKeyBytes>,
     /// How many in a thousand others it saw at work. One that has just started sees few, and so does one that tells only of its own subnets.
@@ -83,7 +85,8 @@ impl Sample {
             }
         }
         let others = self.asked.len().saturating_sub(self.own.len());
-        Ok(Sighting { live, seen: (witnesses * 1_000_usize).checked_div(others).unwrap_or(1_000) })
+        let active = self.own.values().copied().collect();
+        Ok(Sighting { active, live, seen: (witnesses * 1_000_usize).checked_div(others).unwrap_or(1_000) })
     }
 }
 
@@ -300,6 +303,22 @@ impl Beacon {
         sample.judge(self.nodes.attested(epoch, &sample.asked).await.ok()?).ok()
     }
 
+    /// The same for any one epoch: by liveness while the node has that, then by the blocks. `None` if none of them was active.
+    pub(crate) async fn sighting_in(
+        &self,
+        keys: &[PublicKeyBytes],
+        epoch: Epoch,
+        now: Epoch,
+    ) -> Result<Option<Sighting>, BeaconFailure> {
+        let Some(sample) = self.sample(keys, epoch, epoch).await? else { return Ok(None) };
+        let answers = if epoch.next() >= now {
+            self.nodes.liveness(epoch, &sample.asked).await?
+        } else {
+            self.nodes.attested(epoch, &sample.asked).await?
+        };
+        sample.judge(answers).map(Some)
+    }
+
     /// Those of these keys that are not active yet, or only since this epoch.
     pub(crate) async fn not_yet_active(
         &self,
@@ -310,6 +329,11 @@ impl Beacon {
         let begun: BTreeSet<_> =
             known.filter(|one| one.activation_epoch < now).map(|one| one.public_key).collect();
         Ok(keys.iter().filter(|key| !begun.contains(key)).copied().collect())
+    }
+
+    /// The latest epoch that is justified.
+    pub(crate) async fn justified(&self) -> Result<Epoch, BeaconFailure> {
+        Ok(self.nodes.finality().await?.current_justified.epoch)
     }
 
     /// The latest epoch that is final.

@@ -152,6 +152,12 @@ impl Rpc {
         Ok(self.head().await?.timestamp.to())
     }
 
+    /// A block's time, in Unix seconds.
+    pub async fn block_time(&self, block: u64) -> Result<u64, ChainError> {
+        let header: Header = self.ask("eth_getBlockByNumber", rpc_params![U64::from(block), false]).await?;
+        Ok(header.timestamp.to())
+    }
+
     /// The number of the account's transactions up to a recent block.
     pub async fn nonce_at(&self, of: Address, block: u64) -> Result<u64, ChainError> {
         self.number("eth_getTransactionCount", rpc_params![of, U64::from(block)]).await

@@ -157,6 +157,11 @@ impl Registry {
         self.rpc.block_number().await
     }
 
+    /// A block's time, in Unix seconds.
+    pub(crate) async fn block_time(&self, block: u64) -> Result<u64, ChainError> {
+        self.rpc.block_time(block).await
+    }
+
     /// Whether an account is a contract, such as a Safe. One with a delegation (EIP-7702) still has its key.
     pub(crate) async fn is_contract(&self, account: Address) -> Result<bool, ChainError> {
         Ok(self.rpc.code(account).await?.first().is_some_and(|first| *first != 0xef))

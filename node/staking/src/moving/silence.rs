@@ -42,6 +42,11 @@ impl Silence {
         self.note(epoch, sighting, true);
     }
 
+    /// The most other validators, in a thousand, that were seen in a silent epoch after this one.
+    pub fn most_seen(&self, after: Epoch) -> Option<usize> {
+        self.silent.range(after.next()..).map(|(_, seen)| *seen).max()
+    }
+
     /// As how many full epochs the silence counts, up to 2.
     pub fn epochs(&self) -> usize {
         let unseen = self.silent.values().map(|seen| 1_000_usize.saturating_sub(*seen).max(LEAST_UNSEEN));
@@ -62,7 +67,11 @@ mod tests {
         for &(epoch, seen, is_live) in sightings {
             silence.note(
                 Epoch(epoch),
-                &Sighting { live: Vec::from_iter(is_live.then_some(PublicKeyBytes([1; 48]))), seen },
+                &Sighting {
+                    live: Vec::from_iter(is_live.then_some(PublicKeyBytes([1; 48]))),
+                    seen,
+                    ..Sighting::default()
+                },
                 true,
             );
         }
@@ -78,8 +87,8 @@ mod tests {
 
     #[test]
     fn blocks_outweigh_a_sighting_of_their_own_epoch_alone() {
-        let (silent, mut silence) = (Sighting { live: Vec::new(), seen: 990 }, Silence::default());
-        silence.note(Epoch(6), &Sighting { live: vec![PublicKeyBytes([1; 48])], seen: 990 }, true);
+        let (silent, mut silence) = (Sighting { seen: 990, ..Sighting::default() }, Silence::default());
+        silence.note(Epoch(6), &Sighting { live: vec![PublicKeyBytes([1; 48])], ..silent.clone() }, true);
         silence.note(Epoch(7), &silent, true);
         silence.note_blocks(Epoch(5), &silent);
         assert_eq!(silence.epochs(), 1);

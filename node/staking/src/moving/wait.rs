@@ -6,6 +6,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use super::silence::Silence;
 use super::{Holders, Mover};
 use crate::Result;
+use crate::branches::{RISK, Removals, absent};
 use crate::live::attested;
 
 /// Any client misses a single attestation now and then, so one silent epoch proves little. Between operators it is enough: there the removal
@@ -17,11 +18,13 @@ const HANDOVER_EPOCHS: u64 = 4;
 const FINALITY_EPOCHS: u64 = 4;
 
 /// The latest removal of the validators.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 struct Release {
     block: Option<u64>,
     /// Operators ran all of them until shortly before it.
     is_handover: bool,
+    /// `None` if there is no doubt that operators have heard of it: it is long ago, or the owner says so.
+    recent: Option<Removals>,
 }
 
 /// A wait under way.
@@ -64,6 +67,10 @@ impl<'a> Wait<'a> {
             else {
                 return Ok(None);
             };
+            // No wait changes that.
+            if self.silent_before().is_some() {
+                return Ok(Some(why));
+            }
             if slot >= last {
                 return Ok(Some(format!("{why}. Run the same command again to keep waiting")));
             }
@@ -87,7 +94,12 @@ impl<'a> Wait<'a> {
             Ok(release) => release,
             Err(why) => return Ok(Some(why)),
         };
-        let head = registry.block_number().await?;
+        if let Some(why) = self.silent_before() {
+            return Ok(Some(format!(
+                "{why}; {RISK}. Make sure that they follow this chain or are stopped, then pass --trust-removal"
+            )));
+        }
+        let (head, is_active) = (registry.block_number().await?, sightings.is_some());
         let depth = release.block.map(|block| head.saturating_sub(block));
         if let Some([previous, current]) = sightings {
             let needed = if release.is_handover && !self.is_leaving && !self.has_outlived(slot, depth) {
@@ -116,6 +128,11 @@ impl<'a> Wait<'a> {
                 plural(missing, "more block")
             )));
         }
+        if let Some(removals) = release.recent
+            && let Some(why) = self.sign_of_a_split(removals.epoch, epoch, is_active).await?
+        {
+            return Ok(Some(format!("{why}; {RISK}. --trust-removal accepts that risk")));
+        }
         if self.is_leaving
             && !how.allow_unfinalized
             && beacon.finalized().await?.get().saturating_add(FINALITY_EPOCHS) < epoch.get()
@@ -124,6 +141,28 @@ impl<'a> Wait<'a> {
                  --allow-unfinalized accepts that risk".to_owned()));
         }
         Ok(None)
+    }
+
+    fn silent_before(&self) -> Option<&String> {
+        self.release.as_ref()?.recent.as_ref()?.silent_before.as_ref()
+    }
+
+    /// What the chain has shown since the epoch of the removal. Validators that are not active have no sample of others.
+    async fn sign_of_a_split(
+        &mut self,
+        removed: Epoch,
+        now: Epoch,
+        is_active: bool,
+    ) -> Result<Option<String>> {
+        let Mover { registry, beacon, how, .. } = self.mover;
+        if is_active && absent(self.silence.most_seen(removed)).is_some() {
+            // The beacon node may see less than the blocks hold.
+            self.ask_the_blocks(now, usize::MAX).await;
+            if let Some(why) = absent(self.silence.most_seen(removed)) {
+                return Ok(Some(why));
+            }
+        }
+        if how.allow_unfinalized { Ok(None) } else { registry.unjustified(beacon).await }
     }
 
     /// Whether they were at work in an epoch that began after the operators had read the removal: then something else signs.
@@ -172,11 +211,17 @@ impl<'a> Wait<'a> {
             }
             let since =
                 history.last_block.saturating_sub(HANDOVER_EPOCHS * mover.registry.rules.slots_per_epoch());
+            let recent = if mover.how.trust_removal {
+                None
+            } else {
+                Box::pin(mover.registry.removals(mover.beacon, &history, self.keys)).await?
+            };
             Release {
+                recent,
                 block: claims.iter().filter_map(|claim| claim.released).max(),
                 is_handover: claims.iter().all(|claim| claim.was_run && claim.released >= Some(since)),
             }
         };
-        Ok(Ok(*self.release.insert(release)))
+        Ok(Ok(self.release.insert(release).clone()))
     }
 }

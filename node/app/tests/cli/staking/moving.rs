@@ -3,7 +3,7 @@
 use contracts_abi::call::validator::{Assignment, register};
 use contracts_abi::{Cluster, ClusterRef, Generation};
 use test_support::beacon_chain::{BeaconChain, Config, ETHER, FAR_FUTURE, PATH_LIVENESS, credentials};
-use test_support::beacon_node::Answer;
+use test_support::beacon_node::{Answer, PATH_FINALITY};
 use test_support::http::background;
 
 use super::ready::expect;
@@ -30,7 +30,29 @@ impl World {
             beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER);
             beacon.change(key(n), |one| one.live = 0..FAR_FUTURE);
         }
-        Self { chain, beacon }
+        Self { chain, beacon }.justifying(1)
+    }
+
+    /// The justified epoch lies so far back. Nothing is final.
+    fn justifying(self, back: u64) -> Self {
+        let config = self.beacon.config;
+        let answer = move |_: &_| {
+            let [old, new] = [0, config.epoch() - back]
+                .map(|epoch| json!({ "epoch": epoch.to_string(), "root": types::Root::ZERO }));
+            let data = json!({ "previous_justified": old, "current_justified": new, "finalized": old });
+            Answer::ok(&json!({ "data": data }).to_string())
+        };
+        self.beacon.node.on(PATH_FINALITY, Answer::By(std::sync::Arc::new(answer)));
+        self
+    }
+
+    /// Four more strangers, of whom one is on another branch: four in five attest.
+    fn with_a_fifth_absent(self) -> Self {
+        for n in WITNESS + 1..=WITNESS + 4 {
+            self.beacon.activate(key(n), credentials(1, OWNER), 32 * ETHER);
+            self.beacon.change(key(n), |one| one.live = 0..if n == WITNESS + 1 { 1 } else { FAR_FUTURE });
+        }
+        self
     }
 
     fn registered() -> Self {
@@ -44,7 +66,7 @@ impl World {
         let beacon = background(BeaconChain::start(Config::new(31337, 12)));
         beacon.state().validators = self.beacon.state().validators.clone();
         self.chain.place.write("network.toml", &network_file(31337, 12), 0o600);
-        Self { beacon, ..self }
+        Self { beacon, ..self }.justifying(1)
     }
 
     /// Writes new shares of the first validator.
@@ -69,6 +91,25 @@ impl World {
     /// Its signer stopped long ago.
     fn silence(&self) {
         self.beacon.change(key(0), |one| one.live = 0..1);
+    }
+
+    /// The next blocks are made three epochs ago.
+    fn turn_back(&self) {
+        let config = self.beacon.config;
+        let time = config.genesis_time + (config.epoch() - 3) * 8 * config.seconds_per_slot;
+        self.chain.rpc.call("evm_setTime", &json!([time]));
+    }
+
+    /// What the blocks hold of an epoch, for validators 0 to 5.
+    fn rewards(&self, epoch: u64, absent: &[usize]) {
+        let one = |index| {
+            let gwei = if absent.contains(&index) { "-9" } else { "9" };
+            json!({ "validator_index": index.to_string(), "source": gwei, "target": gwei })
+        };
+        let answer = json!({ "data": { "total_rewards": Vec::from_iter((0..6).map(one)) } });
+        self.beacon
+            .node
+            .on(&format!("/eth/v1/beacon/rewards/attestations/{epoch}"), Answer::ok(&answer.to_string()));
     }
 
     fn mine(&self) {
@@ -191,6 +232,7 @@ fn nothing_is_removed_for_a_move_that_cannot_end() {
 fn a_move_to_other_operators_goes_on_where_it_stopped() {
     let (world, words) = (World::registered(), "move --keyshares new --days 30 --signer-key-file owner");
     world.split("new", OWNER, 1, OTHER);
+    world.turn_back();
     world.waits(words, "attested recently");
     world.silence();
     world.waits(words, "to process the removal");
@@ -202,11 +244,73 @@ fn a_move_to_other_operators_goes_on_where_it_stopped() {
     world.chain.refused(&world.with(&words.replace("new", "keys")), "next nonce is 2");
 }
 
+/// The old operators follow a minority branch. On the main chain, which justifies, the validator looks offline.
+#[test]
+fn silence_that_began_before_the_removal_proves_nothing() {
+    for world in [World::registered().with_a_fifth_absent(), World::registered()] {
+        let (world, why) = (world.with_long_slots(), "silence before the removal proves nothing");
+        let words = "move --keyshares new --days 30 --signer-key-file owner";
+        world.split("new", OWNER, 1, OTHER);
+        world.silence();
+        world.chain.refused(&world.with(words), why);
+        world.chain.refused(&world.with("move --out --keyshares keys --signer-key-file owner"), why);
+        assert_eq!(world.changes(), [Some(OWNER)]);
+
+        let remove = world.with("remove --keyshares keys --allow-live --signer-key-file owner");
+        assert!(world.chain.notes(&remove).contains(why));
+        world.mine();
+        let told = world.chain.ends(3, &world.with(words));
+        assert!(told["next"].to_string().contains(why), "{told}");
+        let register = world.with("register --keyshares new --days 30 --signer-key-file owner");
+        world.chain.refused(&register, why);
+        assert_eq!(world.changes(), [Some(OWNER), None]);
+        world.chain.ok(&format!("{register} --allow-live"));
+    }
+}
+
+#[test]
+fn nothing_is_removed_while_the_chain_may_be_split() {
+    let (world, words) = (World::registered(), "move --keyshares new --days 30 --signer-key-file owner");
+    world.split("new", OWNER, 1, OTHER);
+    let world = world.justifying(3);
+    world.chain.refused(&world.with(words), "the chain is not justifying");
+    let world = world.justifying(2).with_a_fifth_absent();
+    world.chain.refused(&world.with(words), "participation is low (80 %");
+    assert_eq!(world.changes(), [Some(OWNER)]);
+}
+
+/// The validator attested to the last, and the removal is in the first block that the old operators do not have.
+#[test]
+fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
+    let world = World::registered().with_long_slots();
+    let (words, now) =
+        ("move --keyshares new --days 30 --signer-key-file owner", world.beacon.config.epoch());
+    world.split("new", OWNER, 1, OTHER);
+    world.turn_back();
+    world.waits(words, "attested recently");
+    world.silence();
+    let world = world.with_a_fifth_absent();
+    world.rewards(now - 4, &[]);
+    world.rewards(now - 2, &[0, 2]);
+    world.mine();
+    world.waits(words, "participation is low");
+    let register = world.with("register --keyshares new --days 30 --signer-key-file owner");
+    world.chain.refused(&register, "participation is low");
+
+    world.beacon.change(key(WITNESS + 1), |one| one.live = 0..FAR_FUTURE);
+    let world = world.justifying(3);
+    world.waits(words, "the chain is not justifying");
+    world.chain.refused(&register, "the chain is not justifying");
+    let world = world.justifying(1);
+    assert!(!world.chain.notes(&format!("{} --max-epochs 0", world.with(words))).contains("cannot tell"));
+    assert_eq!(world.changes(), [Some(OWNER), None, Some(OWNER)]);
+}
+
 #[test]
 fn a_move_to_another_owner_takes_both_signers() {
     let world = World::registered();
     world.split("new", HEIR, 0, FOUR);
-    let by = |signer: &str| format!("move --keyshares new --days 30 {signer}");
+    let by = |signer: &str| format!("move --keyshares new --days 30 --trust-removal {signer}");
     world.silence();
     world.waits(&by("--signer-key-file heir"), "has not removed the validators yet");
     world.chain.refused(&world.with(&by("--signer-key-file operator")), "the owner is 0x7099");
@@ -223,11 +327,11 @@ fn a_move_out_ends_only_when_the_operators_have_stopped() {
     let (world, words) = (World::start(), "move --out --keyshares keys --signer-key-file owner");
     world.chain.refused(&world.with(words), "is not registered");
     world.chain.ok(REGISTER);
+    world.turn_back();
     world.waits(words, "attested recently");
     assert_eq!(world.changes(), [Some(OWNER), None]);
     world.silence();
     world.mine();
-    // The recorded finality is of an early epoch.
     let told = world.chain.ends(3, &format!("{} --max-epochs 2", world.with(words)));
     assert!(told["next"].to_string().contains("not finalizing"), "{told}");
     assert_eq!(world.chain.ok(&format!("{} --allow-unfinalized", world.with(words)))["next"], Value::Null);
