@@ -24,11 +24,12 @@ const CRATES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, and which shares `registry` holds back after a checkpoint.
-/// Each with its name here, and what `crate` means in it.
-const FILES: [(&str, &str, &str); 2] = [
-    ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside"),
-    ("word", "registry/src/state/word.rs", "doubles::registry::inside"),
+/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, which shares `registry` holds back after a checkpoint, and
+/// how `daemon` takes over after a restore. Each with its name here, what `crate` means in it, and the names that mean something else.
+const FILES: [(&str, &str, &str, &str); 3] = [
+    ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside", ""),
+    ("word", "registry/src/state/word.rs", "doubles::registry::inside", ""),
+    ("takeover", "daemon/src/tasks/takeover.rs", "product", "doubles::tokio, product::{operator, vault}"),
 ];
 
 fn main() -> Result<()> {
@@ -46,9 +47,9 @@ fn main() -> Result<()> {
         }
         modules += &format!("#[path = {:?}]\npub mod {name};\n", out.join(name).join("src/lib.rs"));
     }
-    for (name, file, root) in FILES {
+    for (name, file, root, imports) in FILES {
         println!("cargo::rerun-if-changed=../{file}");
-        let mut text = as_module(&fs::read_to_string(Path::new("..").join(file))?, root, "");
+        let mut text = as_module(&fs::read_to_string(Path::new("..").join(file))?, root, imports);
         edited += edit(Path::new(file), &mut text)?;
         let target = out.join(name).with_extension("rs");
         fs::write(&target, text)?;

@@ -4,6 +4,7 @@ mod blocks;
 mod builders;
 mod exemptions;
 mod leaders;
+mod premises;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,11 +53,14 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 41] = [
+const NEEDS: [(&str, &[&str]); 44] = [
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
     ("exits-repeated-together", &[r#""Exit","slot":5,"validator":0"#]),
     ("old-registry-signs", &["RegistryStalled"]),
+    ("move-in-a-split", &["LosingBranch"]),
+    ("move-ignores-empty-slots", &["LosingBranch"]),
+    ("move-ignores-the-source", &["BeaconSplit", r#""from":5"#]),
     ("works-in-used-slots", &["drift_ppm"]),
     ("speaks-again-after-restart", &["drift_ppm"]),
     ("floor-by-a-slow-clock", &["drift_ppm", "Restore"]),
@@ -101,7 +105,7 @@ const NEEDS: [(&str, &[&str]); 41] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 20] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 21] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -112,6 +116,9 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("an operator that lost its record counts as one of the f", &exemptions::transcripts),
         ("a defect is found beside a lost record", &|| exemptions::defect_beside_a_lost_record(fixtures)),
         ("too many exempt histories fail", &|| exemptions::ceiling_fails(fixtures)),
+        ("a pair is counted outside a premise, and there is none within", &|| {
+            premises::pairs_are_counted(fixtures)
+        }),
         ("builders are told one gas limit, which no minority chooses", &builders::gas_limits),
         ("direct builders are asked where a quorum has them", &builders::direct_builders),
         ("f + 1 operators that skip a dead leader gain, and fewer lose nothing", &leaders::gains),
@@ -321,5 +328,6 @@ fn first_seeds(search: Search) -> Result<()> {
         possible.map(|(_, count)| count).sum::<u64>() * 3 >= found.totals.blocks.values().sum(),
         "fewer than a third of the proposals were possible blocks, so little was asked of them"
     );
+    premises::risks_are_run(&found.totals)?;
     found.totals.check_exemptions()
 }

@@ -165,6 +165,9 @@ fn replay(file: &Path, injection: Injection) -> Result<()> {
     if let Some(violation) = history.violation {
         bail!("{violation}; trace {:016x}", history.totals.trace);
     }
+    for (premise, _) in history.totals.outside.iter().filter(|(_, outside)| outside.slashed > 0) {
+        println!("a validator can be slashed: the scenario breaks the premise {premise:?}");
+    }
     println!("no violation; trace {:016x}", history.totals.trace);
     Ok(())
 }

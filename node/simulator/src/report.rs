@@ -11,7 +11,8 @@ use crate::invariants::blocks::{self, Fate};
 use crate::invariants::exemption::{self, Exemption};
 use crate::invariants::liveness;
 use crate::invariants::possible::Owed;
-use crate::scenario::{Choice, Client, Committee, Kind, SLOT_MS, SLOTS_PER_EPOCH};
+use crate::invariants::slashing::Signed;
+use crate::scenario::{Choice, Client, Committee, Kind, Premise, Risk, SLOT_MS, SLOTS_PER_EPOCH};
 use crate::theory;
 use crate::world::World;
 
@@ -26,6 +27,10 @@ pub struct Totals {
     pub exemptions: BTreeMap<Exemption, u64>,
     /// Proposals by what a live quorum could have made of them, and what became of them.
     pub blocks: BTreeMap<(Owed, Fate), u64>,
+    /// Histories that run a risk, and whether they keep every premise.
+    pub risks: BTreeMap<(Risk, bool), u64>,
+    /// Histories whose scenarios break a premise. One may break several.
+    pub outside: BTreeMap<Premise, Outside>,
     events: u64,
     slots: u64,
     /// Duties that had to complete.
@@ -46,6 +51,25 @@ pub struct Totals {
     sizes: BTreeMap<u64, u64>,
     by_latency: Table,
     by_loss: Table,
+}
+
+/// What happened outside one premise.
+#[derive(Default, Clone, Copy)]
+pub struct Outside {
+    histories: u64,
+    /// Those in which a validator can be slashed.
+    pub slashed: u64,
+    validator_pairs: u64,
+    share_pairs: u64,
+}
+
+impl std::ops::AddAssign for Outside {
+    fn add_assign(&mut self, other: Self) {
+        self.histories += other.histories;
+        self.slashed += other.slashed;
+        self.validator_pairs += other.validator_pairs;
+        self.share_pairs += other.share_pairs;
+    }
 }
 
 /// By size and number of traitors, and by the value of the column.
@@ -103,6 +127,7 @@ impl Totals {
             sizes: [(scenario.size, 1)].into(),
             ..Self::default()
         };
+        totals.note_premises(world);
         add_all(&mut totals.submitted, world.on_chain.keys().map(|(kind, ..)| (*kind, 1)));
         add_all(&mut totals.blocks, blocks::fates(world).map(|(_, owed, fate)| ((owed, fate), 1)));
         if scenario.incidents.is_empty() && !scenario.has(Choice::EveryEpoch) && scenario.has_uniform_timing()
@@ -110,6 +135,19 @@ impl Totals {
             totals.note_first_attestation(world);
         }
         totals
+    }
+
+    fn note_premises(&mut self, world: &World) {
+        let broken = world.scenario.broken_premises();
+        self.risks = world.scenario.risks().map(|risk| ((risk, broken.is_empty()), 1)).collect();
+        for premise in broken {
+            let counted = &world.signatures.counted;
+            let [validator_pairs, share_pairs] = [Signed::ByValidator, Signed::ByShare].map(|signed| {
+                counted.iter().filter(|pair| (pair.0, pair.1) == (premise, signed)).count() as u64
+            });
+            let slashed = (validator_pairs > 0).into();
+            self.outside.insert(premise, Outside { histories: 1, slashed, validator_pairs, share_pairs });
+        }
     }
 
     fn note_first_attestation(&mut self, world: &World) {
@@ -148,6 +186,8 @@ impl Totals {
         add_all(&mut self.submitted, other.submitted);
         add_all(&mut self.exemptions, other.exemptions);
         add_all(&mut self.blocks, other.blocks);
+        add_all(&mut self.risks, other.risks);
+        add_all(&mut self.outside, other.outside);
         add_all(&mut self.sizes, other.sizes);
         add_all(&mut self.by_latency, other.by_latency);
         add_all(&mut self.by_loss, other.by_loss);
@@ -174,7 +214,26 @@ impl Totals {
             exemption::ceiling(self.histories),
             self.exemptions
         );
+        self.print_premises();
         self.print_blocks();
+    }
+
+    fn print_premises(&self) {
+        println!("\n| Risk | Histories | Within the premises |\n|---|---|---|");
+        for risk in Risk::ALL {
+            let [within, outside] =
+                [true, false].map(|is_within| *self.risks.get(&(risk, is_within)).unwrap_or(&0));
+            println!("| `{risk:?}` | {} | {within} |", within + outside);
+        }
+        println!(
+            "\n| Broken premise | Histories | With a slashable validator | Pairs of validators | Pairs of shares |\n|---|---|---|---|---|"
+        );
+        for premise in Premise::ALL {
+            let Outside { histories, slashed, validator_pairs, share_pairs } =
+                self.outside.get(&premise).copied().unwrap_or_default();
+            println!("| `{premise:?}` | {histories} | {slashed} | {validator_pairs} | {share_pairs} |");
+        }
+        println!();
     }
 
     fn print_blocks(&self) {

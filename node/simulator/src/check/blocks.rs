@@ -30,6 +30,7 @@ fn committee(gloas: Activation, client: Client, building_ms: u64) -> Scenario {
         traitors: Vec::new(),
         incidents: Vec::new(),
         registry: Vec::new(),
+        lost_registry: Vec::new(),
         settings: Vec::new(),
         setups: (1..=4).map(|operator| Setup { operator, client, building_ms, ..Setup::default() }).collect(),
         reorg: None,

@@ -34,6 +34,7 @@ fn scenario(gloas: Activation, size: u64, settings: Vec<Settings>, incidents: Ve
         traitors: Vec::new(),
         incidents,
         registry: Vec::new(),
+        lost_registry: Vec::new(),
         settings,
         setups: Vec::new(),
         reorg: None,

@@ -39,6 +39,7 @@ fn scenario(size: u64, gloas: Activation) -> Scenario {
         traitors: Vec::new(),
         incidents: Vec::new(),
         registry: Vec::new(),
+        lost_registry: Vec::new(),
         settings: Vec::new(),
         setups: Vec::new(),
         reorg: None,

@@ -158,6 +158,9 @@ impl BeaconNodes {
             let head_ms = world::with(|world| world.scenario.head_ms);
             for slot in now() / 1_000 / SLOT_MS + 1.. {
                 sleep_until((slot * SLOT_MS + head_ms) * 1_000).await;
+                if events.is_closed() {
+                    return;
+                }
                 own_block(slot).await;
                 let news = |world: &mut World| {
                     let head = world.head_event();

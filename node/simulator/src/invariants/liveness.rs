@@ -58,7 +58,9 @@ pub fn has_honest_leader(world: &World, duty: &Duty, round: u64) -> bool {
 
 pub fn must_complete(world: &World, duty: &Duty) -> bool {
     let scenario = &world.scenario;
-    if scenario.last_change(duty.validator, duty.slot).is_some_and(|change| change.to.is_none()) {
+    if scenario.last_change(duty.validator, duty.slot).is_some_and(|change| change.to.is_none())
+        || scenario.may_await_handover(duty)
+    {
         return false;
     }
     let is_honest = |operator| scenario.conduct(operator).is_none();
@@ -68,7 +70,7 @@ pub fn must_complete(world: &World, duty: &Duty) -> bool {
         duty.slot >= scenario.healed() || (is_lossless && duty.slot + DUTY_SLOTS <= scenario.first_trouble());
     // Faults of up to f operators must not stop the others, even while they last; nor must changes of another validator.
     let is_quorum_spared = scenario.registry.iter().all(|change| change.validator != duty.validator)
-        && scenario.chain.empty.is_empty()
+        && scenario.chain.upsets().next().is_none()
         && is_lossless
         && (1..=scenario.size).filter(|operator| is_spared(*operator)).count()
             >= Committee::first(scenario.size).quorum();
@@ -177,7 +179,7 @@ fn outages_end(world: &World, duty: &Duty) -> Option<u64> {
     }
     let decided = world.consensus.vote_decided_ms(scenario.slot(duty.slot));
     (scenario.registry.is_empty()
-        && scenario.chain.empty.is_empty()
+        && scenario.chain.upsets().next().is_none()
         && decided.is_none_or(|ms| ms >= losses_end))
     .then_some(losses_end.max(delays_end))
 }

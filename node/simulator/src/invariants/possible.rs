@@ -106,7 +106,7 @@ pub fn owed(world: &World, duty: &Duty) -> Owed {
         return Owed::Nothing;
     };
     let day = Day { scenario, duty, committee };
-    if !day.is_calm(&day.window()) {
+    if !day.is_calm(&day.window()) || scenario.may_await_handover(duty) {
         return Owed::Nothing;
     }
     let ids: Vec<_> = committee.operators().map(OperatorId).collect();
@@ -174,7 +174,7 @@ impl Day<'_> {
     fn is_calm(&self, ms: &Range<u64>) -> bool {
         let scenario = self.scenario;
         let changes = scenario.registry.iter().filter(|change| change.validator == self.duty.validator);
-        let mut upsets = changes.map(|change| change.slot).chain(scenario.chain.empty.clone().next());
+        let mut upsets = changes.map(|change| change.slot).chain(scenario.chain.upsets());
         let lossless = scenario.links.lossless_from() + u64::from(scenario.clock_skew_ms() > 0);
         (scenario.links.loss_percent == 0 || lossless * SLOT_MS < ms.start + 1_000)
             && !upsets.any(|slot| overlap(&(slot * SLOT_MS..scenario.healed() * SLOT_MS - 1_000), ms))

@@ -10,7 +10,7 @@ use types::Epoch;
 
 use super::{Invariant, require};
 use crate::keys::Key;
-use crate::scenario::{Choice, Duty, Fault, Incident, Kind, SLOT_MS, SLOTS_PER_EPOCH, VALIDATORS};
+use crate::scenario::{Choice, Duty, Fault, Incident, Kind, MOVED, SLOT_MS, SLOTS_PER_EPOCH, VALIDATORS};
 use crate::world::{self, World, now_ms, now_slot};
 
 /// When in its slot a node is looked at.
@@ -96,7 +96,8 @@ impl World {
     fn causes(&mut self) -> Vec<Cause> {
         let epoch = self.scenario.epoch_of(now_slot());
         let marks: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.marks(validator)).collect();
-        let read = self.here().registry_slot.map(|read| self.scenario.chain.head(read.cast_signed()));
+        let read = self.here().registry_slot;
+        let read = read.map(|read| self.followed_in(read).chain.head(read.cast_signed()));
         let is_off = |incident: &Incident| {
             // A shared step of less than the registry's age looks like a chain with few blocks.
             matches!(incident.fault, Fault::ClockStep { jump_ms, is_shared }
@@ -139,8 +140,9 @@ impl World {
     fn marks(&mut self, validator: u64) -> Option<(Epoch, Epoch)> {
         let (operator, read) = (self.operator(), self.here().registry_slot?);
         let committee = self.scenario.committee_of(operator);
-        let cursor = self.scenario.chain.cursor(read.cast_signed()).max(0).unsigned_abs();
-        let change = self.scenario.last_change_until(validator, cursor, read);
+        let followed = self.followed_in(read);
+        let cursor = followed.chain.cursor(read.cast_signed()).max(0).unsigned_abs();
+        let change = followed.last_change_until(validator, cursor, read);
         change.map_or(operator <= self.scenario.size, |change| change.to == Some(committee)).then_some(())?;
         let row = self
             .here()
@@ -192,10 +194,13 @@ impl World {
         });
         let is_heard =
             duty.slot >= scenario.links.lossless_from() && !scenario.any_incident(Fault::is_of_links);
+        // In a split, the vote of a validator that moves may be the other committee's.
+        let is_apart = duty.validator == MOVED && scenario.has_move() && scenario.chain.split.is_some();
+        let is_free = !is_apart && !scenario.may_await_handover(duty);
         let is_completed =
             self.on_chain.contains_key(&(Kind::Attestation, duty.validator, scenario.slot(duty.slot)));
         let has_voted =
             self.here().readiness.voted.contains(&(duty.validator, scenario.epoch_of(duty.slot).0));
-        !has_voted && (is_refused || (is_heard && is_completed))
+        !has_voted && (is_refused || (is_heard && is_completed && is_free))
     }
 }

@@ -4,8 +4,9 @@ use types::Slot;
 
 use super::exemption::Exemption;
 use super::{Invariant, require};
-use crate::scenario::SLOTS_PER_EPOCH;
-use crate::world::{World, now_slot};
+use crate::executor::host;
+use crate::scenario::{Choice, SLOT_MS, SLOTS_PER_EPOCH};
+use crate::world::{World, now_ms, now_slot};
 
 /// In which slots a host has signed messages, by its own clock.
 #[derive(Default)]
@@ -26,9 +27,23 @@ impl World {
         }
     }
 
+    /// The slot that the current host's clock or beacon node tells it has come.
+    fn told_slot(&self) -> Slot {
+        let behind_ms = self.scenario.unchecked_error_ms(self.machines[host()].name, now_ms()).min(0);
+        self.scenario.any_slot((now_ms().cast_signed() + behind_ms).div_euclid(SLOT_MS.cast_signed()))
+    }
+
+    /// The current host starts with a restored or new signing history. A standby group has the starts of consensus in etcd.
+    pub fn note_lost_history(&mut self) {
+        self.note_lost_records();
+        if !self.is_equipped_with(Choice::Standby) {
+            self.consensus.forget(self.operator(), self.told_slot());
+        }
+    }
+
     /// The current host's disk lacks what it has said lately.
     pub fn note_lost_records(&mut self) {
-        let now = self.scenario.slot(now_slot());
+        let now = self.told_slot();
         let spoken = &mut self.here().spoken;
         if spoken.latest > now {
             spoken.untraceable = Some(spoken.latest);

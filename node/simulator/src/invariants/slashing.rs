@@ -1,13 +1,15 @@
 //! No honest share signs a slashable pair, no validator has one, and a slashable signature is on disk before it is made.
+//!
+//! A pair for which the scenario breaks a [`Premise`] is counted instead.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use store::HistoryTable;
 use types::Root;
 
-use super::{Invariant, require};
+use super::{Invariant, require, violate};
 use crate::keys::Key;
-use crate::scenario::{Choice, Committee};
+use crate::scenario::{Choice, Committee, Conflict, Premise};
 use crate::world::World;
 use crate::world::disk::Owner;
 
@@ -19,15 +21,27 @@ pub enum Slashable {
 
 impl Slashable {
     /// For two different objects (consensus-specs, `is_slashable_attestation_data` and `process_proposer_slashing`).
-    const fn conflicts_with(self, other: Self) -> bool {
+    fn conflict_with(self, other: Self) -> Option<Conflict> {
         match (self, other) {
             (Self::Vote { source: s1, target: t1 }, Self::Vote { source: s2, target: t2 }) => {
-                t1 == t2 || (s1 < s2 && t2 < t1) || (s2 < s1 && t1 < t2)
+                let surrounds = (s1 < s2 && t2 < t1) || (s2 < s1 && t1 < t2);
+                (t1 == t2).then_some(Conflict::Double).or(surrounds.then_some(Conflict::Surround))
             }
-            (Self::Block { slot: one }, Self::Block { slot: other }) => one == other,
-            _ => false,
+            (Self::Block { slot: one }, Self::Block { slot: other }) => {
+                (one == other).then_some(Conflict::Double)
+            }
+            _ => None,
         }
     }
+}
+
+/// Whose signatures a slashable pair has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Signed {
+    /// One operator's. That alone slashes nobody.
+    ByShare,
+    /// Those of two quorums, if the traitors join them.
+    ByValidator,
 }
 
 /// Outlives every crash and restored backup.
@@ -41,6 +55,8 @@ pub struct Signatures {
     pub heads: BTreeMap<Root, Root>,
     /// The honest operators that signed, by validator, committee and signing root.
     signers: BTreeMap<(u64, Committee, Root), BTreeSet<u64>>,
+    /// The pairs outside the premises, each with its validator and signing roots.
+    pub counted: BTreeSet<(Premise, Signed, u64, [Root; 2])>,
 }
 
 impl World {
@@ -79,26 +95,56 @@ impl World {
             "{object:?} signed before it was on disk"
         );
 
-        let (Signatures { objects, signers, .. }, validator) = (&mut self.signatures, share.validator);
-        let own = signers.entry((validator, committee, root)).or_default();
-        own.insert(operator);
-        let is_whole = own.len() >= self.scenario.honest_in_quorum(committee);
-        for ((_, by, other), theirs) in
+        self.check_pairs(share.validator, committee, operator, root);
+    }
+
+    fn check_pairs(&mut self, validator: u64, committee: Committee, operator: u64, root: Root) {
+        let (Signatures { objects, signers, counted, .. }, scenario) = (&mut self.signatures, &self.scenario);
+        signers.entry((validator, committee, root)).or_default().insert(operator);
+        let (object, own) = (objects[&root], &signers[&(validator, committee, root)]);
+        for (&(_, by, other_root), theirs) in
             signers.iter().filter(|((of, _, other), _)| *of == validator && *other != root)
         {
-            let other = objects[other];
-            if object.conflicts_with(other) {
-                let are_whole = is_whole && theirs.len() >= self.scenario.honest_in_quorum(*by);
-                require!(
-                    !are_whole,
-                    Invariant::NoSlashing,
-                    "validator {validator} signed {other:?} and {object:?}"
-                );
-                require!(
-                    !theirs.contains(&operator),
-                    Invariant::NoSlashing,
-                    "a share of validator {validator} signed {other:?} and {object:?}"
-                );
+            let other = objects[&other_root];
+            let Some(conflict) = object.conflict_with(other) else { continue };
+            let mut judge = |signed, broken| match broken {
+                Some(premise) => {
+                    tracing::warn!(
+                        validator,
+                        ?other,
+                        ?object,
+                        ?signed,
+                        ?premise,
+                        "slashable pair outside a premise"
+                    );
+                    counted.insert((
+                        premise,
+                        signed,
+                        validator,
+                        [root.min(other_root), root.max(other_root)],
+                    ));
+                }
+                None => {
+                    let who = if signed == Signed::ByShare { "a share of validator" } else { "validator" };
+                    violate(
+                        Invariant::NoSlashing,
+                        format!("{who} {validator} signed {other:?} and {object:?}"),
+                    );
+                }
+            };
+            if own.len() >= scenario.honest_in_quorum(committee)
+                && theirs.len() >= scenario.honest_in_quorum(by)
+            {
+                // Two quorums of one committee have an honest operator in common.
+                let broken = if by == committee {
+                    own.intersection(theirs).find_map(|both| scenario.broken_for_operator(*both, conflict))
+                } else {
+                    scenario.broken_for_move(validator)
+                };
+                judge(Signed::ByValidator, broken);
+            }
+            if theirs.contains(&operator) {
+                judge(Signed::ByShare, scenario.broken_for_operator(operator, conflict));
             }
         }
     }

@@ -68,14 +68,6 @@ impl Scenario {
             // These would take minutes.
             self.options.retain(|choice| ![Choice::SyncCommittee, Choice::RealCryptography].contains(choice));
         }
-        if self.has_withheld_justification() {
-            self.registry.retain(|change| change.to != Some(Committee::SECOND));
-            self.forget_absent_machines();
-        }
-        if self.validate_restores().is_err() {
-            let restores = self.incidents.iter_mut().filter(|incident| incident.fault == Fault::Restore);
-            restores.for_each(|incident| incident.fault = Fault::Rebuild);
-        }
         if dice.one_in(4) {
             self.add(self.healed(), 1, Kind::Block);
         }
@@ -204,7 +196,7 @@ impl Scenario {
     }
 
     /// No duty completes without operator 1.
-    fn depend_on_equipped(&mut self) {
+    pub(super) fn depend_on_equipped(&mut self) {
         let silent = |operator| Traitor { operator, conduct: Conduct::Silent };
         self.traitors = (2..2 + self.size / 3).map(silent).collect();
     }

@@ -46,16 +46,16 @@ impl Scenario {
             (operators, trusts, was_away) = (Committee::SECOND.operators().collect(), true, false);
         } else if lie == Lie::FormerShares && trusts && !was_away {
             self.traitors.clear();
-            operators = dice.some(1, first.operators());
+            // More than one break a premise.
+            let count = dice.pick(&[1, 1, 4]);
+            operators = dice.some(count, first.operators());
         }
         self.incidents.push(Incident { fault: Fault::Checkpoint { lie, trusts, was_away }, operators, ms });
     }
 
-    /// `NoSlashing` has no exemption, so trust in a false checkpoint is allowed only as far as the product says that it is safe.
     pub(super) fn validate_checkpoints(&self) -> Result<()> {
-        let mut faulty = self.traitors.len();
-        for Incident { fault, operators, ms } in &self.incidents {
-            let Fault::Checkpoint { lie, trusts, was_away } = *fault else { continue };
+        for Incident { fault, ms, .. } in &self.incidents {
+            let Fault::Checkpoint { lie, .. } = *fault else { continue };
             let is_before = |change: &Change| {
                 self.chain.applied(change.slot) < ms.start / SLOT_MS && change.undone.is_none()
             };
@@ -70,14 +70,7 @@ impl Scenario {
                 .last_change(MOVED, ms.start / SLOT_MS)
                 .is_some_and(|it| it.to == Some(Committee::SECOND));
             ensure!(lie == Lie::Harmless || has_moved, "this lie needs validator {MOVED} to have moved");
-            if lie == Lie::FormerShares && trusts && !was_away {
-                faulty += operators.len();
-            }
         }
-        ensure!(
-            faulty <= Committee::first(self.size).tolerated(),
-            "who trusts a checkpoint with former shares is one of the faulty operators, of which there are too many"
-        );
         Ok(())
     }
 }

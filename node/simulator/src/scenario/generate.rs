@@ -32,10 +32,14 @@ const OPTIONS: [(Choice, u64); 7] = [
     (Choice::Repetition, 4),
 ];
 
-/// Every fifth seed has [bad days](super::bad_days).
+/// Every fifth seed has [bad days](super::bad_days), but for the two below.
 const BAD_DAYS_EVERY: u64 = 5;
 /// The second seed after each of those is [a day of blocks](super::block_days).
 const BLOCK_DAY: u64 = 2;
+/// Of so many seeds, two that would have bad days are aimed at the [premises](super::premises) instead, from both sides.
+const PREMISES_EVERY: u64 = 50;
+const RISKY_RESTORE: u64 = 15;
+const MOVE_IN_A_SPLIT: u64 = 35;
 
 impl Scenario {
     pub fn of_seed(seed: u64) -> Self {
@@ -49,8 +53,10 @@ impl Scenario {
 
     fn drawn(seed: u64, dice: &mut Dice) -> Self {
         // The cost of a history grows with the square of the size, and more.
-        let has_bad_days = seed.is_multiple_of(BAD_DAYS_EVERY);
+        let is_premise_day = [RISKY_RESTORE, MOVE_IN_A_SPLIT].contains(&(seed % PREMISES_EVERY));
+        let has_bad_days = seed.is_multiple_of(BAD_DAYS_EVERY) && !is_premise_day;
         let size = match dice.below(100) {
+            _ if is_premise_day => 4,
             0..95 if has_bad_days => 4,
             _ if has_bad_days => 7,
             0..72 => 4,
@@ -84,6 +90,7 @@ impl Scenario {
             traitors: traitors.map(|operator| Traitor { operator, conduct: dice.pick(&CONDUCTS) }).collect(),
             incidents: Vec::new(),
             registry: Vec::new(),
+            lost_registry: Vec::new(),
             settings: Vec::new(),
             setups: Vec::new(),
             reorg: None,
@@ -96,6 +103,10 @@ impl Scenario {
         }
         if seed % BAD_DAYS_EVERY == BLOCK_DAY {
             scenario.add_block_day(dice);
+        } else if seed % PREMISES_EVERY == MOVE_IN_A_SPLIT {
+            scenario.add_move_in_a_split(dice);
+        } else if seed % PREMISES_EVERY == RISKY_RESTORE {
+            scenario.add_risky_restore(dice);
         } else if !dice.one_in(4) {
             // Nearly a quarter has no incident: the table of liveness is made of those.
             scenario.add_targeted_faults(dice);

@@ -1,6 +1,7 @@
 //! When the faults of a scenario are over, and how long the nodes may take to get over them.
 
-use super::{Choice, Fault, Incident, NEXT_EPOCH, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
+use super::chain::first_slot;
+use super::{Choice, Fault, Incident, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
 /// Once the last fault has ended, duties complete within so many slots, whatever it was.
 const RECOVERY: u64 = 2 * SLOTS_PER_EPOCH;
@@ -26,6 +27,11 @@ impl Fault {
         )
     }
 
+    /// Shares may get a new floor after it.
+    const fn arms(self) -> bool {
+        matches!(self, Self::Restore | Self::Rebuild | Self::Checkpoint { .. } | Self::LosingBranch)
+    }
+
     /// The beacon node loses what it was told.
     pub const fn forgets(self) -> bool {
         matches!(self, Self::BeaconRestart | Self::BeaconSwitched { .. })
@@ -49,23 +55,22 @@ impl Scenario {
             .iter()
             .map(|change| (self.chain.applied(change.slot).max(change.undone.unwrap_or(0)), 0));
         let gap = (!self.chain.empty.is_empty()).then(|| (self.chain.next_block(self.chain.empty.end), 1));
+        let split = self.chain.split.as_ref().map(|split| (self.chain.next_block(split.slots.end), 1));
         let (ended, last) = faults
             .chain(changes)
             .chain(gap)
+            .chain(split)
             .fold((0, 1), |(ended, last), (end, after)| (end.max(ended), (end + after).max(last)));
         let arms = !self.registry.is_empty()
             || (self.has(Choice::Standby) && ended > 0)
-            || self.any_incident(|fault| {
-                matches!(fault, Fault::Restore | Fault::Rebuild | Fault::Checkpoint { .. })
-            });
+            || self.any_incident(Fault::arms);
         let healed = if arms { rearmed(last) } else { last };
         self.links.lossless_from().max(healed.min(ended + RECOVERY))
     }
 
     /// The first slot in which an incident has no effect on its operators' blocks any more.
     pub fn over(&self, incident: &Incident) -> u64 {
-        let arms = self.has(Choice::Standby)
-            || matches!(incident.fault, Fault::Restore | Fault::Rebuild | Fault::Checkpoint { .. });
+        let arms = self.has(Choice::Standby) || incident.fault.arms();
         let own = self.end_of(incident) + self.aftermath(incident);
         if arms { self.healed() } else { own.min(self.healed()) }
     }
@@ -76,11 +81,11 @@ impl Scenario {
         if matches!(fault, Fault::Restore | Fault::Rebuild) && self.chain.skipped > 0 {
             return self.date_disproved(ms.end).unwrap_or(end);
         }
-        if *fault != Fault::BeaconSplit || unjustified.is_empty() {
+        if !self.justifies_apart(*fault) {
             return end;
         }
         // Who has voted with the other branch's source would surround that vote until the chain has caught up.
-        end.max((unjustified.end.max(1).unsigned_abs() - 1) * SLOTS_PER_EPOCH + NEXT_EPOCH)
+        end.max(first_slot(unjustified.end.max(1)))
     }
 
     /// The slot in which a node that starts behind a `Date` that is ahead knows the time: it has seen three blocks, or the dates are right again.
@@ -112,7 +117,7 @@ impl Scenario {
     pub fn first_trouble(&self) -> u64 {
         let faults = self.incidents.iter().map(|incident| incident.ms.start / SLOT_MS);
         let changes = self.registry.iter().map(|change| change.slot);
-        faults.chain(changes).chain(self.chain.empty.clone().next()).min().unwrap_or(u64::MAX)
+        faults.chain(changes).chain(self.chain.upsets()).min().unwrap_or(u64::MAX)
     }
 
     /// The length of the history: the quick rounds of its last duty end within two slots.

@@ -8,8 +8,11 @@ mod chain;
 mod checkpoints;
 mod generate;
 mod healing;
+mod premises;
 mod proposals;
+mod restores;
 pub mod shrink;
+mod splits;
 mod validate;
 
 use std::ops::Range;
@@ -17,9 +20,10 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 use types::{Epoch, Slot};
 
-pub use self::chain::Chain;
+pub use self::chain::{Chain, Split};
 pub use self::checkpoints::{DISGUISED, Lie, MOVED};
 pub use self::healing::TAKEOVER;
+pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
 
 pub const SIZES: [u64; 4] = [4, 7, 10, 13];
@@ -57,6 +61,9 @@ pub struct Scenario {
     pub incidents: Vec<Incident>,
     /// In the order of their slots.
     pub registry: Vec<Change>,
+    /// The same in the blocks that only the [losing branch](Fault::LosingBranch) has.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_registry: Vec<Change>,
     /// Of the operators that do not have the defaults. No seed draws any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub settings: Vec<Settings>,
@@ -224,6 +231,8 @@ pub enum Fault {
     RecipientsRefused,
     /// It follows another branch, which has justified one more epoch if the chain has none to show for it.
     BeaconSplit,
+    /// Beacon node and execution client follow the branch that loses the chain's [split](Split), for as long as that lasts.
+    LosingBranch,
     /// Its execution client verifies nothing. It announces invalid blocks as optimistic, and is not ready.
     BeaconOptimistic,
     /// A second beacon node does so, and the first is sound.
@@ -349,9 +358,13 @@ impl Scenario {
         self.traitors.iter().find(|traitor| traitor.operator == operator).map(|traitor| traitor.conduct)
     }
 
+    /// Whether a validator moves to the second committee, on any branch.
+    pub fn has_move(&self) -> bool {
+        self.registry.iter().chain(&self.lost_registry).any(|change| change.to == Some(Committee::SECOND))
+    }
+
     pub fn operators(&self) -> Range<u64> {
-        let moves = self.registry.iter().any(|change| change.to == Some(Committee::SECOND));
-        1..if moves { Committee::SECOND.operators().end } else { self.size + 1 }
+        1..if self.has_move() { Committee::SECOND.operators().end } else { self.size + 1 }
     }
 
     /// Whom incidents can name.
@@ -414,9 +427,16 @@ impl Scenario {
 
     /// The same in the block of slot `block`, on the branch that stands in slot `now`.
     pub fn last_change_until(&self, validator: u64, block: u64, now: u64) -> Option<Change> {
-        let stands =
-            |change: &&Change| change.slot <= block && change.undone.is_none_or(|undone| now < undone);
-        self.registry.iter().filter(stands).rfind(|change| change.validator == validator).copied()
+        self.changes_until(validator, block, now).next_back()
+    }
+
+    /// All its changes up to there.
+    fn changes_until(&self, validator: u64, block: u64, now: u64) -> impl DoubleEndedIterator<Item = Change> {
+        self.registry.iter().copied().filter(move |change| {
+            change.validator == validator
+                && change.slot <= block
+                && change.undone.is_none_or(|undone| now < undone)
+        })
     }
 
     /// The slot in which a validator attests by [`Choice::EveryEpoch`], unless `duties` has another in that epoch.

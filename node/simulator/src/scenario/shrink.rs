@@ -35,6 +35,7 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     }
     (0..scenario.incidents.len()).for_each(|at| offer(&|it| _ = it.incidents.remove(at)));
     (0..scenario.registry.len()).for_each(|at| offer(&|it| _ = it.registry.remove(at)));
+    (0..scenario.lost_registry.len()).for_each(|at| offer(&|it| _ = it.lost_registry.remove(at)));
     (0..scenario.traitors.len()).for_each(|at| offer(&|it| _ = it.traitors.remove(at)));
     (0..scenario.duties.len()).for_each(|at| offer(&|it| _ = it.duties.remove(at)));
     for at in 0..scenario.setups.len() {
@@ -49,6 +50,7 @@ fn simplifications(scenario: &Scenario) -> Vec<Scenario> {
     offer(&|it| it.chain.follow_distance = 0);
     offer(&|it| it.chain.skipped = 0);
     offer(&|it| it.chain.empty = 0..0);
+    offer(&|it| it.chain.split = None);
     offer(&|it| it.chain.unjustified = 0..0);
     offer(&|it| it.links.loss_percent = 0);
     offer(&|it| it.links.latency_ms = 0);

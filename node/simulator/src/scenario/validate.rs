@@ -8,11 +8,9 @@ use super::{
 };
 
 /// Everything in a scenario is before this slot.
-const SLOTS: u64 = 1_000;
+pub(super) const SLOTS: u64 = 1_000;
 /// A day.
 const LONGEST_STEP_MS: u64 = 86_400_000;
-/// With a clock that is further off than two epochs, the registry's age or the newest block stops every vote.
-const UNNOTICED_STEP_MS: u64 = 192_000;
 
 impl Scenario {
     pub fn validate(&self) -> Result<()> {
@@ -45,19 +43,8 @@ impl Scenario {
         for incident in &self.incidents {
             self.validate_incident(incident).with_context(|| format!("{incident:?}"))?;
         }
-        for change in &self.registry {
-            self.validate_change(change).with_context(|| format!("{change:?}"))?;
-        }
-        ensure!(
-            self.registry.is_sorted_by_key(|change| change.slot),
-            "registry must be in the order of slots"
-        );
-        let moves = self.registry.iter().any(|change| change.to == Some(Committee::SECOND));
-        ensure!(
-            !(moves && self.has_withheld_justification()),
-            "no floor protects a validator that moves while a split chain does not justify"
-        );
-        self.validate_restores()?;
+        self.validate_registry()?;
+        self.validate_split()?;
         self.validate_checkpoints()?;
         self.validate_proposals()?;
         ensure!(self.slots() < 2 * SLOTS, "the faults must end within {SLOTS} slots");
@@ -65,7 +52,7 @@ impl Scenario {
     }
 
     fn validate_chain(&self) -> Result<()> {
-        let Chain { follow_distance, skipped, empty, unjustified } = &self.chain;
+        let Chain { follow_distance, skipped, empty, unjustified, .. } = &self.chain;
         ensure!(
             *follow_distance <= 5 && follow_distance.saturating_add(*skipped) < SLOTS_PER_EPOCH,
             "follow_distance must be at most 5, and less than an epoch together with skipped: longer gaps belong in empty"
@@ -81,31 +68,14 @@ impl Scenario {
         Ok(())
     }
 
-    /// Whether a branch may justify an epoch of which the other nodes never hear. `vault::floor` names this as beyond its proof.
-    pub(super) fn has_withheld_justification(&self) -> bool {
-        !self.chain.unjustified.is_empty() && self.any_incident(|fault| fault == Fault::BeaconSplit)
-    }
-
-    /// `NoSlashing` has no exemption, so a scenario has no restore that the product says it cannot make safe.
-    pub(super) fn validate_restores(&self) -> Result<()> {
-        let is_off = |fault| matches!(fault, Fault::Clock { .. } | Fault::ClockStep { .. });
-        let is_unwitnessed = self.any_incident(|fault| {
-            matches!(fault, Fault::ClockStep { jump_ms, is_shared: true } if jump_ms.unsigned_abs() <= UNNOTICED_STEP_MS)
-                || (matches!(fault, Fault::WrongDate { .. }) && self.any_incident(is_off))
-        });
-        for restore in self.incidents.iter().filter(|incident| incident.fault == Fault::Restore) {
-            ensure!(
-                !is_unwitnessed,
-                "a restore needs a right clock, at the node or in the beacon node's dates"
-            );
-            ensure!(
-                !self.has_withheld_justification(),
-                "no floor protects a restore while a split chain does not justify"
-            );
-            let is_in_group =
-                self.has(Choice::Standby) && restore.operators.iter().any(|one| *one <= EQUIPPED);
-            ensure!(!is_in_group, "a machine of a standby group is not restored");
+    pub(super) fn validate_registry(&self) -> Result<()> {
+        for change in &self.registry {
+            self.validate_change(change).with_context(|| format!("{change:?}"))?;
         }
+        ensure!(
+            self.registry.is_sorted_by_key(|change| change.slot),
+            "registry must be in the order of slots"
+        );
         Ok(())
     }
 

@@ -172,7 +172,13 @@ impl World {
 
     /// The branch of the beacon node's checkpoints.
     fn branch(&self) -> u64 {
-        if self.suffers(Fault::BeaconSplit) { 2 } else { self.suffers(Fault::BeaconForked).into() }
+        if self.suffers(Fault::LosingBranch) {
+            3
+        } else if self.suffers(Fault::BeaconSplit) {
+            2
+        } else {
+            self.suffers(Fault::BeaconForked).into()
+        }
     }
 
     /// The head of a misled node. An invalid block exists from the start of its slot.
@@ -202,14 +208,14 @@ impl World {
     fn head(&self, slot: Slot) -> Root {
         // Blocks compete within their slot. In an empty one all nodes have the winner, on which they would also build.
         let is_contested =
-            self.scenario.has(Choice::DifferentHeads) && self.scenario.chain.has_block(self.place_of(slot));
+            self.scenario.has(Choice::DifferentHeads) && self.followed().chain.has_block(self.place_of(slot));
         let differs = is_contested || self.branch() > 0;
         // Such a head also changes from slot to slot of true time: a node that repeats a slot gets another answer.
         let branch = if differs { now_slot() << 8 | (host() as u64 + 1) } else { 0 };
         let known = self.place_of(slot) - i64::from(self.suffers(Fault::BeaconStale));
         let known = if self.suffers(Fault::BeaconStalled) { known.min(self.newest_block()) } else { known };
         self.invalid_head(slot)
-            .unwrap_or_else(|| root(self.scenario.any_slot(self.scenario.chain.head(known)).0, branch))
+            .unwrap_or_else(|| root(self.scenario.any_slot(self.followed().chain.head(known)).0, branch))
     }
 
     /// How far the beacon node's clock is ahead, in milliseconds, and since when.
@@ -227,7 +233,7 @@ impl World {
         let ms = stalls.map(|stall| stall.ms.start - 1).fold(ms, u64::min);
         let missing =
             i64::from(ms % SLOT_MS < self.scenario.head_ms) + i64::from(self.suffers(Fault::BeaconStale));
-        self.scenario.chain.head((ms / SLOT_MS).cast_signed() - missing)
+        self.followed().chain.head((ms / SLOT_MS).cast_signed() - missing)
     }
 
     /// The beacon node tells its head, and how far that is behind its own present.
@@ -277,7 +283,7 @@ impl World {
         let is_blind = self.suffers(Fault::BeaconStale)
             || self.suffers(Fault::BeaconStalled)
             || self.shared_step().is_some_and(|(jump_ms, _)| jump_ms < 0);
-        (!is_blind && self.scenario.chain.has_block(now_slot().cast_signed())).then(|| Head {
+        (!is_blind && self.followed().chain.has_block(now_slot().cast_signed())).then(|| Head {
             slot,
             block: if is_optimistic { root(slot.0, INVALID) } else { self.head(slot) },
             epoch_transition: false,
@@ -315,7 +321,7 @@ impl World {
 
     fn justified_in(&self, epoch: Epoch) -> Epoch {
         let more = u64::from(self.suffers(Fault::BeaconSplit));
-        self.scenario.justified(epoch).saturating_add(more).min(epoch.saturating_sub(1))
+        self.followed().justified(epoch).saturating_add(more).min(epoch.saturating_sub(1))
     }
 
     pub fn attestation_data(&self, slot: Slot) -> AttestationData {
@@ -344,7 +350,7 @@ impl World {
 
     /// What the beacon node builds on in a slot, or the block so many before that.
     pub fn parent(&self, slot: Slot, behind: u64) -> Root {
-        let (chain, before) = (&self.scenario.chain, self.place_of(slot) - 1);
+        let (chain, before) = (&self.followed().chain, self.place_of(slot) - 1);
         let head =
             (0..behind).fold(chain.head(before).min(self.newest_block()), |head, _| chain.head(head - 1));
         self.invalid_head(slot.saturating_sub(1))

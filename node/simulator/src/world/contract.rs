@@ -12,8 +12,8 @@ use super::proposals::{FIRST_RECIPIENT, NEW_RECIPIENT};
 use super::{now_ms, now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
-    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, OperatorRow, RecipientChange, RegistryStatus,
-    ShareFault, ShareKey, SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
+    ArmFailed, Armer, Arming, BlockRef, ExitRequest, Member, Move, OperatorRow, RecipientChange,
+    RegistryStatus, ShareFault, ShareKey, SharePlace, ShareToArm, Tip, ValidatorRow, ValidatorSet,
 };
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
@@ -27,6 +27,8 @@ use crate::scenario::{
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
 const LAG: u64 = 6_000_000;
+/// The slot from which the status counts blocks: before any cursor.
+const LONG_AGO: i64 = -64;
 
 pub struct Follower {
     pub directories: watch::Sender<Arc<Directory>>,
@@ -55,6 +57,11 @@ struct Checkpoint {
     time: u64,
     /// Shares that the signing history knows as another validator's.
     foreign: Vec<SharePlace>,
+}
+
+/// What the current host's execution client knows in a slot.
+fn followed_in(slot: u64) -> Rc<Scenario> {
+    with(|world| Rc::clone(world.followed_in(slot)))
 }
 
 /// Lie, trust and absence, if the current host rests on a checkpoint now.
@@ -202,7 +209,7 @@ impl Follower {
             }
             if let Some(share) = self.share(validator, slot) {
                 // No block gives the share that a reorganisation brings back.
-                let is_new = change.is_some_and(|change| change.slot > self.cursor(self.applied));
+                let is_new = change.is_some_and(|change| change.slot > self.last_common_block(slot));
                 let since = share.since.filter(|_| is_new);
                 self.armory.claim(&[share.place])?;
                 let armed = self.armory.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
@@ -254,11 +261,12 @@ impl Follower {
     fn note_applied(&mut self, slot: u64) {
         self.applied = slot;
         with(|world| world.here().registry_slot = Some(slot));
-        let chain = &self.scenario.chain;
+        let followed = followed_in(slot);
+        let chain = &followed.chain;
         let (head, cursor) = (chain.head(slot.cast_signed()), chain.cursor(slot.cast_signed()));
         // Each change begins with a removal.
         let leaves = |validator: &u64| {
-            self.scenario.last_change(*validator, slot) != self.last_change(*validator, slot)
+            followed.last_change(*validator, slot) != self.last_change(*validator, slot)
                 && self.share(*validator, slot).is_some()
         };
         let leaving = (0..VALIDATORS).filter(leaves).map(|validator| Key::of_validator(validator).bytes());
@@ -272,7 +280,23 @@ impl Follower {
                 recipients: recipients.into_iter().collect(),
             })
         });
-        self.status.send_modify(|status| (status.block_time, status.tip) = (Some(self.time(cursor)), tip));
+        let number = |slot: i64| (slot - LONG_AGO).unsigned_abs() - chain.empty_slots(LONG_AGO, slot);
+        // A checkpoint has no events.
+        let moved = |validator| {
+            self.place(validator, slot).filter(|_| self.checkpoint.is_none())?;
+            let [removed, registered] =
+                followed.handover(validator, self.cursor(slot), slot)?.map(u64::cast_signed);
+            let (removed_time, registered_time) = (self.time(removed), self.time(registered));
+            let handover = Move { removed_block: number(removed), removed_time, registered_time };
+            Some((Key::of_validator(validator).bytes(), handover))
+        };
+        self.status.send_modify(|status| {
+            status.block = Some(BlockRef { number: number(cursor), hash: Root::ZERO });
+            status.block_time = Some(self.time(cursor));
+            status.tip_block = tip.is_some().then(|| number(head));
+            status.tip = tip;
+            status.moves = Arc::new((0..VALIDATORS).filter_map(moved).collect());
+        });
     }
 
     /// The owner's, by the blocks that are applied in `slot`.
@@ -283,12 +307,19 @@ impl Follower {
 
     /// The slot of the last block that is applied in `slot`, or 0 for one before the history.
     fn cursor(&self, slot: u64) -> u64 {
-        self.scenario.chain.cursor(slot.cast_signed()).max(0).unsigned_abs()
+        followed_in(slot).chain.cursor(slot.cast_signed()).max(0).unsigned_abs()
+    }
+
+    /// The slot of the last applied block that the branch of `slot` has too, or a later one before their fork.
+    fn last_common_block(&self, slot: u64) -> u64 {
+        let has_switched = followed_in(self.applied).chain.is_losing != followed_in(slot).chain.is_losing;
+        let left = self.scenario.chain.split.as_ref().filter(|_| has_switched);
+        self.cursor(self.applied).min(left.map_or(u64::MAX, |split| split.slots.start - 1))
     }
 
     /// The last change of a validator that is applied in `slot`.
     fn last_change(&self, validator: u64, slot: u64) -> Option<Change> {
-        self.scenario.last_change_until(validator, self.cursor(slot), slot)
+        followed_in(slot).last_change_until(validator, self.cursor(slot), slot)
     }
 
     fn publish_set(&mut self, slot: u64) {

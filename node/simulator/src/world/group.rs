@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use types::Epoch;
+
 use super::{World, now_ms, with};
 use crate::doubles::tokio::task::spawn_blocking;
 use crate::executor::{Host, draw, host, now, sleep_until};
@@ -30,6 +32,8 @@ pub struct Etcd {
     position: Position,
     claim: Option<SlotClaim>,
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// The epoch to which a holder last raised its marks.
+    resumed: Option<Epoch>,
     /// Who has the lease, and until when in milliseconds.
     lease: Option<(Host, u64)>,
     /// Terms after the first.
@@ -39,7 +43,7 @@ pub struct Etcd {
 impl Default for Etcd {
     fn default() -> Self {
         let position = Position { group: 1, term: 0, sequence: 0 };
-        Self { position, claim: None, rows: BTreeMap::new(), lease: None, takeovers: 0 }
+        Self { position, claim: None, rows: BTreeMap::new(), resumed: None, lease: None, takeovers: 0 }
     }
 }
 
@@ -147,8 +151,13 @@ impl Member {
             slot > last.slot.saturating_add(SHORT_PAUSE)
                 && network.epoch_of(last.slot) != network.epoch_of(slot)
         });
-        if has_paused {
+        let raise = || {
             armory.raise_to_present().ok()?;
+            with(|world| world.etcd.resumed = Some(network.epoch_of(slot)));
+            Some(())
+        };
+        if has_paused {
+            raise()?;
         }
         sleep_until(now() + draw(ROUND_TRIP)).await;
         let (rows, chain) =
@@ -159,8 +168,13 @@ impl Member {
             merging.inherit_open_floors(&rows)
         };
         spawn_blocking(merge).await.ok()?.ok()?;
+        let resumed = with(|world| world.etcd.resumed).filter(|_| !has_paused);
+        let lacks_floor = resumed.map_or(Ok(false), |epoch| vault.has_share_below(epoch)).ok()?;
+        if lacks_floor {
+            raise()?;
+        }
         *self.known() = Known { term: Some(position), claim };
-        if has_paused {
+        if has_paused || lacks_floor {
             self.write(group::rows(vault.history()).ok()?, None)?;
         }
         tracing::info!(term = position.term, "this machine is active");

@@ -49,6 +49,8 @@ pub type OnChain = BTreeMap<(Kind, u64, Slot), u64>;
 
 pub struct World {
     pub scenario: Rc<Scenario>,
+    /// As the followers of the losing branch see it.
+    losing_branch: Option<Rc<Scenario>>,
     pub rules: Arc<ChainRules>,
     pub machines: Vec<Machine>,
     pub gossip: gossip::Gossip,
@@ -72,6 +74,9 @@ pub struct Machine {
     pub name: u64,
     /// `None` if it is honest.
     pub conduct: Option<Conduct>,
+    /// Its node runs, though it may not have begun its duties.
+    is_started: bool,
+    /// From the beginning of its duties.
     pub process: Option<process::Process>,
     /// Events until it is killed.
     pub events_left: Option<u64>,
@@ -104,6 +109,7 @@ impl World {
             operator: if name == SPARE { EQUIPPED } else { name },
             name,
             conduct: scenario.conduct(name),
+            is_started: false,
             process: None,
             events_left: None,
             topics: Vec::new(),
@@ -123,6 +129,7 @@ impl World {
         };
         Self {
             scenario: Rc::new(scenario.with_regular_votes()),
+            losing_branch: scenario.losing_branch().map(Rc::new),
             machines: scenario.operators().chain(twins).chain(spare).map(machine).collect(),
             rules,
             gossip: gossip::Gossip::default(),
@@ -161,6 +168,17 @@ impl World {
     pub fn incidents_at(&self, ms: u64) -> impl Iterator<Item = &Incident> {
         let name = self.machines[host()].name;
         self.scenario.incidents.iter().filter(move |incident| incident.hits(name, ms))
+    }
+
+    /// The scenario with the blocks and the registry of the branch that the current host follows in a slot.
+    pub fn followed_in(&self, slot: u64) -> &Rc<Scenario> {
+        let is_apart = |_: &_| self.scenario.is_on_losing_branch(self.machines[host()].name, slot);
+        self.losing_branch.as_ref().filter(is_apart).unwrap_or(&self.scenario)
+    }
+
+    /// The same now.
+    pub fn followed(&self) -> &Scenario {
+        self.followed_in(now_slot())
     }
 
     /// Whether the current host has this fault now.

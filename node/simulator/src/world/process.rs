@@ -1,4 +1,4 @@
-//! Starts and kills the node of the current host, wired as `app` wires it.
+//! Starts and kills the node of the current host, wired as `daemon` wires it.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use super::contract::Follower;
 use super::disk::{Disk, Owner};
 use super::group::Member;
 use super::signer::{Client, Signer};
-use super::{World, gossip, now_slot, with};
+use super::{World, gossip, with};
 use crate::doubles::beacon::BeaconNodes;
 use crate::doubles::crypto::rsa::OperatorPrivateKey;
 use crate::doubles::network::{EVENT_QUEUE, NetworkEvent, NetworkHandle};
@@ -19,9 +19,10 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Parts, Safety,
-    SecondCopy, SlotClock,
+    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Overview, Parts,
+    Safety, SecondCopy, SlotClock,
 };
+use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
 use crate::scenario::{self, Choice, Conduct, Fault, Incident};
 
@@ -75,8 +76,7 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
                 world.here().registry_slot = None;
                 if !was_away {
                     world.here().disk = Disk::new(&world.scenario);
-                    world.note_lost_records();
-                    world.consensus.forget(world.operator(), world.scenario.slot(now_slot()));
+                    world.note_lost_history();
                 }
             });
         });
@@ -103,21 +103,24 @@ fn schedule_incident(host: executor::Host, Incident { fault, ms, .. }: &Incident
 pub fn start() {
     let is_down = with(|world| {
         world.here().events_left = None;
-        world.here().process.is_none()
+        !std::mem::replace(&mut world.here().is_started, true)
     });
     if is_down {
         tracing::info!("node started");
-        match wire() {
-            Some(process) => with(|world| world.here().process = Some(process)),
-            None => {
-                kill();
-                executor::at(executor::now() + 1_000_000, host(), start);
-            }
+        if wire().is_none() {
+            kill();
+            executor::at(executor::now() + 1_000_000, host(), start);
         }
     }
 }
 
-fn wire() -> Option<Process> {
+/// As a failed start, from within a task.
+fn exit() {
+    with(|world| world.here().events_left = Some(0));
+    executor::at(executor::now() + 1_000_000, host(), start);
+}
+
+fn wire() -> Option<()> {
     let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
     let (operator, log) = with(|world| (world.operator(), world.here().journal.clone()));
     let history = HistoryDb(Owner::Node);
@@ -125,8 +128,7 @@ fn wire() -> Option<Process> {
         HistoryBackup::of(&history).ok()?.restore(&history).ok()?;
         with(|world| {
             world.here().awaits_restore = false;
-            world.note_lost_records();
-            world.consensus.forget(world.operator(), world.scenario.slot(now_slot()));
+            world.note_lost_history();
         });
     }
     let member = with(|world| world.is_equipped_with(Choice::Standby)).then(Arc::<Member>::default);
@@ -147,7 +149,9 @@ fn wire() -> Option<Process> {
     let (inbox, events) = mpsc::channel(EVENT_QUEUE);
     // At the start of the history the nodes are taken to have been at work for long.
     let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
-    let conductor = Conductor::start(Parts {
+    // The machines of a group have the shared history instead.
+    let takes_over = member.is_none() && vault.is_restored().ok()?;
+    let parts = Parts {
         rules,
         identity: Identity::new(OperatorId(operator), key)
             .with_lease(member.clone().map(|member| member as _)),
@@ -166,8 +170,13 @@ fn wire() -> Option<Process> {
             && with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
         exits: follower.exits.subscribe(),
         recipient_changes: follower.recipient_changes.subscribe(),
-    })
-    .ok()?;
+    };
+    if takes_over {
+        let work = take_over(parts, Arc::clone(&armory), inbox, remote_signer.clone());
+        executor::spawn(work.map(|done| done.unwrap_or_else(exit)));
+    } else {
+        conduct(parts, inbox, remote_signer.clone())?;
+    }
     executor::spawn(follower.run());
     // Every failure of a simulated disk passes, so nothing may end the process.
     executor::spawn(
@@ -178,16 +187,39 @@ fn wire() -> Option<Process> {
     if let Some(member) = member {
         executor::spawn(member.elect(vault, armory, clock));
     }
-    if let Some(client) = &remote_signer {
-        executor::spawn(Arc::clone(client).maintain());
+    if let Some(client) = remote_signer {
+        executor::spawn(client.maintain());
     }
-    Some(Process {
-        ledger: Arc::clone(&conductor.overview().ledger),
-        second_copy: conductor.second_copy(),
-        conductor,
-        inbox,
-        remote_signer,
-    })
+    Some(())
+}
+
+/// Begins the duties.
+fn conduct(
+    parts: Parts,
+    inbox: mpsc::Sender<NetworkEvent>,
+    remote_signer: Option<Arc<Client>>,
+) -> Option<Arc<Overview>> {
+    let conductor = Conductor::start(parts).ok()?;
+    let (overview, second_copy) = (conductor.overview(), conductor.second_copy());
+    let process =
+        Process { ledger: Arc::clone(&overview.ledger), second_copy, conductor, inbox, remote_signer };
+    with(|world| world.here().process = Some(process));
+    Some(overview)
+}
+
+/// The same after a restore: once the marks are at the present, where they stay until the search for a second copy is over.
+async fn take_over(
+    parts: Parts,
+    armory: Arc<Armory>,
+    inbox: mpsc::Sender<NetworkEvent>,
+    remote_signer: Option<Arc<Client>>,
+) -> Option<()> {
+    // The client hears of blocks while the node waits to be sure of the time.
+    let heads = parts.beacon.subscribe();
+    let takeover = Takeover::begin(Arc::clone(&parts.vault), armory, &parts.rules).await.ok()?;
+    drop(heads);
+    let overview = conduct(parts, inbox, remote_signer)?;
+    takeover.expect("the history is restored").finish(&overview).await.ok()
 }
 
 /// Ends the node at once. Its signing history, its journal and its place in the registry remain.
@@ -197,7 +229,7 @@ pub fn kill() {
     with(|world| {
         world.gossip.forget(host());
         let machine = world.here();
-        machine.events_left = None;
+        (machine.is_started, machine.events_left) = (false, None);
         machine.topics.clear();
         machine.peer_memory = Default::default();
         machine.readiness = Default::default();
