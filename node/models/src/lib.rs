@@ -2,4 +2,6 @@
 
 #![cfg(test)]
 
+mod floors;
+mod rounds;
 mod search;

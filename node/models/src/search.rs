@@ -2,6 +2,7 @@
 
 use std::fmt::{Debug, Write};
 use std::hash::Hash;
+use std::mem::discriminant;
 use std::time::Instant;
 
 use rand::SeedableRng;
@@ -163,8 +164,16 @@ pub fn walks<M: Searchable>(model: &M, count: usize, length: usize) -> Vec<Trace
         while trace.steps.len() < length {
             let mut next = model.next_steps(trace.end());
             next.retain(|(_, state)| model.within_boundary(state));
-            let Some(step) = next.choose(&mut random) else { break };
-            trace.steps.push(step.clone());
+            // Each kind of step is as likely as another, however many forms it has.
+            let mut kinds = Vec::new();
+            for kind in next.iter().map(|(action, _)| discriminant(action)) {
+                if !kinds.contains(&kind) {
+                    kinds.push(kind);
+                }
+            }
+            let Some(kind) = kinds.choose(&mut random) else { break };
+            next.retain(|(action, _)| discriminant(action) == *kind);
+            trace.steps.extend(next.choose(&mut random).cloned());
         }
         trace
     };
