@@ -65,3 +65,19 @@ fn marks_imported_for_a_validator_hold_for_its_share() {
         assert!(!signs(&vault, 19, 20) && signs(&vault, 20, 21));
     }
 }
+
+#[test]
+fn a_backup_carries_the_shares_the_last_consensus_and_the_pending_exits() {
+    let (there, here) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (old, committee) = (armed(there.path(), 2), CommitteeId([1; 32]));
+    let exit = PendingExit { validator: signer(1).validator, slot: Slot(400) };
+    old.begin_consensus(&[(committee, RunnerRole::Committee)], Slot(352)).unwrap();
+    old.put_exit(exit).unwrap();
+    let backup = HistoryBackup::of(old.history()).unwrap();
+    assert_eq!(backup.shares(), 2);
+
+    let new = open(here.path());
+    backup.restore(new.history()).unwrap();
+    assert_eq!(new.last_consensus_of(committee, RunnerRole::Committee).unwrap(), Some(Slot(352)));
+    assert_eq!(new.pending_exits().unwrap(), [exit]);
+}

@@ -105,3 +105,14 @@ fn rows_of_another_layout_are_refused() {
     let row = crate::exits::pending(&[1; 48], &7_u64.to_le_bytes()).unwrap();
     assert_eq!(row, PendingExit { slot: Slot(7), validator: PublicKeyBytes([1; 48]) });
 }
+
+#[test]
+fn a_batch_of_requests_is_one_commit_with_an_answer_for_each() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    let (before, requests) = (vault.history_mark().generation, [exit(1, 7), exit(1, 8), exit(2, 7)]);
+    let answers: Vec<_> = vault.put_exits(&requests).unwrap().into_iter().map(Result::unwrap).collect();
+    assert_eq!(answers, [true, false, true]);
+    assert_eq!(requests.map(|request| vault.holds_exit(request).unwrap()), [true, false, true]);
+    assert_eq!(vault.history_mark().generation.0, before.0 + 1);
+}

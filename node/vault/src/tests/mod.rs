@@ -4,11 +4,14 @@ mod brake;
 mod consensus;
 mod exits;
 mod gloas;
+mod group;
 mod interchange;
 mod moved;
 mod objects;
 mod open_floors;
 mod permits;
+mod remote;
+mod served;
 mod signing;
 mod stopping;
 
@@ -81,6 +84,10 @@ fn data(source: u64, target: u64, block: u8) -> AttestationData {
 
 fn vote(number: u8, source: u64, target: u64, block: u8) -> AttestationRequest {
     AttestationRequest { signer: signer(number), data: data(source, target, block) }
+}
+
+fn grants(vault: &Vault, request: AttestationRequest) -> bool {
+    vault.permit_attestations(LATE, &[request])[0].is_ok()
 }
 
 const LATE: Slot = Slot(1_000_000);

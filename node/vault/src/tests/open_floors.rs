@@ -152,3 +152,51 @@ fn many_marks_are_read_as_each_one_is() {
     let many = crate::vault::MANY_SHARES;
     assert_eq!(vault.marks(&shares.repeat(many)).unwrap(), each.repeat(many));
 }
+
+#[test]
+fn a_takeover_does_not_end_the_wait_for_the_time() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), Arming::Anew).unwrap();
+    vault.raise_all(super::floor(9, 10)).unwrap();
+    assert!(!permits(&vault, 10, 200));
+}
+
+#[test]
+fn a_restart_after_a_takeover_needs_a_floor_only_if_that_of_the_takeover_was_open() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::armed(folder.path(), 1);
+    for (floor, is_complete) in [(super::floor(19, 20), true), (unknown(), false)] {
+        vault.raise_all(floor).unwrap();
+        assert_eq!(vault.are_armed(&[signer(1).share]).unwrap(), is_complete);
+    }
+}
+
+#[test]
+fn a_restart_in_the_epoch_of_a_move_settles_on_the_floor_of_the_move() {
+    let folder = tempfile::tempdir().unwrap();
+    let moved = Floor::assigned(&chain(7).network, Epoch(120), Slot(120 * 32), None);
+    open(folder.path()).arm(vec![share(1)], moved, Arming::Anew).unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
+    vault.settle(None, Some(Epoch(120))).unwrap();
+    assert!(!permits(&vault, 119, 122) && permits(&vault, 120, 122));
+}
+
+#[test]
+fn an_earlier_floor_lowers_nothing_of_an_open_one() {
+    let floors = crate::open_floors::OpenFloors::default();
+    floors.open(signer(1).share, unknown());
+    floors.open(signer(1).share, Floor::now(Epoch(110), Slot(110 * 32), None));
+    assert_eq!(floors.get(&signer(1).share), Some(unknown()));
+}
+
+#[test]
+fn arming_at_a_known_floor_closes_the_open_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = open(folder.path());
+    vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
+    vault.arm(vec![share(1)], super::floor(10, 120), Arming::Anew).unwrap();
+    assert_eq!(vault.open_floors(Certainty::OpenSource), 0);
+    assert!(permits(&vault, 10, 121));
+}

@@ -111,7 +111,7 @@ fn old_votes_are_dropped_and_still_refused() {
     assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)])[0].is_err());
 }
 
-fn block(slot: u64, body: u8) -> BlockRequest {
+pub(super) fn block(slot: u64, body: u8) -> BlockRequest {
     let root = Root::repeat_byte(1);
     let header = BeaconBlockHeader {
         slot: Slot(slot),
@@ -136,4 +136,31 @@ fn a_slot_has_one_block() {
         refusal(&vault.permit_blocks(now, &[block(slot + 2, 1)])[0]),
         Refused::Future { slot: Slot(slot + 2), now }
     );
+}
+
+#[test]
+fn the_current_slot_is_not_the_future() {
+    let folder = tempfile::tempdir().unwrap();
+    let (vault, now) = (armed(folder.path(), 1), Slot(11 * 32));
+    assert!(vault.permit_attestations(now, &[vote(1, 9, 11, 1)])[0].is_ok());
+    assert!(vault.permit_blocks(now, &[block(now.get(), 1)])[0].is_ok());
+}
+
+/// EIP-3076 and the chain's slashing conditions allow it.
+#[test]
+fn a_source_may_be_the_target() {
+    let folder = tempfile::tempdir().unwrap();
+    assert!(super::grants(&armed(folder.path(), 1), vote(1, 11, 11, 1)));
+}
+
+#[test]
+fn the_last_target_is_that_of_a_vote_and_never_a_floor() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = armed(folder.path(), 1);
+    assert_eq!(vault.last_target(&signer(1).share).unwrap(), None);
+    assert!(
+        vault.permit_attestations(LATE, &[vote(1, 9, 11, 1), vote(1, 9, 12, 1)]).iter().all(Result::is_ok)
+    );
+    vault.raise_all(super::floor(19, 20)).unwrap();
+    assert_eq!(vault.last_target(&signer(1).share).unwrap(), Some(Epoch(12)));
 }

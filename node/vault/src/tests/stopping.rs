@@ -2,11 +2,11 @@
 
 use std::sync::atomic::Ordering;
 
-use store::HistoryDb;
 use store::faulty_disk::FaultyDisk;
+use store::{HistoryDb, HistoryTable};
 use types::{CommitteeId, Epoch, Root, RunnerRole, Slot};
 
-use super::{LATE, chain, floor, share, signer, vote};
+use super::{LATE, chain, floor, grants, share, signer, vote};
 use crate::{ArmError, Arming, HistoryError, Object, ObjectRequest, Refused, Vault};
 
 #[test]
@@ -77,4 +77,40 @@ fn a_signer_loses_no_room_to_a_load_that_failed() {
     broken.store(false, Ordering::SeqCst);
     served.recover().unwrap();
     assert_eq!(load().unwrap(), [signer(1)]);
+}
+
+#[test]
+fn after_a_recovery_the_stopped_shares_sign_again_but_for_those_that_were_disarmed() {
+    let (disk, broken) = FaultyDisk::new();
+    let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
+    vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
+    assert!(grants(&vault, vote(1, 9, 11, 1)));
+    broken.store(true, Ordering::SeqCst);
+    assert!(
+        vault.permit_attestations(LATE, &[vote(1, 9, 12, 1), vote(2, 9, 12, 1)]).iter().all(Result::is_err)
+    );
+    assert!(vault.disarm(&[signer(2)]).unwrap_err().may_pass());
+    assert!(vault.failure().is_some() && vault.recover().is_err());
+
+    broken.store(false, Ordering::SeqCst);
+    vault.recover().unwrap();
+    assert_eq!((vault.failure(), vault.stopped(), vault.ready()), (None, Vec::new(), 1));
+    assert!(!grants(&vault, vote(1, 9, 11, 2)), "what was signed before is still known");
+    assert!(grants(&vault, vote(1, 9, 12, 1)) && !grants(&vault, vote(2, 9, 12, 1)));
+}
+
+#[test]
+fn a_share_that_was_stopped_by_a_row_and_not_by_the_disk_recovers_too() {
+    let folder = tempfile::tempdir().unwrap();
+    let vault = super::armed(folder.path(), 1);
+    let (history, key) = (vault.history(), signer(1).share.0);
+    let put =
+        |row: &[u8]| history.transact(|transaction| transaction.put(HistoryTable::Marks, &key, row)).unwrap();
+    let sound = history.get(HistoryTable::Marks, &key).unwrap().unwrap();
+    put(&[0]);
+    assert!(!grants(&vault, vote(1, 9, 11, 1)));
+    put(&sound);
+    assert_eq!((vault.failure(), vault.stopped()), (None, vec![signer(1).share]));
+    vault.recover().unwrap();
+    assert!(grants(&vault, vote(1, 9, 11, 1)));
 }

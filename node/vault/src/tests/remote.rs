@@ -1,0 +1,115 @@
+//! With a remote signer: what it is asked, and what becomes of its answers.
+
+use std::sync::Mutex;
+use std::sync::atomic::Ordering;
+
+use store::faulty_disk::FaultyDisk;
+use types::SignatureBytes;
+use types::beacon::BeaconBlockHeader;
+
+use super::*;
+use crate::{Answers, EncryptedShare, Marks, Message, Refused, Remote, Request};
+
+/// Signs whatever it is asked, with the number of the validator.
+#[derive(Default)]
+struct Obliging {
+    keeps_history: bool,
+    held: Mutex<Vec<(Signer, Marks)>>,
+    asked: Mutex<Vec<Request>>,
+}
+
+fn signature_of(signer: Signer) -> SignatureBytes {
+    SignatureBytes([signer.validator.0[0]; 96])
+}
+
+impl Remote for Obliging {
+    fn hold(&self, share: EncryptedShare, marks: Marks) {
+        self.held.lock().unwrap().push((share.signer, marks));
+    }
+
+    fn release(&self, signer: Signer) {
+        self.held.lock().unwrap().retain(|(held, _)| *held != signer);
+    }
+
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+        self.asked.lock().unwrap().extend_from_slice(requests);
+        Box::new(|| requests.iter().map(|request| Ok(signature_of(request.signer))).collect())
+    }
+
+    fn keeps_history(&self) -> bool {
+        self.keeps_history
+    }
+}
+
+/// Shares 1 and 2 are at the signer, with the floor (9, 10).
+fn with_signer(vault: Vault, keeps_history: bool) -> (Vault, Arc<Obliging>) {
+    let remote = Arc::new(Obliging { keeps_history, ..Obliging::default() });
+    let vault = vault.with_remote(Some(Arc::clone(&remote) as _));
+    let encrypted =
+        |number| (EncryptedShare { signer: signer(number), ciphertext: vec![number] }, floor(9, 10));
+    vault.arm_encrypted(vec![encrypted(1), encrypted(2)], Arming::Anew).unwrap();
+    (vault, remote)
+}
+
+#[test]
+fn the_signer_holds_the_armed_shares_with_their_marks() {
+    let folder = tempfile::tempdir().unwrap();
+    let (vault, remote) = with_signer(open(folder.path()), true);
+    vault.disarm(&[signer(1)]).unwrap();
+    let marks = Marks { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+    assert_eq!(*remote.held.lock().unwrap(), [(signer(2), marks)]);
+}
+
+#[test]
+fn each_signature_of_the_signer_goes_to_its_request() {
+    for keeps_history in [false, true] {
+        let folder = tempfile::tempdir().unwrap();
+        let (vault, _) = with_signer(open(folder.path()), keeps_history);
+        let permits = vault.permit_attestations(LATE, &[vote(2, 9, 11, 1), vote(1, 9, 11, 1)]);
+        let mut signed = vault.sign_many(permits.into_iter().map(Result::unwrap).collect());
+        signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[3, 2].map(signer)));
+        let signatures: Vec<_> = signed.into_iter().map(|one| one.map(|one| one.signature)).collect();
+        let of = |number| Ok(signature_of(signer(number)));
+        assert_eq!(signatures, [of(2), of(1), Err(Refused::NotArmed), of(2)]);
+    }
+}
+
+#[test]
+fn the_signer_is_not_asked_for_what_the_node_refuses() {
+    let [alone, in_group] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let (vault, remote) = with_signer(open(alone.path()), true);
+    assert!(vault.permit_attestations(Slot(0), &[vote(1, 9, 11, 1)])[0].is_err(), "of the future");
+    assert!(!grants(&vault, vote(1, 9, 10, 1)), "at the floor");
+    assert_eq!(*remote.asked.lock().unwrap(), []);
+
+    let (member, shared) = group::member(in_group.path());
+    let (vault, remote) = with_signer(member, true);
+    *shared.0.lock().unwrap() = None;
+    assert!(!grants(&vault, vote(1, 9, 11, 1)), "fenced");
+    assert_eq!(*remote.asked.lock().unwrap(), []);
+}
+
+#[test]
+fn only_a_signer_with_a_history_is_asked_before_the_record_is_on_disk() {
+    for keeps_history in [false, true] {
+        let (disk, broken) = FaultyDisk::new();
+        let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
+        let (vault, remote) = with_signer(vault, keeps_history);
+        broken.store(true, Ordering::SeqCst);
+        assert!(!grants(&vault, vote(1, 9, 11, 1)));
+        assert_eq!(remote.asked.lock().unwrap().len(), usize::from(keeps_history));
+    }
+}
+
+#[test]
+fn a_signed_message_raises_its_own_marks_and_lowers_none() {
+    let marks =
+        |source, target, slot| Marks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
+    let block = |slot| Message::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
+    let before = marks(9, 10, 320);
+    assert_eq!(Message::Vote(data(10, 12, 1)).raise(before), marks(10, 12, 320));
+    assert_eq!(block(321).raise(before), marks(9, 10, 321));
+    for message in [Message::Vote(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
+        assert_eq!(message.raise(before), before);
+    }
+}
