@@ -10,6 +10,7 @@ mod duties;
 #[path = "../common/tag.rs"]
 mod tag;
 
+mod aggregation_check;
 mod gloas;
 mod refusals;
 mod world;
