@@ -17,3 +17,6 @@ pub(crate) mod results;
 pub(crate) mod second_copy;
 pub(crate) mod used_slots;
 pub(crate) mod waits;
+
+#[cfg(test)]
+mod tests;

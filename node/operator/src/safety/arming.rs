@@ -98,12 +98,9 @@ impl Armory {
         let looking = async {
             loop {
                 let armory = Arc::clone(&self);
-                match tokio::task::spawn_blocking(move || armory.look()).await {
-                    Ok(Err(error)) if !error.may_pass() => return error,
-                    Ok(Err(error)) => {
-                        tracing::debug!(%error, "the slashing protection database is still failing");
-                    }
-                    Ok(Ok(())) | Err(_) => {}
+                let looked = tokio::task::spawn_blocking(move || armory.look()).await;
+                if let Some(error) = looked.ok().and_then(Result::err).and_then(lasting) {
+                    return error;
                 }
                 tokio::time::sleep(slot).await;
             }
@@ -186,6 +183,15 @@ impl Armory {
             |since| Floor::assigned(&rules.network, since, now, justified),
         )
     }
+}
+
+/// The failure of a look, unless it may pass.
+fn lasting(error: HistoryError) -> Option<HistoryError> {
+    if !error.may_pass() {
+        return Some(error);
+    }
+    tracing::debug!(%error, "the slashing protection database is still failing");
+    None
 }
 
 const fn signer(place: &SharePlace) -> Signer {

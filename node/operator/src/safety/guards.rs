@@ -266,4 +266,6 @@ impl Monitors {
 }
 
 #[cfg(test)]
+mod monitor_tests;
+#[cfg(test)]
 mod tests;

@@ -88,6 +88,7 @@ mod tests {
         let lag = |samples: &[u64]| Lag::of(&samples.iter().copied().collect(), 12_000);
         assert_eq!(lag(&[2; SAMPLES]), Lag { millis: 2, is_strained: false, is_starved: false });
         assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).problem().is_none());
+        assert!(!lag(&[125; SAMPLES]).is_strained && !lag(&[500; SAMPLES]).is_starved);
         assert!(!lag(&[600_000]).is_starved);
         assert!(lag(&[600; SAMPLES]).problem().unwrap().contains("wait 600 ms"));
     }

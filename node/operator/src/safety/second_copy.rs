@@ -313,7 +313,8 @@ mod tests {
             voice.memory().begun = Some((Instant::now(), unix_millis() - millis));
             voice.slots_gained(&rules)
         };
-        assert_eq!([2 * slot, 100 * slot - slot / 2].map(gained), [0, 100]);
+        let epoch = rules.network.slots_per_epoch() * slot;
+        assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
         voice.begin(Slot(110));
         assert_eq!(voice.slots_gained(&rules), 0);
     }

@@ -1,9 +1,12 @@
 use std::sync::atomic::AtomicBool;
 
 use crypto::bls::SecretKey;
+use test_support::beacon_node::{Answer, FakeNode, PATH_FINALITY};
+use test_support::until;
 use vault::Marks;
 
 use super::*;
+use crate::safety::tests::log::Log;
 
 /// A local chain that is a thousand slots old, a vault on it, and a beacon node whose newest block can be chosen.
 struct World {
@@ -171,4 +174,117 @@ fn a_node_that_starts_before_genesis_may_sign_the_first_block() {
     world.arm(1, None, Arming::Resume).unwrap();
     world.armory.raise_to_present().unwrap();
     assert_eq!(world.marks(1).unwrap().slot, Slot(0));
+}
+
+fn place(number: u8) -> SharePlace {
+    let share = SecretKey::from_be_bytes(&[number; 32]).unwrap().public_key().to_bytes();
+    SharePlace { validator: PublicKeyBytes([number; 48]), share }
+}
+
+#[test]
+fn a_node_that_starts_in_the_first_slot_leaves_out_the_next_block() {
+    let world = World::with_genesis(unix_millis() / 1_000 - 1);
+    world.arm(1, None, Arming::Resume).unwrap();
+    assert!(world.marks(1).unwrap().slot > Slot(0));
+}
+
+#[test]
+fn who_signs_for_longer_without_a_block_is_armed_for_as_long() {
+    let ready = [None, Some(Duration::from_secs(100 * 12))].map(|age| {
+        let world = World::new();
+        let world = World { armory: world.armory.with_registry_max_age(age), ..world };
+        world.head.fetch_sub(50, Ordering::Relaxed);
+        world.arm(1, None, Arming::Resume).unwrap();
+        world.vault.ready()
+    });
+    assert_eq!(ready, [0, 1]);
+}
+
+#[test]
+fn a_look_does_not_judge_the_clock_unless_a_share_waits_for_it() {
+    let (world, log) = (World::new(), Log::start());
+    world.head.fetch_add(64, Ordering::Relaxed);
+    world.armory.look().unwrap();
+    assert_eq!(log.count("several slots behind"), 0);
+}
+
+#[test]
+fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
+    let world = World::new();
+    world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
+    let floor = world.marks(1).unwrap();
+    let mut data = types::beacon::AttestationData::default();
+    (data.source.epoch, data.target.epoch) = (floor.target, floor.target.next());
+    data.slot = world.clock.rules().network.first_slot(data.target.epoch);
+    world.is_disk_broken.store(true, Ordering::Relaxed);
+    let vote = vault::AttestationRequest { signer: signer(&place(1)), data };
+    assert!(world.vault.permit_attestations(data.slot, &[vote])[0].is_err());
+    world.is_disk_broken.store(false, Ordering::Relaxed);
+    world.armory.raise_to_present().unwrap();
+    assert!(world.marks(1).unwrap().slot > floor.slot);
+}
+
+#[test]
+fn a_share_belongs_to_its_first_validator_also_when_that_is_gone() {
+    let world = World::new();
+    world.arm(1, None, Arming::Resume).unwrap();
+    world.armory.disarm(&[place(1)]).unwrap();
+    assert_eq!(world.vault.ready(), 0);
+    let other = SharePlace { validator: PublicKeyBytes([9; 48]), ..place(1) };
+    assert_eq!(world.armory.claim(&[place(1), other]).unwrap(), [other]);
+}
+
+#[test]
+fn a_request_to_exit_is_told_once_and_kept_until_its_validator_is_removed() {
+    let (world, log, validator) = (World::new(), Log::start(), place(1).validator);
+    let block = registry::BlockRef { number: 7, hash: types::Root::ZERO };
+    let request = ExitRequest { validator, own: true, block, timestamp: world.time_of(Slot(3)).unwrap() };
+    world.armory.keep_exits(&[request, request]).unwrap();
+    assert_eq!((world.vault.pending_exits().unwrap().len(), log.count("requested a voluntary exit")), (1, 1));
+    world.armory.remove_exits(&[validator]).unwrap();
+    assert_eq!(world.vault.pending_exits().unwrap(), []);
+}
+
+/// A beacon node that does not tell the justified epoch.
+async fn without_finality() -> BeaconNodes {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let node = FakeNode::start().await;
+    node.on(PATH_FINALITY, Answer::Json(404, "{}".to_owned()));
+    let settings = beacon::Settings::new(vec![node.url.clone()], Duration::from_secs(3_600));
+    BeaconNodes::connect(&settings, beacon::Expectations::default()).await.unwrap().0
+}
+
+/// Lets the armory follow until something holds. It must not end before.
+async fn follow_until(armory: Armory, holds: impl Fn() -> bool) {
+    tokio::select! {
+        error = Arc::new(armory).follow(without_finality().await) => panic!("{error}"),
+        () = until("the armory has looked", async || holds()) => {}
+    }
+}
+
+#[tokio::test]
+async fn an_unknown_justified_epoch_is_a_warning_only_if_a_share_needs_it() {
+    let (world, log) = (World::new(), Log::start());
+    let justified = world.armory.justified.clone();
+    follow_until(world.armory, || justified.get().is_none()).await;
+    assert_eq!(log.count("newly activated shares cannot attest"), 0);
+
+    let (world, log) = (World::new(), Log::start());
+    world.armory.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    world.arm(1, None, Arming::Resume).unwrap();
+    follow_until(world.armory, || log.count("the justified epoch is not known") > 0).await;
+    assert_eq!(log.count("newly activated shares cannot attest"), 1);
+}
+
+#[tokio::test]
+async fn the_armory_outlasts_a_failing_disk() {
+    let (world, log) = (World::new(), Log::start());
+    world.is_disk_broken.store(true, Ordering::Relaxed);
+    assert!(world.arm(1, None, Arming::Resume).is_err());
+    follow_until(world.armory, || log.count("still failing") > 0).await;
+}
+
+#[test]
+fn a_row_that_cannot_be_read_ends_the_armory() {
+    assert!(lasting(HistoryError::Layout { table: "marks" }).is_some());
 }

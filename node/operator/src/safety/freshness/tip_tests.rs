@@ -231,3 +231,35 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
     assert_eq!(told(Some(379), &|status| status.head_block = Some(109)), (Awaited::Tip, true));
     assert_eq!(told(Some(379), &|status| status.block_time = None), (Awaited::History, false));
 }
+
+#[test]
+fn a_registry_that_is_recent_enough_has_no_problem() {
+    let node = Node::new("mainnet", 8, None);
+    node.read(332, 340);
+    assert_eq!(node.freshness.age_in(Slot(341)).problem(), None);
+}
+
+#[test]
+fn a_limit_that_leaves_just_the_least_room_is_not_blamed() {
+    let blames_settings = [8 + LEAST_ROOM - 1, 8 + LEAST_ROOM].map(|limit| {
+        let node = Node::new("mainnet", 8, Some(limit));
+        node.read(332, 340);
+        node.freshness.age_in(Slot(380)).awaited == Awaited::Settings
+    });
+    assert_eq!(blames_settings, [true, false]);
+}
+
+#[test]
+fn a_node_is_abreast_of_the_others_up_to_the_follow_distance_after_its_last_block() {
+    let node = Node::new("mainnet", 8, None);
+    node.read(332, 340);
+    assert_eq!([348, 349].map(|slot| node.freshness.is_abreast(Slot(slot))), [true, false]);
+}
+
+#[test]
+fn the_recipients_of_the_tip_are_coming() {
+    let (node, named) = (Node::new("mainnet", 8, None), (Address::repeat_byte(1), Address::repeat_byte(2)));
+    let tip = Tip { recipients: [named].into_iter().collect(), ..Tip::default() };
+    node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
+    assert_eq!(node.freshness.coming_recipients(), [named]);
+}

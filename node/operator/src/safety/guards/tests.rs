@@ -93,3 +93,29 @@ fn an_operator_that_still_registers_the_owner_is_named() {
     );
     assert_eq!(named.difference.fee_recipient, Some(Address::repeat_byte(2)));
 }
+
+#[test]
+fn what_differs_in_an_operators_preferences_is_named() {
+    let ours = ProposerPreferences {
+        dependent_root: Root::ZERO,
+        proposal_slot: Slot(500),
+        validator_index: types::ValidatorIndex(7),
+        fee_recipient: Address::repeat_byte(1),
+        target_gas_limit: 36_000_000,
+    };
+    let owner = Address::repeat_byte(2);
+    let theirs = ProposerPreferences { fee_recipient: owner, target_gas_limit: 60_000_000, ..ours };
+    let domain = rules().beacon.domain(BeaconDomainType::ProposerPreferences, types::Epoch(15));
+    let (guards, root) = (Guards::default(), signing_root(theirs.tree_hash_root(), domain));
+    guards.note_preferences(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
+    let [named] = guards.disagreements.all().try_into().unwrap();
+    assert_eq!((named.difference.fee_recipient, named.difference.gas_limit), (Some(owner), Some(60_000_000)));
+}
+
+#[test]
+fn blocks_that_pay_a_stranger_are_counted() {
+    let guards = Guards::default();
+    (0..2)
+        .for_each(|slot| guards.note_strange_block(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9)));
+    assert_eq!(guards.strange_blocks(), 2);
+}

@@ -1,0 +1,121 @@
+//! The look at each slot, with a beacon node whose slots take an hour.
+
+use beacon::{Expectations, Settings, Validator, ValidatorStatus};
+use futures::FutureExt as _;
+use registry::RegistryStatus;
+use test_support::beacon_chain::PATH_LIVENESS;
+use test_support::beacon_node::{
+    Answer, FakeNode, GENESIS, PATH_GENESIS, PATH_SPEC, PATH_SYNCING, SPEC, changed, report,
+};
+use test_support::rules::{chain_rules, mainnet};
+use tokio::sync::watch;
+use types::{Address, Epoch, ValidatorIndex};
+
+use super::*;
+use crate::clock::unix_millis;
+use crate::safety::clock_check::ChainWitness;
+use crate::safety::freshness::tests::read_until;
+use crate::safety::tests::log::Log;
+use crate::safety::tests::watches::{COMMITTEE, directory};
+use crate::state::condition::Cause;
+
+const HOUR: u64 = 3_600;
+const OWN: ValidatorIndex = ValidatorIndex(7);
+
+/// Our clock is in slot 100, and the beacon node is `behind` by so many slots.
+async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStatus>) {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let (node, genesis) = (FakeNode::start().await, unix_millis() / 1_000 - 100 * HOUR);
+    node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
+    node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", &HOUR.to_string()));
+    node.on(PATH_SYNCING, report(100 - u64::from(behind), 0, &[]));
+    node.date_ahead(-3_600 * i64::from(behind));
+    let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(HOUR));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+
+    let mut network = mainnet();
+    network.seconds_per_slot = HOUR;
+    let rules = Arc::new(chain_rules(network, genesis, Root::repeat_byte(9), &[], &[]));
+    let ((registry, freshness), directory) = (read_until(&rules, None), directory());
+    let statuses = ValidatorStatuses::default();
+    statuses.add(&[Validator {
+        public_key: directory.own_validators().next().unwrap().public_key,
+        index: OWN,
+        status: ValidatorStatus::ActiveOngoing,
+        activation_epoch: Epoch(0),
+        exit_epoch: Epoch(u64::MAX),
+    }]);
+    let monitors = Monitors {
+        clock: Arc::new(SlotClock::new(rules)),
+        beacon,
+        statuses,
+        directory: Arc::new(ArcSwap::from_pointee(directory)),
+        guards: Arc::new(Guards::new(Watch::new(true))),
+        freshness,
+        stopped: Box::new(HashSet::new),
+    };
+    (monitors, node, registry)
+}
+
+#[tokio::test]
+async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
+    let (monitors, _node, _registry) = monitors(3).await;
+    let witness = ChainWitness::of(&monitors.beacon.status());
+    assert_eq!((witness.newest_block, witness.clocks.len()), (Some(Slot(97)), 1));
+    let guards = Arc::clone(&monitors.guards);
+    assert_eq!(monitors.run().now_or_never(), None);
+    assert!(guards.clock().obstacle().is_some());
+    assert_eq!(guards.recipients.since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
+}
+
+#[tokio::test]
+async fn a_registry_that_is_too_old_is_told_once_and_so_is_its_return() {
+    let ((monitors, _node, registry), log) = (monitors(0).await, Log::start());
+    let mut was_too_old = false;
+    let told = [None, None, Some(unix_millis() / 1_000), Some(unix_millis() / 1_000)].map(|read| {
+        registry.send_modify(|status| status.block_time = read);
+        was_too_old = monitors.look_at_registry(was_too_old);
+        (log.count("no attestations or blocks are signed"), log.count("up to date again"))
+    });
+    assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);
+}
+
+#[tokio::test]
+async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_has_it_no_more() {
+    let (monitors, _node, _registry) = monitors(0).await;
+    for (operator, is_observer, cause) in [
+        (Some(OperatorId(1)), false, Cause::Removed),
+        (None, true, Cause::Removed),
+        (None, false, Cause::OperatorRemoved),
+    ] {
+        for directory in [directory(), Directory { operator, is_observer, ..Directory::default() }] {
+            monitors.directory.store(Arc::new(directory));
+            monitors.look_at_conditions();
+        }
+        assert_eq!(monitors.guards.conditions.removed()[0].cause, cause);
+    }
+}
+
+#[tokio::test]
+async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
+    let ((monitors, _node, _registry), log) = (monitors(0).await, Log::start());
+    let (quorums, mut short) = (&monitors.guards.quorums, BTreeSet::new());
+    (80..100).for_each(|slot| quorums.has_duty(COMMITTEE, Slot(slot)));
+    let told = [&[][..], &[2], &[3], &[]].map(|heard| {
+        quorums.hear(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
+        short = monitors.look_at_quorums(&short);
+        (log.count("has no quorum"), log.count("has a quorum again"))
+    });
+    assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);
+}
+
+#[tokio::test]
+async fn signs_of_life_are_asked_for_at_the_start_and_then_in_the_last_slot_of_an_epoch() {
+    let (monitors, node, _registry) = monitors(0).await;
+    let watch = &monitors.guards.watch;
+    for (slot, is_live, observed) in [(100, true, true), (158, false, true), (159, false, false)] {
+        node.on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
+        monitors.look_at_validators(Slot(slot)).await;
+        assert_eq!(watch.observed(OWN), Some(observed), "slot {slot}");
+    }
+}

@@ -1,0 +1,115 @@
+//! What clears a validator under observation, and what counts in the watch of quorums and of results.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use duty::collector::SignatureSlot;
+use duty::runner::{ShareObject, Submission};
+use duty::{FailureReason, SignedObject, SigningObject, VoteSubmission};
+use types::beacon::AnyProposedBlock;
+use types::{
+    Address, BeaconRole, CommitteeId, DataVersion, Epoch, OperatorId, PresetName, PublicKeyBytes, Root,
+    SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
+};
+
+use crate::safety::doppelganger::{Tick, Watch, guarded};
+use crate::safety::quorum_watch::QuorumWatch;
+use crate::safety::results::{Failure, ResultWatch};
+use crate::state::directory::{Committee, Directory};
+
+const BLOCK: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
+const OWN: ValidatorIndex = ValidatorIndex(7);
+/// That of [`Directory::paying`].
+pub(crate) const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
+
+/// Operator 1 of four, with one validator.
+pub(crate) fn directory() -> Directory {
+    let (members, keys) = ((1..=4).map(OperatorId).collect(), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
+    let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
+    let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::paying(Address::ZERO) };
+    directory.committees.insert(COMMITTEE, Arc::new(committee));
+    directory
+}
+
+/// The last slot of this epoch has come, and the beacon nodes answer for the one before.
+fn round(watch: &Watch, epoch: u64, is_alive: bool) {
+    let question = watch.tick(Tick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
+    watch.answer(question.unwrap().epoch, &[(OWN, is_alive)]);
+}
+
+fn watching() -> Watch {
+    let watch = Watch::new(true);
+    round(&watch, 10, false);
+    watch
+}
+
+#[test]
+fn the_two_silent_epochs_must_follow_each_other() {
+    let watch = watching();
+    assert!(watch.is_on() && !Watch::new(false).is_on());
+    for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
+        round(&watch, epoch, is_alive);
+        assert_eq!((watch.observed(OWN), watch.is_safe(OWN)), (observed, observed.is_none()), "{epoch}");
+    }
+}
+
+#[test]
+fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
+    for (role, object, clears) in [
+        (BeaconRole::SyncCommittee, SigningObject::SyncMessage(Root::ZERO), false),
+        (BeaconRole::Attester, SigningObject::Attestation(Default::default()), true),
+    ] {
+        let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
+        let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
+        let watch = watching();
+        watch.saw_votes(&VoteSubmission { slot: Slot(352), objects });
+        assert_eq!(watch.is_safe(OWN), clears);
+    }
+}
+
+#[test]
+fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
+    let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
+    assert_eq!(guarded(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
+    let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
+    let slot = SignatureSlot { validator: OWN, root: Root::ZERO };
+    watch.saw_block(&Submission::Block { slot, proposal, decided: Box::new(block) });
+    assert!(watch.is_safe(OWN));
+}
+
+#[test]
+fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
+    let watch = QuorumWatch::default();
+    (0..2).for_each(|_| watch.has_duty(COMMITTEE, Slot(10)));
+    assert_eq!(watch.shortages(&directory(), Slot(30)), []);
+}
+
+#[test]
+fn a_message_is_early_from_two_slots_ahead_on() {
+    let watch = QuorumWatch::default();
+    watch.has_duty(COMMITTEE, Slot(10));
+    assert_eq!(
+        [11, 12].map(|slot| watch.wants_early(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
+        [false, true]
+    );
+}
+
+#[test]
+fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clock_is_behind() {
+    let (watch, others) = (QuorumWatch::default(), [2, 3].map(OperatorId));
+    watch.has_duty(COMMITTEE, Slot(5));
+    watch.hear(COMMITTEE, &others, Slot(5));
+    watch.has_duty(COMMITTEE, Slot(10));
+    others.into_iter().for_each(|operator| watch.hear_early(COMMITTEE, operator, Slot(17)));
+    assert_eq!(watch.ahead(&directory(), Slot(12)), Some(Slot(17)));
+}
+
+#[test]
+fn of_two_own_failures_of_a_vote_the_first_is_its_cause() {
+    let (watch, causes) =
+        (ResultWatch::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
+    for slot in [100, 101] {
+        causes.into_iter().for_each(|cause| watch.note(Slot(slot), COMMITTEE, Some(Failure::own(cause))));
+    }
+    assert_eq!(watch.at(Slot(102), 32).reason, Some(causes[0]));
+}
