@@ -38,7 +38,11 @@ fn the_wait_lasts_while_another_branch_has_blocks() {
         let began = begins(|slot| slot % one_in != 0 || slot > 40 * 32, |_| 1).unwrap();
         assert!((42..=46).contains(&began), "one slot in {one_in} until epoch 40: {began}");
     }
-    assert_eq!(begins(|slot| slot < 20 || slot > 70, |_| 1), Some(8), "no block was read for the last slots");
+    assert_eq!(
+        begins(|slot| !(20..=70).contains(&slot), |_| 1),
+        Some(8),
+        "no block was read for the last slots"
+    );
 }
 
 #[test]
