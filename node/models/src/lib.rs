@@ -3,5 +3,6 @@
 #![cfg(test)]
 
 mod floors;
+mod handover;
 mod rounds;
 mod search;
