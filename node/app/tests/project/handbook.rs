@@ -99,11 +99,11 @@ fn sources(folder: &Path, text: &mut String) {
     }
 }
 
-#[test]
-fn the_tests_that_are_named_for_the_promises_exist() {
+/// Every test that `page` names before the text `end` exists, and it names more than `least`.
+fn named_tests_exist(page: &str, end: &str, least: usize) {
     let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let promises = fs::read_to_string(node.join("PROMISES.md")).unwrap();
-    let (table, _) = promises.split_once("\nWhat is dropped").unwrap();
+    let whole = fs::read_to_string(node.join(page)).unwrap();
+    let (table, _) = whole.split_once(end).unwrap();
     let mut text = String::new();
     sources(&node, &mut text);
     // Paths of files and single words are no tests.
@@ -115,11 +115,18 @@ fn the_tests_that_are_named_for_the_promises_exist() {
         .map(|name| name.rsplit("::").next().unwrap())
         .filter(|name| name.matches('_').count() > 1)
         .collect();
-    assert!(names.len() > 50, "the table is not read");
+    assert!(names.len() > least, "the table is not read");
     for name in names {
-        assert!(
-            text.contains(&format!("fn {name}(")),
-            "{name} is named in node/PROMISES.md and does not exist"
-        );
+        assert!(text.contains(&format!("fn {name}(")), "{name} is named in node/{page} and does not exist");
     }
+}
+
+#[test]
+fn the_tests_that_are_named_for_the_promises_exist() {
+    named_tests_exist("PROMISES.md", "\nWhat is dropped", 50);
+}
+
+#[test]
+fn the_tests_that_are_named_in_the_threat_model_exist() {
+    named_tests_exist("THREAT-MODEL.md", "\n## Accepted", 10);
 }
