@@ -15,7 +15,7 @@ fn a_signature_is_good_for_its_member_and_its_digest_alone() {
     let record = CommitteeMember {
         operator_id: ids[0],
         committee_id: CommitteeId::of(&ids),
-        public_key: operators[0].public_key.clone(),
+        public_key: operators[0].public_key,
         faulty_nodes: 0,
         committee: List::new(operators.to_vec()).unwrap(),
         domain: DomainType::default(),
