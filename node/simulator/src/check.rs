@@ -53,7 +53,8 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 44] = [
+const NEEDS: [(&str, &[&str]); 45] = [
+    ("second-request-outwaits-go-nodes", &["BeaconSwitched", "Silent", r#""Go""#]),
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
     ("exits-repeated-together", &[r#""Exit","slot":5,"validator":0"#]),

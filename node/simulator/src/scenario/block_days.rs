@@ -32,6 +32,8 @@ impl Scenario {
         }
         if self.size == 4 && dice.one_in(25) {
             self.outrun_go_nodes(dice);
+        } else if self.size == 4 && dice.one_in(25) {
+            self.outwait_go_nodes(dice);
         }
     }
 
@@ -43,6 +45,26 @@ impl Scenario {
         for setup in &mut self.setups {
             (setup.client, setup.building_ms) =
                 if setup.operator == quick { (Client::Capstan, 100) } else { (Client::Go, 1_500) };
+        }
+    }
+
+    /// A slow Capstan must ask twice, the next leader is dead, and the two Go nodes are quick. Unaimed draws seldom give that either.
+    fn outwait_go_nodes(&mut self, dice: &mut Dice) {
+        let slow = 1 + dice.below(4);
+        self.gloas = Activation::Never;
+        self.traitors = vec![Traitor { operator: slow % 4 + 1, conduct: Conduct::Silent }];
+        for setup in &mut self.setups {
+            let (client, building_ms) = if setup.operator == slow {
+                (Client::Capstan, 900 + dice.below(500))
+            } else {
+                (Client::Go, 100)
+            };
+            *setup =
+                Setup { operator: setup.operator, client, building_ms, builds_locally: true, clock_ms: 0 };
+        }
+        let blocks = self.duties.iter().filter(|duty| duty.kind == Kind::Block);
+        for moment in blocks.map(|duty| duty.slot * SLOT_MS - 500).collect::<Vec<_>>() {
+            self.suffer(Fault::BeaconSwitched { is_noticed: false }, &[slow], moment..moment + 100);
         }
     }
 
