@@ -3,7 +3,8 @@
 //! They are committed with the rows and the cursor, leave with a block that is undone, and are replaced by those of a second reading. The event log
 //! compares itself with them, so no crash between the two databases loses or doubles an event.
 //!
-//! **Bound**: [`KEPT`] events; the oldest blocks leave first, and [`Activity::first_block`] says so.
+//! **Bound**: [`KEPT`] events; the oldest blocks leave first, and [`Activity::first_block`] says so. Anybody can cause so many within a few blocks,
+//! so recent registrations and removals stay longer, for [`Activity::moves`]: [`EARLIER_KEPT`] more.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,11 +24,17 @@ use crate::storage::db::LogPlace;
 
 /// Events that are kept.
 pub(crate) const KEPT: usize = 20_000;
+/// Registrations and removals that are kept beyond those.
+const EARLIER_KEPT: usize = 100_000;
+/// For so many blocks: more than the 256 epochs for which a moved validator may wait.
+const EARLIER_BLOCKS: u64 = 10_000;
 /// Rows of the cursor table.
 const SPAN: &[u8] = b"activity";
 const REPAIR: &[u8] = b"repair";
 /// Prefix, in the cursor table, of events that earlier versions do not know: they would refuse a database that had one among the others.
 const LATER_KINDS: &[u8] = b"event/";
+/// Prefix, in the cursor table, of [`Activity::earlier`].
+const EARLIER: &[u8] = b"earlier/";
 const LAYOUT: RegistryError = RegistryError::Layout { table: "activity" };
 
 /// The newest contract events. Cheap to clone.
@@ -39,6 +46,8 @@ pub struct Activity {
     pub highest_block: u64,
     /// The events, in the order of the chain.
     pub entries: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
+    /// The recent registrations and removals before `first_block`.
+    pub earlier: Arc<BTreeMap<LogPlace, Arc<Entry>>>,
     /// The last time that a second reading corrected the state.
     pub repair: Option<Arc<Repair>>,
     /// How far this branch is finalized; `None` until an execution client has said so in this process.
@@ -236,18 +245,22 @@ impl Activity {
             None => cursor.map_or((0, 0), |cursor| (cursor.number.saturating_add(1), cursor.number)),
         };
         let repair = db.get(RegistryTable::Cursor, REPAIR)?.map(|bytes| decode(&bytes)).transpose()?;
-        let mut entries = BTreeMap::new();
-        for (table, prefix) in [(RegistryTable::Cursor, LATER_KINDS), (RegistryTable::Activity, &[])] {
+        let read = |table, prefix: &[u8]| {
+            let mut entries = BTreeMap::<LogPlace, Arc<Entry>>::new();
             db.visit::<RegistryError>(table, prefix, |key, value| {
                 let place = key.strip_prefix(prefix).and_then(LogPlace::from_key).ok_or(LAYOUT)?;
                 entries.insert(place, Arc::new(decode(value)?));
                 Ok(())
-            })?;
-        }
+            })
+            .map(|()| entries)
+        };
+        let mut entries = read(RegistryTable::Cursor, LATER_KINDS)?;
+        entries.extend(read(RegistryTable::Activity, &[])?);
         Ok(Self {
             first_block,
             highest_block,
             entries: Arc::new(entries),
+            earlier: Arc::new(read(RegistryTable::Cursor, EARLIER)?),
             repair: repair.map(Arc::new),
             finalized: None,
             is_proven: false,
@@ -267,6 +280,11 @@ impl Activity {
     pub(crate) fn move_to(&mut self, end: u64, new: Vec<(LogPlace, Arc<Entry>)>) {
         self.highest_block = self.highest_block.max(end);
         self.first_block = self.first_block.min(end.saturating_add(1));
+        let recent = end.saturating_sub(EARLIER_BLOCKS)..self.first_block;
+        let ends = [self.earlier.first_key_value(), self.earlier.last_key_value()];
+        if ends.into_iter().flatten().any(|(place, _)| !recent.contains(&place.block)) {
+            Arc::make_mut(&mut self.earlier).retain(|place, _| recent.contains(&place.block));
+        }
         if new.is_empty() && self.entries.last_key_value().is_none_or(|(last, _)| last.block <= end) {
             return;
         }
@@ -275,7 +293,16 @@ impl Activity {
         entries.extend(new);
         if let Some(surplus) = entries.keys().nth_back(KEPT) {
             self.first_block = surplus.block.saturating_add(1);
-            entries.retain(|place, _| place.block >= self.first_block);
+            let kept = entries.split_off(&LogPlace { block: self.first_block, index: 0 });
+            let stays = |(place, entry): &(LogPlace, Arc<Entry>)| {
+                place.block >= recent.start
+                    && matches!(entry.action, Action::ValidatorAdded { .. } | Action::ValidatorRemoved { .. })
+            };
+            let earlier = Arc::make_mut(&mut self.earlier);
+            earlier.extend(std::mem::replace(entries, kept).into_iter().filter(stays));
+            while earlier.len() > EARLIER_KEPT {
+                earlier.pop_first();
+            }
         }
     }
 
@@ -284,6 +311,16 @@ impl Activity {
         batch.put(RegistryTable::Cursor, SPAN, encode(&(self.first_block, self.highest_block))?);
         if let Some(repair) = self.repair.as_deref().filter(|_| self.repair != stored.repair) {
             batch.put(RegistryTable::Cursor, REPAIR, encode(repair)?);
+        }
+        if !Arc::ptr_eq(&self.earlier, &stored.earlier) {
+            for changed in changes(&stored.earlier, &self.earlier) {
+                let key = [EARLIER, &changed.key.key()].concat();
+                if let Some(entry) = changed.after {
+                    batch.put(RegistryTable::Cursor, key, encode(&*entry)?);
+                } else {
+                    batch.remove(RegistryTable::Cursor, key);
+                }
+            }
         }
         if Arc::ptr_eq(&self.entries, &stored.entries) {
             return Ok(());

@@ -24,7 +24,7 @@ impl Activity {
     /// The registered validators that other operators had before. One that returns to the same operators has not moved by that.
     pub(crate) fn moves(&self) -> BTreeMap<PublicKeyBytes, Move> {
         let (mut removals, mut moves) = (BTreeMap::<_, Vec<Removal<'_>>>::new(), BTreeMap::new());
-        for (place, entry) in self.entries.iter() {
+        for (place, entry) in self.earlier.iter().chain(self.entries.iter()) {
             if let Action::ValidatorRemoved { validator, operators, .. } = &entry.action {
                 removals.entry(validator).or_default().push((operators, place.block, entry.time));
                 moves.remove(validator);

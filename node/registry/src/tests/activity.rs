@@ -91,6 +91,33 @@ fn a_validator_has_moved_if_other_operators_had_it() {
 }
 
 #[test]
+fn no_flood_of_events_hides_a_recent_move() {
+    const OTHERS: [u64; 4] = [1, 2, 3, 5];
+    let (folder, spy, mut keeper) = one_validator();
+    let flood = || Vec::from_iter([7, 8].into_iter().cycle().take(KEPT).map(|to| redirection(owner(2), to)));
+    let reopened = |keeper: Keeper| {
+        let before = keeper.activity().clone();
+        drop(keeper);
+        let keeper = Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
+        assert_eq!(*keeper.activity(), before);
+        keeper
+    };
+    keeper.apply(&events(3, vec![operator_added(5), removal(owner(1), &FOUR, 50)])).unwrap();
+    keeper.apply(&events(4, vec![registration(owner(1), 1, &OTHERS, 50)])).unwrap();
+    keeper.apply(&events(5, flood())).unwrap();
+    let mut keeper = reopened(keeper);
+    assert_eq!(keeper.activity().first_block, 5);
+    assert_eq!(keeper.activity().moves().get(&key(50)).map(|moved| moved.removed_block), Some(3));
+
+    keeper.roll_back(at(3)).unwrap();
+    assert!(keeper.activity().moves().is_empty(), "the registration is undone");
+    keeper.apply(&events(3 + 256 * 32, vec![registration(owner(1), 1, &OTHERS, 50)])).unwrap();
+    assert!(keeper.activity().moves().contains_key(&key(50)));
+    keeper.apply(&events(3 + 2 * 256 * 32, vec![])).unwrap();
+    assert!(reopened(keeper).activity().moves().is_empty(), "the removal is not kept for ever");
+}
+
+#[test]
 fn a_repaired_hole_brings_its_events() {
     let (folders, spy) = ([(); 2].map(|()| tempfile::tempdir().unwrap()), Spy::new());
     let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(folders[one].path(), &spy));
