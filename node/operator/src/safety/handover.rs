@@ -6,9 +6,9 @@
 //!
 //! * *Ours has nearly every block* since the removal. The proposers of another branch leave empty slots on this one.
 //! * *Ours justifies.* Two branches cannot both do so in one epoch. A recent source also keeps our attestation from surrounding one of theirs.
-//! * *Neither was lacking in this epoch or the last,* so that one lucky count does not end the wait.
+//! * *Neither was lacking in this epoch or the last,* so that one lucky count does not end a wait that has begun.
 //!
-//! The first attestation ends the wait for good. Decision 0044 has the argument and its premises, and `node/models` checks it.
+//! The first recorded attestation ends the wait for good. Decision 0044 has the argument and its premises, and `node/models` checks it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -156,7 +156,7 @@ impl Handovers {
         Self { clock, registry, book: Arc::default() }
     }
 
-    /// As [`Handover::allows`], for any validator. `last_target` tells the share's latest attestation, by which a restart knows that the wait was over.
+    /// As [`Handover::allows`], for any validator. `last_target` tells the share's latest recorded attestation, which ends the wait.
     pub(crate) fn allow(
         &self,
         signer: &Signer,
@@ -180,9 +180,8 @@ impl Handovers {
         });
         let Stage::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
-        let has_attested =
-            if is_allowed { source.is_some() } else { last_target(&signer.share) >= Some(begins) };
-        if has_attested {
+        // Only the history knows: another guard, or the vault, may have refused what was allowed here.
+        if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = Stage::Over;
             book.tell(signer.validator, false);
             return true;

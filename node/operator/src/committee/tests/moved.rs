@@ -7,7 +7,7 @@ use duty::runner::{ShareObject, ShareRequest, ShareTask};
 use registry::{BlockRef, Move};
 use types::beacon::BeaconBlockHeader;
 
-use super::observed::assert_withheld;
+use super::observed::{assert_withheld, watching};
 use super::promise::run;
 use super::*;
 
@@ -52,4 +52,15 @@ async fn once_it_has_attested_a_thin_chain_stops_nothing() {
     assert_eq!(world.context.signer.held_after_moves(), 0);
     moved(&world, 30);
     assert_eq!(propose(&world).await, Ok(()));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_attestation_that_another_guard_withholds_ends_no_wait() {
+    let mut world = World::with(watching()).await;
+    moved(&world, 1);
+    assert!(run(&mut world).await[0].signature.is_err());
+    assert_eq!(world.context.signer.held_after_moves(), 0);
+    moved(&world, 8);
+    assert_eq!(propose(&world).await, Err(Withheld::Doppelganger));
+    assert_eq!(world.context.signer.held_after_moves(), 1);
 }

@@ -9,7 +9,7 @@ use super::promise::run;
 use super::*;
 use crate::safety::doppelganger::Tick;
 
-fn watching() -> Watch {
+pub(super) fn watching() -> Watch {
     let watch = Watch::new(true);
     let tick = Tick { epoch: Epoch(100), is_last_slot: false };
     assert!(watch.tick(tick, &[VALIDATOR].into()).is_some());

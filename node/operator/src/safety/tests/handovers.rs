@@ -1,5 +1,6 @@
 //! The waits of moved validators, over a registry.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +23,8 @@ const EPOCH: Duration = Duration::from_secs(384);
 struct Node {
     registry: watch::Sender<RegistryStatus>,
     handovers: Handovers,
+    /// The last target of each share, as the history has it.
+    targets: RefCell<BTreeMap<PublicKeyBytes, Epoch>>,
 }
 
 fn time(epoch: u64) -> u64 {
@@ -36,7 +39,8 @@ impl Node {
     fn new(limit: Duration) -> Self {
         let (registry, status) = watch::channel(RegistryStatus::default());
         let clock = Arc::new(SlotClock::new(Arc::new(chain())));
-        let node = Self { registry, handovers: Freshness::new(clock, status, Some(limit)).handovers() };
+        let handovers = Freshness::new(clock, status, Some(limit)).handovers();
+        let node = Self { registry, handovers, targets: RefCell::default() };
         node.moves(&[(1, MOVED_IN), (2, MOVED_IN)]);
         node
     }
@@ -61,7 +65,12 @@ impl Node {
     /// With every block up to the first slot of this epoch. Without a `source` it is a block that is to be signed.
     fn signs(&self, number: u8, epoch: u64, source: Option<u64>) -> bool {
         self.read(epoch);
-        self.handovers.allow(&signer(number), (Slot(epoch * 32), source.map(Epoch)), |_| None)
+        let (signer, duty) = (signer(number), (Slot(epoch * 32), source.map(Epoch)));
+        let signs = self.handovers.allow(&signer, duty, |share| self.targets.borrow().get(share).copied());
+        if signs && source.is_some() {
+            self.targets.borrow_mut().insert(signer.share, Epoch(epoch));
+        }
+        signs
     }
 }
 
