@@ -18,6 +18,9 @@ use crate::live::LEAST_SEEN;
 const LEAST_PRESENT: usize = 900;
 /// After so many epochs a removal is taken to be known everywhere, as operators take it (decision 0044).
 const SETTLED_EPOCHS: u64 = 256;
+/// Operators let a moved validator wait while more than one slot in so many is empty, over about [`COUNTED_BLOCKS`] (decision 0044).
+const EMPTY_ONE_IN: u64 = 16;
+const COUNTED_BLOCKS: u64 = 128;
 
 /// What any doubt means.
 pub(crate) const RISK: &str = "the old operators may be signing on another branch of the chain, where the removal never arrives, and a second \
@@ -49,6 +52,21 @@ impl Registry {
         let (justified, now) = (beacon.justified().await?, beacon.epoch(&self.rules));
         Ok((justified.saturating_add(2) < now)
             .then(|| format!("the chain is not justifying (the last justified epoch is {justified})")))
+    }
+
+    /// Tells the owner if new operators would take the chain for split, although nearly everybody may attest.
+    pub(crate) async fn warn_of_empty_slots(&self, beacon: &Beacon, head: u64) -> Result<()> {
+        let Some(first) = head.checked_sub(COUNTED_BLOCKS) else { return Ok(()) };
+        let seconds = self.block_time(head).await?.saturating_sub(self.block_time(first).await?);
+        let slots = seconds / beacon.spec().await?.seconds_per_slot.max(1);
+        let empty = slots.saturating_sub(COUNTED_BLOCKS);
+        if empty > slots / EMPTY_ONE_IN {
+            self.out.note(format_args!(
+                "warning: the chain lacks blocks ({empty} of the last {slots} slots): new operators that run Capstan may take that for a \
+                 split, and leave the validators offline for up to {SETTLED_EPOCHS} epochs"
+            ));
+        }
+        Ok(())
     }
 
     /// `None` if no operators had any of these validators lately. The history must be about them.

@@ -162,6 +162,8 @@ impl<'a> Mover<'a> {
         let left = &self.keys[count_done(&keyshares.shares, &history)..];
         let held = holders(left, &history);
         if let Some(own) = held.get(&self.account) {
+            // A warning must not fail the move.
+            let _untold = Box::pin(self.registry.warn_of_empty_slots(self.beacon, history.last_block)).await;
             let note = "until the move is complete, the new owner must not register other validators: that would use up the nonces of these shares";
             self.registry.out.note(format_args!("{note}"));
             let named: Vec<_> =

@@ -279,6 +279,22 @@ fn nothing_is_removed_while_the_chain_may_be_split() {
     assert_eq!(world.changes(), [Some(OWNER)]);
 }
 
+#[test]
+fn a_move_warns_where_the_new_operators_will_wait_for_blocks() {
+    for (empty, warns) in [(0, false), (14, true)] {
+        let world = World::registered().with_long_slots();
+        world.split("new", OWNER, 1, OTHER);
+        world.chain.rpc.call("anvil_mine", &json!([130 - empty, 12]));
+        world.chain.rpc.call("anvil_mine", &json!([empty, 24]));
+        // So the move ends before the removal.
+        world.silence();
+        let words = world.with("move --keyshares new --days 30 --signer-key-file owner");
+        let told = Ended::of(world.chain.command(&words).output().unwrap()).stderr;
+        assert!(told.contains("step: removing"), "{told}");
+        assert_eq!(told.contains("the chain lacks blocks"), warns, "{told}");
+    }
+}
+
 /// The validator attested to the last, and the removal is in the first block that the old operators do not have.
 #[test]
 fn a_split_that_begins_with_the_removal_holds_the_registration_up() {
