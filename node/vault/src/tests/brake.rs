@@ -92,3 +92,25 @@ fn a_standby_group_shares_brakes_and_only_its_active_machine_releases_them() {
     active.release_brakes(OWNER).unwrap();
     assert!(!follow());
 }
+
+#[test]
+fn a_brake_that_is_saved_needs_no_working_disk() {
+    let (disk, broken) = store::faulty_disk::FaultyDisk::new();
+    let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
+    vault.engage_brake(OWNER, SLASHED);
+    vault.save_brakes().unwrap();
+    broken.store(true, std::sync::atomic::Ordering::SeqCst);
+    assert!(vault.record_slot(LATE, 0).is_err());
+    vault.save_brakes().unwrap();
+}
+
+#[test]
+fn a_release_that_the_group_has_already_is_not_written_to_it_again() {
+    let folder = tempfile::tempdir().unwrap();
+    let (vault, shared) = super::group::member(folder.path());
+    vault.engage_brake(OWNER, SLASHED);
+    let released = crate::Brake { owner: OWNER, validator: SLASHED, is_released: true };
+    group::merge(vault.history(), Root::repeat_byte(7), START, &[released.shared()]).unwrap();
+    assert_eq!(vault.release_brakes(OWNER).unwrap(), [SLASHED]);
+    assert_eq!(*shared.0.lock().unwrap(), Some(Vec::new()));
+}
