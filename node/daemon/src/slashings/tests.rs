@@ -19,7 +19,7 @@ use types::{ChainRules, Checkpoint, CommitteeIndex, Epoch, NetworkRules, Root, S
 use vault::Message;
 
 use super::proof::Verdict;
-use super::watch::{Asked, LEAST_COST, Ours, Own, RECENT_EPOCHS, Watch, by_index};
+use super::watch::{ASKED_AT_ONCE, Asked, LEAST_COST, Ours, Own, RECENT_EPOCHS, Watch, by_index};
 use super::*;
 
 const OWNER: Address = Address::repeat_byte(0xaa);
@@ -338,6 +338,24 @@ async fn the_node_that_gives_indices_and_statuses_hides_no_slashing_from_two_oth
             assert_eq!(world.braked(), [is_braked, false], "{index:?}");
         }
     }
+}
+
+#[tokio::test]
+async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_others() {
+    let world = World::start(3, true).await;
+    world.slash(1, NOW);
+    // These are asked about first.
+    let more = (0..ASKED_AT_ONCE).map(|n| {
+        let mut key = PublicKeyBytes([0; 48]);
+        key.0[40..].copy_from_slice(&u64::try_from(n).unwrap().to_be_bytes());
+        Own { key, index: None, owner: NEIGHBOUR, is_said_slashed: false }
+    });
+    *world.ours.lock().unwrap() = ours(&[]).into_iter().chain(more).collect();
+    let slashed = json!({ "pubkey": key(0), "slashed": true, "withdrawable_epoch": (NOW + 64).to_string() });
+    let second = json!({ "data": [{ "index": "0", "validator": slashed }] }).to_string();
+    world.chains[2].node.then(PATH_VALIDATORS, [Answer::Json(504, "{}".to_owned()), Answer::ok(&second)]);
+    world.ask().await;
+    assert_eq!(world.braked(), [true, false]);
 }
 
 #[tokio::test]

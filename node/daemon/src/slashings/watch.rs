@@ -35,6 +35,8 @@ pub(super) const LEAST_COST: usize = BUDGET / 64;
 const REUSED: u32 = 12;
 /// Slots that one search of blocks may take.
 const SEARCH_SLOTS: u32 = 4;
+/// Validators in one question, which has a slot for its answers. With one slot for all, a large operator would never hear a slow node.
+pub(super) const ASKED_AT_ONCE: usize = 512;
 
 /// A validator of this node.
 #[derive(Debug, Clone, Copy)]
@@ -287,9 +289,11 @@ impl Watch {
     /// One round of questions about the validators that are in doubt. As a rule there are none.
     pub(super) async fn ask(&self, asked: &mut Asked) {
         let (doubted, now) = (self.doubted(asked), self.clock.epoch());
-        let keys: Vec<_> = doubted.keys().copied().collect();
-        let said =
-            if keys.is_empty() { Vec::new() } else { self.beacon.said_slashed(&keys, self.slot()).await };
+        let (mut keys, mut said) = (Vec::from_iter(doubted.keys().copied()), Vec::new());
+        keys.sort_unstable();
+        for keys in keys.chunks(ASKED_AT_ONCE) {
+            said.extend(self.beacon.said_slashed(keys, self.slot()).await);
+        }
         let (needed, mut unproven) = (self.beacon.witnesses_needed(), Vec::new());
         for one in said {
             let (Some(own), is_recent) = (doubted.get(&one.public_key), self.is_recent(one.epoch)) else {
