@@ -58,6 +58,8 @@ struct Chain {
     url: String,
     rpc: Rpc,
     place: Place,
+    /// How often a command is run again that could not use its beacon node.
+    reruns: usize,
 }
 
 impl Chain {
@@ -65,7 +67,7 @@ impl Chain {
         let anvil = Anvil::start(arguments);
         anvil.place(&dev_registry::runtime_bytecode().unwrap());
         let (url, rpc) = (anvil.url.clone(), anvil.rpc);
-        let chain = Self { _anvil: anvil, url, rpc, place: Place::new() };
+        let chain = Self { _anvil: anvil, url, rpc, place: Place::new(), reruns: 0 };
         chain.set("setAccounting(bool)", 1);
         chain.set("updateNetworkFee(uint256)", FEE);
         chain.set("updateLiquidationThresholdPeriod(uint64)", THRESHOLD_BLOCKS);
@@ -118,10 +120,16 @@ impl Chain {
         self.place.command(&line.split_whitespace().collect::<Vec<_>>())
     }
 
+    fn run(&self, words: &str) -> Ended {
+        let run = || Ended::of(self.command(words).output().unwrap());
+        let has_answers = |ended: &Ended| !ended.stdout.contains("the beacon node cannot be used");
+        std::iter::repeat_with(run).take(self.reruns).find(has_answers).unwrap_or_else(run)
+    }
+
     /// The result of a command that must end with this code.
     #[track_caller]
     fn ends(&self, code: i32, words: &str) -> Value {
-        let ended = Ended::of(self.command(words).output().unwrap());
+        let ended = self.run(words);
         assert_eq!(ended.code, code, "{words}: {}{}", ended.stdout, ended.stderr);
         serde_json::from_str(&ended.stdout).unwrap()
     }
@@ -134,7 +142,7 @@ impl Chain {
     /// The notes and warnings of a command that succeeds.
     #[track_caller]
     fn notes(&self, words: &str) -> String {
-        let ended = Ended::of(self.command(words).output().unwrap());
+        let ended = self.run(words);
         assert_eq!(ended.code, 0, "{words}: {}{}", ended.stdout, ended.stderr);
         ended.stderr
     }

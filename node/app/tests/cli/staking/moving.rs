@@ -22,7 +22,10 @@ struct World {
 
 impl World {
     fn start() -> Self {
-        let (chain, beacon) = (Chain::start(&[]), background(BeaconChain::start(Config::new(31337, 1))));
+        // In slots so short, a busy machine misses the half second for a sync report, or asks for the previous epoch when it is too old.
+        // The command then rightly gives up, and its user would run it again.
+        let chain = Chain { reruns: 4, ..Chain::start(&[]) };
+        let beacon = background(BeaconChain::start(Config::new(31337, 1)));
         chain.place.write("network.toml", &network_file(31337, 1), 0o600);
         chain.place.write("heir", KEYS[2], 0o600);
         chain.keyshares("keys", &[FOUR]);
