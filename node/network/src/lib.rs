@@ -11,6 +11,8 @@
 //! `node/decisions/0015-gossip-wire.md`.
 
 mod address;
+#[cfg(any(test, feature = "strangers"))]
+mod answers;
 mod behaviour;
 mod config;
 mod discovery;
@@ -22,6 +24,7 @@ mod handshake;
 mod key;
 mod meter;
 mod peers;
+mod protobuf;
 mod reach;
 mod record;
 mod rules;
@@ -37,19 +40,19 @@ mod transport;
 pub use libp2p::{Multiaddr, PeerId};
 
 pub use address::{AddressError, Family, Host, MAX_TRUSTED, Place, TrustedPeer, is_private};
-pub use config::{BARRED, NetworkConfig, StartError};
+pub use config::{BARRED, NetworkConfig, STREAM_WAIT, StartError};
 pub use discovery::DiscoveryError;
 pub use drops::{DropCounts, DropReason};
 pub use event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
 pub use gossip::message_id::of_data as message_id;
-pub use gossip::params::{IDONTWANT_FROM, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES, MAX_TOPICS};
+pub use gossip::params::{IDONTWANT_FROM, MAX_MESSAGE_BYTES, MAX_PUBLISH_BYTES};
 pub use gossip::rate::CommitteeLoad;
 pub use handle::{
     COMMAND_QUEUE, CommandError, EVENT_QUEUE, MAX_KNOWN, NetworkHandle, PUBLISH_QUEUE, PublishError,
 };
 pub use key::{KeyError, NetworkKey};
 pub use meter::Transferred;
-pub use peers::table::{Direction, DisconnectReason, PeerRecord, PeerState};
+pub use peers::table::{Direction, DisconnectReason, PeerRecord, PeerState, TopicPeers};
 pub use reach::names::Resolver;
 pub use reach::upnp::Upnp;
 pub use reach::{Reach, TrustedStatus};

@@ -1,11 +1,13 @@
 //! The gossip message id: twelve bytes, XXH64 of the data (seed 0, little endian) and four zero bytes.
 //!
-//! The hash covers the data only, not topic, author or sequence number. Source: ssv `network/topics/msg_id.go`.
+//! The hash covers the data only, not topic, author or sequence number; but see [`Author::Nameless`]. Source: ssv `network/topics/msg_id.go`.
 
 use std::hash::{BuildHasher, RandomState};
 
+use libp2p::PeerId;
 use twox_hash::XxHash64;
 
+use crate::protobuf::varint;
 use crate::topic::Topic;
 
 /// An id without its zeros.
@@ -33,6 +35,34 @@ impl Id {
     pub(crate) fn on(self, topic: Topic) -> Key {
         let seed = (topic.fork as u64) << 8 | u64::from(topic.subnet.get());
         Key(XxHash64::oneshot(seed, &self.0.to_le_bytes()))
+    }
+}
+
+/// The author that a message names. Nobody has signed that, but Go's id of the message depends on it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Author {
+    /// Every client reads it.
+    Peer(PeerId),
+    /// Go takes any multihash, and rust-libp2p penalises the forwarder of this one.
+    GoOnly,
+    /// Missing, or no multihash to Go. The Go node gives all such messages one id, `invalid:peer_id_error`, and relays the first.
+    Nameless,
+}
+
+impl Author {
+    pub(crate) fn read(bytes: &[u8]) -> Self {
+        /// Go demands the shortest form, and nine bytes at most. rust-libp2p takes a tenth.
+        fn number(bytes: &[u8]) -> Option<(u64, &[u8])> {
+            let (number, rest) = varint(bytes)?;
+            let shortest = (number | 1).ilog2() as usize / 7 + 1;
+            (bytes.len() - rest.len() == shortest && shortest <= 9).then_some((number, rest))
+        }
+        match number(bytes).and_then(|(_code, rest)| number(rest)) {
+            Some((length, digest)) if length == digest.len() as u64 => {
+                PeerId::from_bytes(bytes).map_or(Self::GoOnly, Self::Peer)
+            }
+            Some(_) | None => Self::Nameless,
+        }
     }
 }
 

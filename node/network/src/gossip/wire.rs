@@ -7,6 +7,10 @@ use bytes::Bytes;
 
 use super::message_id::Id;
 use super::params::MAX_MESSAGE_BYTES;
+pub(crate) use crate::protobuf::Malformed;
+use crate::protobuf::{
+    MAX_VARINT, Record, Value, fields, put_bytes, put_head, put_number, put_varint, varint,
+};
 
 /// Field numbers of the RPC, of its control part and of a message.
 mod field {
@@ -27,32 +31,13 @@ mod field {
     pub const SIGNATURE: u64 = 5;
 }
 
-/// The longest number of protobuf, in bytes.
-const MAX_VARINT: usize = 10;
 /// Parts of one RPC; libp2p takes 5,000 messages. All gossip waits while an RPC is taken in, and millions of empty parts would need a second.
 const MAX_PARTS: usize = 8192;
-
-/// Bytes that are no RPC. The stream that brought them is ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("malformed or oversized gossip RPC")]
-pub(crate) struct Malformed;
-
-/// A number and what follows it; none if it is not complete.
-fn varint(bytes: &[u8]) -> Option<(u64, &[u8])> {
-    let mut number = 0;
-    for (place, byte) in bytes.iter().take(MAX_VARINT).enumerate() {
-        number |= u64::from(byte & 0x7f) << (7 * place);
-        if byte & 0x80 == 0 {
-            return Some((number, bytes.get(place + 1..)?));
-        }
-    }
-    None
-}
 
 /// An RPC, and the bytes after it.
 type Split<'a> = (&'a [u8], &'a [u8]);
 
-/// The first RPC of a stream's bytes; none while it is incomplete.
+/// The first RPC of a stream's bytes; none while it is incomplete. After a fault nobody knows where the next begins, so the stream is lost.
 pub(crate) fn split(stream: &[u8]) -> Result<Option<Split<'_>>, Malformed> {
     let Some((length, rest)) = varint(stream) else {
         return if stream.len() < MAX_VARINT { Ok(None) } else { Err(Malformed) };
@@ -61,67 +46,10 @@ pub(crate) fn split(stream: &[u8]) -> Result<Option<Split<'_>>, Malformed> {
     Ok(rest.split_at_checked(length.ok_or(Malformed)?))
 }
 
-#[derive(Clone, Copy)]
-enum Value<'a> {
-    Number(u64),
-    Bytes(&'a [u8]),
-    /// Of fixed width, which gossipsub does not use.
-    Other,
-}
-
-/// The fields of a protobuf message with their numbers, up to the first fault.
-fn fields(mut bytes: &[u8]) -> impl Iterator<Item = Result<(u64, Value<'_>), Malformed>> {
-    fn next(bytes: &[u8]) -> Option<((u64, Value<'_>), &[u8])> {
-        let (key, rest) = varint(bytes)?;
-        let (value, rest) = match key & 7 {
-            0 => varint(rest).map(|(number, rest)| (Value::Number(number), rest))?,
-            1 => (Value::Other, rest.get(8..)?),
-            2 => {
-                let (length, rest) = varint(rest)?;
-                let (bytes, rest) = rest.split_at_checked(usize::try_from(length).ok()?)?;
-                (Value::Bytes(bytes), rest)
-            }
-            5 => (Value::Other, rest.get(4..)?),
-            _ => return None,
-        };
-        Some(((key >> 3, value), rest))
-    }
-    std::iter::from_fn(move || {
-        if bytes.is_empty() {
-            return None;
-        }
-        let read = next(bytes);
-        bytes = read.map_or(&[], |(_, rest)| rest);
-        Some(read.map(|(field, _)| field).ok_or(Malformed))
-    })
-}
-
-/// The first five fields of a small message. Of a repeated one the last counts.
-struct Record<'a>([Option<Value<'a>>; 6]);
-
-impl<'a> Record<'a> {
-    fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
-        let mut values = [None; 6];
-        for field in fields(bytes) {
-            let (number, value) = field?;
-            if let Some(place) = usize::try_from(number).ok().and_then(|number| values.get_mut(number)) {
-                *place = Some(value);
-            }
-        }
-        Ok(Self(values))
-    }
-
-    fn value(&self, number: u64) -> Option<Value<'a>> {
-        *self.0.get(usize::try_from(number).ok()?)?
-    }
-
-    fn bytes(&self, number: u64) -> Option<&'a [u8]> {
-        if let Value::Bytes(bytes) = self.value(number)? { Some(bytes) } else { None }
-    }
-
-    fn number(&self, number: u64) -> Option<u64> {
-        if let Value::Number(value) = self.value(number)? { Some(value) } else { None }
-    }
+/// The bytes that the first RPC of a stream still lacks, once [`split`] has taken its length.
+pub(crate) fn missing(stream: &[u8]) -> usize {
+    let lacking = |(length, rest): (u64, &[u8])| usize::try_from(length).ok()?.checked_sub(rest.len());
+    varint(stream).and_then(lacking).unwrap_or(0)
 }
 
 /// A message as a peer sent it.
@@ -169,79 +97,58 @@ pub(crate) fn subscriptions(rpc: &[u8]) -> usize {
 }
 
 /// Hands the parts of an RPC to `take`, in their order. What later versions add is skipped.
+///
+/// So is a part that cannot be read, and all beyond [`MAX_PARTS`]. The error tells of that; the stream can go on.
 pub(crate) fn read<'a>(rpc: &'a [u8], mut take: impl FnMut(Part<'a>)) -> Result<(), Malformed> {
-    let mut parts = 0;
-    let mut take = |part| {
+    let (mut parts, mut outcome) = (0, Ok(()));
+    let mut offer = |part: Result<Part<'a>, Malformed>| {
         parts += 1;
-        (parts <= MAX_PARTS).then(|| take(part)).ok_or(Malformed)
+        (parts <= MAX_PARTS).then(|| outcome = part.map(&mut take).and(outcome)).ok_or(Malformed)
     };
     for field in fields(rpc) {
         match field? {
-            (field::SUBSCRIPTION, Value::Bytes(bytes)) => {
-                let record = Record::read(bytes)?;
-                let joins = record.number(1).is_some_and(|flag| flag != 0);
-                take(Part::Subscription { topic: record.bytes(2).unwrap_or_default(), joins })?;
+            (field::SUBSCRIPTION, Value::Bytes(bytes)) => offer(read_subscription(bytes))?,
+            (field::MESSAGE, Value::Bytes(bytes)) => offer(read_message(bytes))?,
+            (field::CONTROL, Value::Bytes(control)) => {
+                for field in fields(control) {
+                    match field {
+                        Ok((kind @ field::IHAVE..=field::IDONTWANT, Value::Bytes(bytes))) => {
+                            offer(read_control(kind, bytes))?;
+                        }
+                        Ok(_) => {}
+                        Err(fault) => offer(Err(fault))?,
+                    }
+                }
             }
-            (field::MESSAGE, Value::Bytes(bytes)) => {
-                let record = Record::read(bytes)?;
-                let [author, data, sequence, topic] =
-                    [field::AUTHOR, field::DATA, field::SEQUENCE, field::TOPIC]
-                        .map(|number| record.bytes(number).unwrap_or_default());
-                take(Part::Message(Message {
-                    author,
-                    data,
-                    sequence,
-                    topic,
-                    signature: record.bytes(field::SIGNATURE),
-                }))?;
-            }
-            (field::CONTROL, Value::Bytes(bytes)) => read_control(bytes, &mut take)?,
             _ => {}
         }
     }
-    Ok(())
+    outcome
 }
 
-fn read_control<'a>(
-    control: &'a [u8],
-    take: &mut impl FnMut(Part<'a>) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
-    for field in fields(control) {
-        let (kind @ field::IHAVE..=field::IDONTWANT, Value::Bytes(within)) = field? else { continue };
-        let record = Record::read(within)?;
-        let topic = record.bytes(1).unwrap_or_default();
-        take(match kind {
-            field::IHAVE => Part::IHave { topic, ids: Ids { within, number: 2 } },
-            field::IWANT => Part::IWant(Ids { within, number: 1 }),
-            field::GRAFT => Part::Graft { topic },
-            field::PRUNE => Part::Prune { topic, backoff_seconds: record.number(3) },
-            _ => Part::IDontWant(Ids { within, number: 1 }),
-        })?;
-    }
-    Ok(())
+fn read_subscription(bytes: &[u8]) -> Result<Part<'_>, Malformed> {
+    let record = Record::read(bytes)?;
+    let joins = record.number(1).is_some_and(|flag| flag != 0);
+    Ok(Part::Subscription { topic: record.bytes(2).unwrap_or_default(), joins })
 }
 
-fn put_varint(out: &mut Vec<u8>, mut number: u64) {
-    while number > 0x7f {
-        out.push(number.to_le_bytes()[0] | 0x80);
-        number >>= 7;
-    }
-    out.push(number.to_le_bytes()[0]);
+fn read_message(bytes: &[u8]) -> Result<Part<'_>, Malformed> {
+    let record = Record::read(bytes)?;
+    let [author, data, sequence, topic] = [field::AUTHOR, field::DATA, field::SEQUENCE, field::TOPIC]
+        .map(|number| record.bytes(number).unwrap_or_default());
+    Ok(Part::Message(Message { author, data, sequence, topic, signature: record.bytes(field::SIGNATURE) }))
 }
 
-fn put_number(out: &mut Vec<u8>, number: u64, value: u64) {
-    put_varint(out, number << 3);
-    put_varint(out, value);
-}
-
-fn put_head(out: &mut Vec<u8>, number: u64, length: usize) {
-    put_varint(out, number << 3 | 2);
-    put_varint(out, length as u64);
-}
-
-fn put_bytes(out: &mut Vec<u8>, number: u64, bytes: &[u8]) {
-    put_head(out, number, bytes.len());
-    out.extend_from_slice(bytes);
+fn read_control(kind: u64, within: &[u8]) -> Result<Part<'_>, Malformed> {
+    let record = Record::read(within)?;
+    let topic = record.bytes(1).unwrap_or_default();
+    Ok(match kind {
+        field::IHAVE => Part::IHave { topic, ids: Ids { within, number: 2 } },
+        field::IWANT => Part::IWant(Ids { within, number: 1 }),
+        field::GRAFT => Part::Graft { topic },
+        field::PRUNE => Part::Prune { topic, backoff_seconds: record.number(3) },
+        _ => Part::IDontWant(Ids { within, number: 1 }),
+    })
 }
 
 /// Bytes of a field with so many bytes in it.
@@ -403,6 +310,18 @@ mod tests {
         let sent = frame(&rpc);
         let [Part::Message(got)] = parts(&sent)[..] else { panic!("one message") };
         assert_eq!(got.frame(), plain.frame());
+    }
+
+    #[test]
+    fn a_part_that_cannot_be_read_takes_no_other_with_it() {
+        // Messages with the data 1, with wire type 6, and with the data 2; a GRAFT with wire type 6, and a plain one.
+        let rpc = hex::decode(concat!("1203120101", "12017e", "1203120102", "1a051a017e1a00")).unwrap();
+        let mut parts = Vec::new();
+        assert_eq!(read(&rpc, |part| parts.push(part)), Err(Malformed));
+        let [Part::Message(first), Part::Message(second), Part::Graft { .. }] = parts[..] else {
+            panic!("{parts:?}")
+        };
+        assert_eq!([first.data, second.data], [[1], [2]]);
     }
 
     #[test]
