@@ -270,7 +270,7 @@ pub fn node_infos() -> Vec<Vec<u8>> {
 }
 
 pub fn handshakes() -> Vec<Vec<u8>> {
-    let sealed = node_infos().into_iter().filter_map(network::strangers::sealed).map(|(bytes, _)| bytes);
+    let sealed = node_infos().into_iter().filter_map(network::strangers::sealed);
     sealed.chain(node_infos()).collect()
 }
 

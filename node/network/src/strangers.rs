@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use types::{DomainType, NetworkRules, SsvFork, SubnetId};
 
+pub use crate::answers::answer;
 use crate::gossip::router::Router;
 use crate::gossip::wire;
 use crate::handshake::envelope;
@@ -22,17 +23,16 @@ pub fn node_info(payload: &[u8]) -> Option<Vec<u8>> {
     NodeInfo::decode(payload).ok()?.encode().ok()
 }
 
-/// Whether this is the signed handshake of that peer.
+/// Whether this is a signed handshake.
 #[must_use]
-pub fn handshake(bytes: &[u8], from: &PeerId) -> bool {
-    envelope::open(bytes, from).is_ok()
+pub fn handshake(bytes: &[u8]) -> bool {
+    envelope::open(bytes).is_ok()
 }
 
-/// A signed handshake with any payload, and whose it is.
+/// A signed handshake with any payload.
 #[must_use]
-pub fn sealed(payload: Vec<u8>) -> Option<(Vec<u8>, PeerId)> {
-    let key = fixed_key()?.keypair().ok()?;
-    Some((envelope::seal_payload(&key, payload).ok()?, key.public().to_peer_id()))
+pub fn sealed(payload: Vec<u8>) -> Option<Vec<u8>> {
+    envelope::seal_payload(&fixed_key()?.keypair().ok()?, payload).ok()
 }
 
 /// What is read off a node record.

@@ -1,16 +1,37 @@
 //! The signed envelope around NodeInfo: a libp2p signed envelope with the domain string `ssv` and the type `ssv/nodeinfo`.
 //!
-//! Source: ssv `network/records/signed_node_info.go`.
+//! Like the Go node, we take any type and any signer from a peer. It is the connection that proves who speaks, and what a peer says
+//! is noted for that peer alone.
+//!
+//! Source: ssv `network/records/node_info.go`, go-libp2p `core/record/envelope.go`.
 
-use libp2p::PeerId;
+use enr::k256::ecdsa::Signature;
 use libp2p::core::SignedEnvelope;
-use libp2p::core::signed_envelope::ReadPayloadError;
-use libp2p::identity::{Keypair, SigningError};
+use libp2p::identity::{Keypair, SigningError, ed25519, secp256k1};
 
 use super::info::{InfoError, NodeInfo};
+use crate::protobuf::{Malformed, Record, Value, fields, put_varint};
 
 const DOMAIN: &str = "ssv";
 const PAYLOAD_TYPE: &[u8] = b"ssv/nodeinfo";
+
+/// Field numbers of the envelope and of its key.
+mod field {
+    pub const KEY: u64 = 1;
+    pub const PAYLOAD_TYPE: u64 = 2;
+    pub const PAYLOAD: u64 = 3;
+    pub const SIGNATURE: u64 = 5;
+
+    pub const KEY_TYPE: u64 = 1;
+    pub const KEY_DATA: u64 = 2;
+}
+
+mod key_type {
+    pub const RSA: u64 = 0;
+    pub const ED25519: u64 = 1;
+    pub const SECP256K1: u64 = 2;
+    pub const ECDSA: u64 = 3;
+}
 
 /// Why an envelope could not be made, or is not believed.
 #[derive(Debug, thiserror::Error)]
@@ -18,11 +39,9 @@ pub(crate) enum EnvelopeError {
     #[error("the network key cannot sign: {0}")]
     Sign(#[from] SigningError),
     #[error("not a signed envelope: {0}")]
-    Decode(#[from] libp2p::core::signed_envelope::DecodingError),
-    #[error("the envelope is not a signed NodeInfo: {0}")]
-    Payload(#[from] ReadPayloadError),
-    #[error("the envelope is not signed by the connected peer's key")]
-    ForeignKey,
+    Decode(#[from] Malformed),
+    #[error("the envelope's signature does not fit its key")]
+    Signature,
     #[error(transparent)]
     Info(#[from] InfoError),
 }
@@ -37,15 +56,40 @@ pub(crate) fn seal_payload(key: &Keypair, payload: Vec<u8>) -> Result<Vec<u8>, E
     Ok(envelope.into_protobuf_encoding())
 }
 
-/// Reads a peer's description. The Go node does not compare the signer with the connection; every node signs with its own
-/// key, so we do, and nobody can hand on the envelope of another.
-pub(crate) fn open(bytes: &[u8], from: &PeerId) -> Result<NodeInfo, EnvelopeError> {
-    let envelope = SignedEnvelope::from_protobuf_encoding(bytes)?;
-    let (payload, signer) = envelope.payload_and_signing_key(DOMAIN.into(), PAYLOAD_TYPE)?;
-    if signer.to_peer_id() != *from {
-        return Err(EnvelopeError::ForeignKey);
+/// Reads a peer's description.
+pub(crate) fn open(bytes: &[u8]) -> Result<NodeInfo, EnvelopeError> {
+    let (envelope, mut key) = (Record::read(bytes)?, Record::default());
+    for field in fields(bytes) {
+        if let (field::KEY, Value::Bytes(piece)) = field? {
+            key.merge(piece)?;
+        }
     }
-    Ok(NodeInfo::decode(payload)?)
+    let (key_type, key) = key.number(field::KEY_TYPE).zip(key.bytes(field::KEY_DATA)).ok_or(Malformed)?;
+    let [payload_type, payload, signature] = [field::PAYLOAD_TYPE, field::PAYLOAD, field::SIGNATURE]
+        .map(|number| envelope.bytes(number).unwrap_or_default());
+    let mut signed = Vec::new();
+    for part in [DOMAIN.as_bytes(), payload_type, payload] {
+        put_varint(&mut signed, part.len() as u64);
+        signed.extend_from_slice(part);
+    }
+    // An enum of protobuf has 32 bits.
+    let fits = match key_type & u64::from(u32::MAX) {
+        key_type::SECP256K1 => fits_secp256k1(key, &signed, signature),
+        key_type::ED25519 => {
+            ed25519::PublicKey::try_from_bytes(key).is_ok_and(|key| key.verify(&signed, signature))
+        }
+        // We have no code for these. A check would keep nobody out, since any key may sign.
+        key_type::RSA | key_type::ECDSA => true,
+        _ => false,
+    };
+    if fits { Ok(NodeInfo::decode(payload)?) } else { Err(EnvelopeError::Signature) }
+}
+
+/// Go also takes a key in the hybrid form, which is the uncompressed one with another first byte, and a signature with a high s.
+fn fits_secp256k1(key: &[u8], signed: &[u8], signature: &[u8]) -> bool {
+    let key = if let [6 | 7, point @ ..] = key { &[&[4], point].concat() } else { key };
+    let read = secp256k1::PublicKey::try_from_bytes(key).ok().zip(Signature::from_der(signature).ok());
+    read.is_some_and(|(key, signature)| key.verify(signed, signature.normalize_s().to_der().as_bytes()))
 }
 
 #[cfg(test)]
@@ -81,34 +125,25 @@ mod tests {
         let key = counting_key();
         let sealed = seal(&key, &example_a()).unwrap();
         assert_eq!(hex::encode(&sealed), VECTOR_A);
-        assert_eq!(open(&sealed, &key.public().to_peer_id()).unwrap(), example_a());
+        assert_eq!(open(&sealed).unwrap(), example_a());
         assert!(sealed.len() < 1024, "other implementations read at most 1024 bytes");
     }
 
     #[test]
     fn worked_example_b_is_opened() {
-        let bytes = hex::decode(VECTOR_B).unwrap();
-        let signer = SignedEnvelope::from_protobuf_encoding(&bytes)
-            .unwrap()
-            .payload_and_signing_key(DOMAIN.into(), PAYLOAD_TYPE)
-            .unwrap()
-            .1
-            .to_peer_id();
-        let info = open(&bytes, &signer).unwrap();
+        let info = open(&hex::decode(VECTOR_B).unwrap()).unwrap();
         assert_eq!(info.network_id, "0x0x00000502");
         assert_eq!(info.metadata.unwrap().consensus_node, "prysm/x");
     }
 
     #[test]
-    fn a_changed_byte_and_a_foreign_signer_are_refused() {
-        let key = counting_key();
-        let peer = key.public().to_peer_id();
-        let sealed = seal(&key, &example_a()).unwrap();
-        let payload_byte = sealed.len() / 2;
-        let mut changed = sealed.clone();
-        changed[payload_byte] ^= 1;
-        assert!(matches!(open(&changed, &peer), Err(EnvelopeError::Payload(_))));
-        assert!(matches!(open(&sealed, &PeerId::random()), Err(EnvelopeError::ForeignKey)));
-        assert!(matches!(open(&sealed[..20], &peer), Err(EnvelopeError::Decode(_))));
+    fn a_changed_byte_and_half_an_envelope_are_refused() {
+        for key in [counting_key(), Keypair::ed25519_from_bytes([7; 32]).unwrap()] {
+            let mut sealed = seal(&key, &example_a()).unwrap();
+            assert_eq!(open(&sealed).unwrap(), example_a());
+            assert!(matches!(open(&sealed[..20]), Err(EnvelopeError::Decode(_))));
+            sealed[100] ^= 1;
+            assert!(matches!(open(&sealed), Err(EnvelopeError::Signature)));
+        }
     }
 }

@@ -3,9 +3,10 @@
 //! One member `Entries` with three strings: an empty one (once the fork version), the network id (`0x` and the domain in hex)
 //! and the metadata, itself JSON in a string. Source: ssv `network/records/{node_info,metadata}.go`.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use types::DomainType;
 
+use super::json::Object;
 use crate::subnets::SubnetBits;
 
 /// A node's own description.
@@ -33,23 +34,19 @@ pub(crate) enum InfoError {
     Json(#[from] serde_json::Error),
     #[error("invalid NodeInfo: expected at least 2 entries, got {0}")]
     TooFewEntries(usize),
-    #[error("invalid subnets in the node metadata: expected 32 hex characters")]
-    Subnets,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 struct WireInfo {
     #[serde(rename = "Entries")]
     entries: Vec<String>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct WireMetadata {
     node_version: String,
-    #[serde(default)]
     execution_node: String,
-    #[serde(default)]
     consensus_node: String,
     subnets: String,
 }
@@ -76,7 +73,7 @@ impl NodeInfo {
 
     /// Reads a payload. Surplus entries are ignored.
     pub(crate) fn decode(payload: &[u8]) -> Result<Self, InfoError> {
-        let WireInfo { entries } = serde_json::from_slice(payload)?;
+        let entries = Object::read(&String::from_utf8_lossy(payload))?.texts("Entries")?;
         let [_, network_id, rest @ ..] = entries.as_slice() else {
             return Err(InfoError::TooFewEntries(entries.len()));
         };
@@ -91,13 +88,14 @@ impl NodeInfo {
 }
 
 impl Metadata {
+    /// The Go node keeps a peer whose subnets are no hex, as one without any.
     fn decode(text: &str) -> Result<Self, InfoError> {
-        let wire: WireMetadata = serde_json::from_str(text)?;
+        let object = Object::read(text)?;
         Ok(Self {
-            node_version: wire.node_version,
-            execution_node: wire.execution_node,
-            consensus_node: wire.consensus_node,
-            subnets: SubnetBits::from_hex(&wire.subnets).map_err(|_| InfoError::Subnets)?,
+            node_version: object.text("NodeVersion")?,
+            execution_node: object.text("ExecutionNode")?,
+            consensus_node: object.text("ConsensusNode")?,
+            subnets: SubnetBits::from_hex(&object.text("Subnets")?).unwrap_or_default(),
         })
     }
 }
@@ -134,16 +132,16 @@ pub(crate) mod tests {
         let info = NodeInfo::decode(br#"{"Entries":["","0x00000001"]}"#).unwrap();
         assert_eq!((info.metadata.clone(), info.subnets()), (None, SubnetBits::default()));
         assert!(matches!(NodeInfo::decode(br#"{"Entries":[""]}"#), Err(InfoError::TooFewEntries(1))));
-        assert!(matches!(NodeInfo::decode(b"{}"), Err(InfoError::Json(_))));
+        assert!(matches!(NodeInfo::decode(b"{}"), Err(InfoError::TooFewEntries(0))));
         assert!(matches!(NodeInfo::decode(b"\xff"), Err(InfoError::Json(_))));
     }
 
     #[test]
-    fn subnets_of_another_length_fail_the_handshake() {
-        for subnets in ["", "00", &"0".repeat(31), &"0".repeat(34)] {
+    fn subnets_that_cannot_be_read_are_none() {
+        for subnets in ["", "ff", &"f".repeat(31), &"f".repeat(34), &"g".repeat(32)] {
             let metadata = format!(r#"{{\"NodeVersion\":\"\",\"Subnets\":\"{subnets}\"}}"#);
             let payload = format!(r#"{{"Entries":["","0x00000001","{metadata}"]}}"#);
-            assert!(matches!(NodeInfo::decode(payload.as_bytes()), Err(InfoError::Subnets)));
+            assert_eq!(NodeInfo::decode(payload.as_bytes()).unwrap().subnets(), SubnetBits::default());
         }
     }
 }

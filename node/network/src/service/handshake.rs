@@ -124,7 +124,7 @@ impl Service {
 
     /// Reads an envelope and settles the peer, or says why it must go.
     fn check_handshake(&mut self, peer: PeerId, bytes: &[u8]) -> Option<DisconnectReason> {
-        let info = match envelope::open(bytes, &peer) {
+        let info = match envelope::open(bytes) {
             Ok(info) => info,
             Err(error) => {
                 self.drops.count(DropReason::HandshakeInvalid);

@@ -3,7 +3,7 @@
 use crate::support::other::{HANDSHAKE, Raw, asking, swarm};
 use crate::support::{Node, within};
 use futures::StreamExt;
-use libp2p::identity::{Keypair, secp256k1};
+use libp2p::identity::Keypair;
 use libp2p::request_response::{self, Message, OutboundFailure, ProtocolSupport};
 use libp2p::swarm::SwarmEvent;
 use network::{DisconnectReason, DropReason, NetworkEvent};
@@ -18,11 +18,9 @@ const EXAMPLE_A: &str = concat!(
     "05441cba4db3da3bc4587aaf7c539fb376e94484f0d28e15",
 );
 
-/// Dials the node with the key of example A and sends these bytes as a handshake; gives the answer.
+/// Dials the node and sends these bytes as a handshake; gives the answer. Like the Go node, it must not mind that another key signed them.
 async fn greet(node: &Node, envelope: Vec<u8>) -> Result<Vec<u8>, OutboundFailure> {
-    let mut secret: [u8; 32] = std::array::from_fn(|i| u8::try_from(i + 1).unwrap());
-    let secret = secp256k1::SecretKey::try_from_bytes(&mut secret).unwrap();
-    let key = Keypair::from(secp256k1::Keypair::from(secret));
+    let key = Keypair::generate_secp256k1();
     let mut swarm = swarm(&key, asking(Raw, &[(HANDSHAKE, ProtocolSupport::Outbound)]));
     swarm.dial(node.handle.address()).unwrap();
     loop {
