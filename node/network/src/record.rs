@@ -172,7 +172,11 @@ pub(crate) fn peer_id(enr: &Enr) -> Option<PeerId> {
 /// Where a node listens, IPv4 first. Without `tcp6` the port of `tcp` holds for both (EIP-778), which is all that the Go node writes.
 pub(crate) fn tcp_sockets(enr: &Enr) -> impl Iterator<Item = SocketAddr> + use<> {
     let v4 = enr.ip4().zip(enr.tcp4()).map(SocketAddr::from);
-    let v6 = enr.ip6().zip(enr.tcp6().or_else(|| enr.tcp4())).map(SocketAddr::from);
+    let v6 = enr.ip6().and_then(|ip| match ip.to_canonical() {
+        // Go takes an IPv4 address in IPv6's form for what it is.
+        ip @ IpAddr::V4(_) => Some(SocketAddr::new(ip, enr.tcp4()?)),
+        ip @ IpAddr::V6(_) => Some(SocketAddr::new(ip, enr.tcp6().or_else(|| enr.tcp4())?)),
+    });
     v4.into_iter().chain(v6)
 }
 
@@ -249,6 +253,13 @@ mod tests {
         let key = CombinedKey::generate_secp256k1();
         let enr = Enr::builder().ip6(std::net::Ipv6Addr::LOCALHOST).tcp4(13001).build(&key).unwrap();
         assert_eq!(tcp_addresses(&enr, Family::V4)[0].to_string(), "/ip6/::1/tcp/13001");
+    }
+
+    #[test]
+    fn an_ipv4_address_in_the_form_of_ipv6_is_dialled_as_ipv4() {
+        let (key, ip) = (CombinedKey::generate_secp256k1(), Ipv4Addr::LOCALHOST.to_ipv6_mapped());
+        let enr = Enr::builder().ip6(ip).tcp4(13001).tcp6(13002).build(&key).unwrap();
+        assert_eq!(tcp_addresses(&enr, Family::V4)[0].to_string(), "/ip4/127.0.0.1/tcp/13001");
     }
 
     /// The first bootnode of the main network (ssv `networkconfig`): no domain, no subnets, but `ssv`.
