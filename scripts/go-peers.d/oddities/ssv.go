@@ -1,0 +1,5 @@
+//go:build !newest
+
+package oddities
+
+const isNewest = false
