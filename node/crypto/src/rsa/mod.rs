@@ -6,7 +6,13 @@
 //! The public key has an unusual encoding: a SubjectPublicKeyInfo in PEM armour that says `RSA PUBLIC KEY`, which elsewhere
 //! means PKCS#1. That text, 459 bytes, is what messages carry, and its base64, 612 characters, is what the contract
 //! registers. Operators are compared by it, so it is reproduced exactly.
+//!
+//! The network knows a key's size only by its signatures, which have 256 bytes: a modulus has 2,041 to 2,048 bits. `aws-lc-rs` does the
+//! work wherever it takes the key, and `numbers` and `unusual` do the rest (node/decisions/0149).
 
+mod numbers;
+#[cfg(test)]
+mod parity_tests;
 mod pem;
 mod private_key;
 mod pss;
@@ -14,6 +20,7 @@ mod public_key;
 mod share;
 #[cfg(test)]
 mod tests;
+mod unusual;
 
 pub use private_key::OperatorPrivateKey;
 pub use public_key::OperatorPublicKey;
@@ -21,9 +28,6 @@ pub use share::{ShareError, encrypt_share};
 
 /// Length of a signature and of an encrypted share, in bytes.
 pub const RSA_LEN: usize = 256;
-
-/// Bits of an operator key.
-const MODULUS_BITS: usize = 2048;
 
 /// Why text is not an operator key, or why the library refused to work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -41,8 +45,11 @@ pub enum RsaError {
     #[error("the encoded key is corrupt or not an RSA key")]
     Key,
     /// An RSA key of another length.
-    #[error("the key has {0} bits; operator keys have 2048")]
+    #[error("the key has {0} bits; operator keys have 2048, or 2041 at the least")]
     Size(usize),
+    /// An exponent that makes no RSA key, or that the Go node does not read.
+    #[error("the key's exponent is not an odd number from 3 to 2^63 - 1")]
+    Exponent,
     /// The library could not generate, sign or encrypt (out of memory or entropy).
     #[error("the cryptographic library failed: the machine is out of memory or entropy")]
     Library,

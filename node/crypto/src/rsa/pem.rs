@@ -1,14 +1,19 @@
 //! PEM armour with 64-column base64, LF line ends and a final LF.
 
 use super::RsaError;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::GeneralPurpose;
+use base64::engine::general_purpose::{PAD, STANDARD};
+use base64::{Engine, alphabet};
 use zeroize::Zeroizing;
 
 /// Columns of a base64 line.
 const COLUMNS: usize = 64;
 /// Longest text that is looked at; a key of 8192 bits has about 6.5 kB.
 const MAX_LEN: usize = 16 * 1024;
+
+/// Go's decoder does not look at the unused bits of the last digit.
+const GO: GeneralPurpose =
+    GeneralPurpose::new(&alphabet::STANDARD, PAD.with_decode_allow_trailing_bits(true));
 
 /// Puts DER into armour with this label.
 pub(super) fn wrap(label: &str, der: &[u8]) -> Zeroizing<String> {
@@ -41,8 +46,65 @@ pub(super) fn unwrap(text: &str) -> Result<(&str, Zeroizing<Vec<u8>>), RsaError>
     };
     let (label, body) =
         Some(text).filter(|text| text.len() <= MAX_LEN).and_then(|_| parse()).ok_or(RsaError::Pem)?;
-    let mut digits = Zeroizing::new(String::with_capacity(body.len()));
-    digits.extend(body.chars().filter(|c| !c.is_ascii_whitespace()));
-    let der = STANDARD.decode(digits.as_bytes()).map_err(|_| RsaError::Pem)?;
-    Ok((label, Zeroizing::new(der)))
+    // The headers of a key under a password stay, so that it is told from a damaged one.
+    let body = if body.contains(",ENCRYPTED") {
+        body.as_bytes()
+    } else {
+        without_headers(body.trim_start().as_bytes())
+    };
+    Ok((label, decode(body, b" \t\r\n\x0c").ok_or(RsaError::Pem)?))
+}
+
+/// The DER of a registered key, where every release of the Go node reads the same. It is stricter than [`unwrap`] on purpose: a node that takes
+/// another key out of a text than its peers do rejects what they relay, and is rejected by them.
+///
+/// Releases of Go differ in how they go on after a broken block, so only the first one is looked at.
+///
+/// # Errors
+/// [`RsaError::Base64`] or [`RsaError::Pem`].
+pub(super) fn unwrap_registered(text: &[u8]) -> Result<Zeroizing<Vec<u8>>, RsaError> {
+    if text.len() > MAX_LEN.saturating_mul(2) {
+        return Err(RsaError::Pem);
+    }
+    let text = decode(text, b"\r\n").ok_or(RsaError::Base64)?;
+    let parse = || {
+        let (before, rest) = cut(&text, b"-----BEGIN ")?;
+        let (block, rest) = cut(rest, b"\n-----END ")?;
+        let (first, body) = cut(block, b"\n")?;
+        let label = trimmed(first.strip_suffix(b"\r").unwrap_or(first));
+        let last = cut(rest, b"\n").map_or(rest, |(line, _)| line.strip_suffix(b"\r").unwrap_or(line));
+        let begins_a_line = before.last().is_none_or(|byte| *byte == b'\n');
+        let is_alone = cut(before, b"-----END ").is_none() && cut(block, b"-----BEGIN ").is_none();
+        let is_block = begins_a_line && is_alone && label.ends_with(b"-----") && trimmed(last) == label;
+        is_block.then(|| decode(without_headers(body), b" \t\r\n"))?
+    };
+    parse().ok_or(RsaError::Pem)
+}
+
+/// What stands before and after the first `mark`.
+fn cut<'a>(text: &'a [u8], mark: &[u8]) -> Option<(&'a [u8], &'a [u8])> {
+    let (before, rest) = text.split_at(text.windows(mark.len()).position(|window| window == mark)?);
+    Some((before, rest.strip_prefix(mark)?))
+}
+
+fn trimmed(mut line: &[u8]) -> &[u8] {
+    while let [rest @ .., b' ' | b'\t'] = line {
+        line = rest;
+    }
+    line
+}
+
+/// Headers are the first lines, as long as they have a colon.
+fn without_headers(mut body: &[u8]) -> &[u8] {
+    while let Some((_, rest)) = cut(body, b"\n").filter(|(line, _)| line.contains(&b':')) {
+        body = rest;
+    }
+    body
+}
+
+/// Base64, among which the bytes of `skipped` may stand.
+fn decode(text: &[u8], skipped: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+    let mut digits = Zeroizing::new(Vec::with_capacity(text.len()));
+    digits.extend(text.iter().copied().filter(|byte| !skipped.contains(byte)));
+    GO.decode(digits.as_slice()).ok().map(Zeroizing::new)
 }

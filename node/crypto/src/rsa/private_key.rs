@@ -1,12 +1,14 @@
 //! The operator's private key.
 
+use super::numbers::signed_block;
 use super::public_key::sha256;
-use super::{MODULUS_BITS, OperatorPublicKey, RSA_LEN, RsaError, pem};
+use super::unusual::UnusualKey;
+use super::{OperatorPublicKey, RSA_LEN, RsaError, pem};
 use aws_lc_rs::digest;
 use aws_lc_rs::encoding::{AsDer, Pkcs8V1Der};
 use aws_lc_rs::rsa::{KeySize, Pkcs1PrivateDecryptingKey, PrivateDecryptingKey};
 use aws_lc_rs::signature::{KeyPair as _, RSA_PKCS1_SHA256, RsaKeyPair};
-use base64::Engine;
+use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use pkcs8::der::asn1::AnyRef;
 use pkcs8::der::{Decode as _, Encode as _, SliceReader};
@@ -25,10 +27,17 @@ const RSA_ENCRYPTION: AlgorithmIdentifierRef<'static> = AlgorithmIdentifierRef {
 
 /// An operator's RSA-2048 private key. No `Debug`, no `Clone`; what holds key bytes is wiped on drop.
 pub struct OperatorPrivateKey {
-    signing: RsaKeyPair,
-    decrypting: Pkcs1PrivateDecryptingKey,
+    pub(super) engine: Engine,
     public: OperatorPublicKey,
     pkcs1: Zeroizing<Vec<u8>>,
+}
+
+/// What computes with the key.
+pub(super) enum Engine {
+    /// `aws-lc-rs`, for every key that it takes.
+    Library { signing: RsaKeyPair, decrypting: Pkcs1PrivateDecryptingKey },
+    /// Our own arithmetic.
+    Unusual(Box<UnusualKey>),
 }
 
 impl OperatorPrivateKey {
@@ -72,17 +81,20 @@ impl OperatorPrivateKey {
     }
 
     fn from_pkcs1(pkcs1: Zeroizing<Vec<u8>>) -> Result<Self, RsaError> {
-        let signing = RsaKeyPair::from_der(&pkcs1).map_err(|_| RsaError::Key)?;
-        let bits = signing.public_modulus_len().saturating_mul(8);
-        if bits != MODULUS_BITS {
-            return Err(RsaError::Size(bits));
-        }
+        let Ok(signing) = RsaKeyPair::from_der(&pkcs1) else {
+            let key = Box::new(UnusualKey::from_pkcs1(&pkcs1)?);
+            return Ok(Self {
+                public: OperatorPublicKey::of(key.public())?,
+                engine: Engine::Unusual(key),
+                pkcs1,
+            });
+        };
         let public = OperatorPublicKey::from_der(signing.public_key().as_ref())?;
         let der = PrivateKeyInfo::new(RSA_ENCRYPTION, &pkcs1).to_der().map_err(|_| RsaError::Key)?;
         let decrypting = PrivateDecryptingKey::from_pkcs8(&Zeroizing::new(der))
             .map_err(|_| RsaError::Key)
             .and_then(|key| Pkcs1PrivateDecryptingKey::new(key).map_err(|_| RsaError::Key))?;
-        Ok(Self { signing, decrypting, public, pkcs1 })
+        Ok(Self { engine: Engine::Library { signing, decrypting }, public, pkcs1 })
     }
 
     /// The PEM text, PKCS#1 under `RSA PRIVATE KEY`: the secret of an encrypted operator key file.
@@ -108,23 +120,27 @@ impl OperatorPrivateKey {
     /// # Errors
     /// [`RsaError::Library`].
     pub fn sign_digest(&self, digest: &[u8; 32]) -> Result<[u8; RSA_LEN], RsaError> {
+        let signing = match &self.engine {
+            Engine::Library { signing, .. } => signing,
+            Engine::Unusual(key) => {
+                return key.root(&signed_block(digest)).map(|root| *root).ok_or(RsaError::Library);
+            }
+        };
         let mut signature = [0; RSA_LEN];
         let digest =
             digest::Digest::import_less_safe(digest, &digest::SHA256).map_err(|_| RsaError::Library)?;
-        self.signing
-            .sign_digest(&RSA_PKCS1_SHA256, &digest, &mut signature)
-            .map_err(|_| RsaError::Library)?;
+        signing.sign_digest(&RSA_PKCS1_SHA256, &digest, &mut signature).map_err(|_| RsaError::Library)?;
         Ok(signature)
-    }
-
-    pub(super) fn signing(&self) -> &RsaKeyPair {
-        &self.signing
     }
 
     /// Decrypts a ciphertext; `None` when it was not made for this key, which says nothing about this key.
     pub(super) fn decrypt(&self, ciphertext: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+        let decrypting = match &self.engine {
+            Engine::Library { decrypting, .. } => decrypting,
+            Engine::Unusual(key) => return key.decrypt(ciphertext),
+        };
         let mut buffer = Zeroizing::new([0u8; RSA_LEN]);
-        let plaintext = self.decrypting.decrypt(ciphertext, buffer.as_mut_slice()).ok()?;
+        let plaintext = decrypting.decrypt(ciphertext, buffer.as_mut_slice()).ok()?;
         Some(Zeroizing::new(plaintext.to_vec()))
     }
 }

@@ -3,12 +3,11 @@
 //! `ssv-dkg` signs with the longest salt that fits (222 bytes) and reads any. `aws-lc-rs` writes and reads 32 bytes alone, so the
 //! reading half is here: the public operation in `crypto-bigint`, and the encoding of RFC 8017, section 9.1.2. No secret is near it.
 
+use super::private_key::Engine;
 use super::public_key::sha256;
 use super::{OperatorPrivateKey, OperatorPublicKey, RSA_LEN, RsaError};
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::RSA_PSS_SHA256;
-use crypto_bigint::modular::{FixedMontyForm, FixedMontyParams};
-use crypto_bigint::{Odd, U64, U2048};
 
 /// Length of a SHA-256 digest.
 const DIGEST: usize = 32;
@@ -22,9 +21,15 @@ impl OperatorPrivateKey {
     /// [`RsaError::Library`].
     pub fn sign_pss(&self, message: &[u8]) -> Result<[u8; RSA_LEN], RsaError> {
         let mut signature = [0; RSA_LEN];
-        self.signing()
-            .sign(&RSA_PSS_SHA256, &SystemRandom::new(), message, &mut signature)
-            .map_err(|_| RsaError::Library)?;
+        match &self.engine {
+            Engine::Library { signing, .. } => signing
+                .sign(&RSA_PSS_SHA256, &SystemRandom::new(), message, &mut signature)
+                .map_err(|_| RsaError::Library)?,
+            Engine::Unusual(key) => {
+                let encoded = encode(&sha256(message), key.public().spare_bits());
+                signature = *encoded.and_then(|encoded| key.root(&encoded)).ok_or(RsaError::Library)?;
+            }
+        }
         Ok(signature)
     }
 }
@@ -33,49 +38,53 @@ impl OperatorPublicKey {
     /// Whether `signature` is this key's PSS signature of `message`, with a salt of any length.
     #[must_use]
     pub fn verify_pss(&self, message: &[u8], signature: &[u8]) -> bool {
-        <&[u8; RSA_LEN]>::try_from(signature)
-            .ok()
-            .and_then(|signature| self.open(signature))
-            .is_some_and(|encoded| is_encoding_of(&encoded, &sha256(message)))
-    }
-
-    /// `signature^e mod n`; `None` when the number is not below the modulus.
-    fn open(&self, signature: &[u8; RSA_LEN]) -> Option<[u8; RSA_LEN]> {
-        let (modulus, exponent) = self.numbers()?;
-        let modulus = U2048::from_be_slice(&modulus);
-        let signature = U2048::from_be_slice(signature);
-        if signature >= modulus {
-            return None;
-        }
-        let parameters = FixedMontyParams::new_vartime(Odd::new(modulus).into_option()?);
-        let opened = FixedMontyForm::new(&signature, &parameters).pow_vartime(&U64::from_u64(exponent));
-        let mut bytes = [0; RSA_LEN];
-        bytes.copy_from_slice(opened.retrieve().to_be_bytes().as_ref());
-        Some(bytes)
+        let (Some(key), Ok(signature)) = (self.numbers(), signature.try_into()) else { return false };
+        key.raise(signature)
+            .is_some_and(|encoded| is_encoding_of(&encoded, &sha256(message), key.spare_bits()))
     }
 }
 
-/// Whether `encoded` is an encoding of the digest: masked padding and salt, hash, `bc`.
-fn is_encoding_of(encoded: &[u8; RSA_LEN], digest: &[u8; DIGEST]) -> bool {
-    let (masked, rest) = encoded.split_at(MASKED);
+/// The bits of the first byte that an encoding uses. It has one bit less than the modulus: none of that byte, for 2,041 bits.
+const fn first_bits(spare_bits: u32) -> u8 {
+    0x7f_u8.wrapping_shr(spare_bits)
+}
+
+fn salted(digest: &[u8; DIGEST], salt: &[u8]) -> [u8; DIGEST] {
+    sha256(&[&[0; 8], digest.as_slice(), salt].concat())
+}
+
+/// Masked padding and salt, hash, `bc`.
+fn encode(digest: &[u8; DIGEST], spare_bits: u32) -> Option<[u8; RSA_LEN]> {
+    let mut salt = [0; DIGEST];
+    aws_lc_rs::rand::fill(&mut salt).ok()?;
+    let hash = salted(digest, &salt);
+    let plain = [[0; MASKED - DIGEST - 1].as_slice(), &[1], &salt].concat();
+    [masked(&plain, &hash, spare_bits).as_slice(), &hash, &[0xbc]].concat().try_into().ok()
+}
+
+/// Whether `encoded` is an encoding of the digest.
+fn is_encoding_of(encoded: &[u8; RSA_LEN], digest: &[u8; DIGEST], spare_bits: u32) -> bool {
+    let (hidden, rest) = encoded.split_at(MASKED);
     let (hash, trailer) = rest.split_at(DIGEST);
-    // A modulus of 2048 bits leaves 2047 for the encoding: its first bit is zero.
-    if trailer != [0xbc] || masked.first().is_none_or(|first| first & 0x80 != 0) {
+    if trailer != [0xbc] || hidden.first().is_none_or(|first| first & !first_bits(spare_bits) != 0) {
         return false;
     }
-    let mut plain: Vec<u8> = masked.iter().zip(mask(hash)).map(|(byte, mask)| byte ^ mask).collect();
-    if let Some(first) = plain.first_mut() {
-        *first &= 0x7f;
-    }
+    let plain = masked(hidden, hash, spare_bits);
     let Some(start) = plain.iter().position(|byte| *byte != 0) else { return false };
     let Some((1, salt)) = plain.get(start..).and_then(<[u8]>::split_first) else { return false };
-    sha256(&[&[0; 8], digest.as_slice(), salt].concat()) == hash
+    salted(digest, salt) == hash
 }
 
-/// MGF1 with SHA-256: a hash stretched to the length of what it masks.
-fn mask(seed: &[u8]) -> impl Iterator<Item = u8> {
-    let blocks = (0u32..).map(move |counter| sha256(&[seed, &counter.to_be_bytes()].concat()));
-    blocks.flatten().take(MASKED)
+/// Puts on or takes off the mask, MGF1 with SHA-256: a hash stretched to the length of what it masks.
+fn masked(bytes: &[u8], seed: &[u8], spare_bits: u32) -> Vec<u8> {
+    let stretched = (0u32..).flat_map(|counter| sha256(&[seed, &counter.to_be_bytes()].concat()));
+    let unused = (first_bits(spare_bits) == 0).then_some(0);
+    let mask = unused.into_iter().chain(stretched);
+    let mut result: Vec<u8> = bytes.iter().zip(mask).map(|(byte, mask)| byte ^ mask).collect();
+    if let Some(first) = result.first_mut() {
+        *first &= first_bits(spare_bits);
+    }
+    result
 }
 
 #[cfg(test)]

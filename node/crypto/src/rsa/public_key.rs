@@ -1,16 +1,18 @@
 //! An operator's public key, parsed once.
 
-use super::{MODULUS_BITS, RSA_LEN, RsaError, pem};
+use super::numbers::{self, Numbers};
+use super::unusual::MIN_PADDING;
+use super::{RSA_LEN, RsaError, pem};
 use aws_lc_rs::digest;
-use aws_lc_rs::encoding::AsDer;
-use aws_lc_rs::rsa::{Pkcs1PublicEncryptingKey, PublicEncryptingKey, PublicKey};
-use aws_lc_rs::signature::{ParsedPublicKey, RSA_PKCS1_2048_8192_SHA256};
+use aws_lc_rs::rsa::{Pkcs1PublicEncryptingKey, PublicEncryptingKey};
+use aws_lc_rs::signature::{ParsedPublicKey, RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use types::OperatorKeyPem;
+use zeroize::Zeroizing;
 
 /// The label that every SSV client writes, although the content is a SubjectPublicKeyInfo.
 const LABEL: &str = "RSA PUBLIC KEY";
@@ -18,8 +20,10 @@ const LABEL: &str = "RSA PUBLIC KEY";
 /// An RSA-2048 public key, parsed and ready to verify (12 microseconds a signature). Cheap to clone.
 #[derive(Clone)]
 pub struct OperatorPublicKey {
-    verifying: ParsedPublicKey,
-    encrypting: PublicEncryptingKey,
+    /// Absent for an exponent above 33 bits, which the library refuses.
+    verifying: Option<ParsedPublicKey>,
+    /// Absent as well for a modulus below 2,048 bits.
+    encrypting: Option<PublicEncryptingKey>,
     /// SubjectPublicKeyInfo; 294 bytes for the usual exponent.
     der: Box<[u8]>,
 }
@@ -28,21 +32,19 @@ impl OperatorPublicKey {
     /// Reads a SubjectPublicKeyInfo, or failing that a PKCS#1 key.
     ///
     /// # Errors
-    /// [`RsaError::Key`] or [`RsaError::Size`].
+    /// [`RsaError::Key`], [`RsaError::Size`] or [`RsaError::Exponent`].
     pub fn from_der(der: &[u8]) -> Result<Self, RsaError> {
-        let encrypting = PublicEncryptingKey::from_der(der)
-            .or_else(|_| {
-                let spki = PublicKey::from_der(der).ok().and_then(|key| key.as_der().ok());
-                spki.and_then(|spki| PublicEncryptingKey::from_der(spki.as_ref()).ok()).ok_or(())
-            })
-            .map_err(|()| RsaError::Key)?;
-        let bits = encrypting.key_size_bits();
-        if bits != MODULUS_BITS {
-            return Err(RsaError::Size(bits));
-        }
-        let der: Box<[u8]> = encrypting.as_der().map_err(|_| RsaError::Key)?.as_ref().into();
-        let verifying = ParsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, &der).map_err(|_| RsaError::Key)?;
-        Ok(Self { verifying, encrypting, der })
+        Self::of(match Numbers::from_spki(der) {
+            Err(RsaError::Key) => Numbers::read(&mut numbers::sequence(der)?)?,
+            read => read?,
+        })
+    }
+
+    pub(super) fn of(numbers: Numbers) -> Result<Self, RsaError> {
+        let der: Box<[u8]> = numbers.to_spki()?.into();
+        // The same algorithm as for 2,048 bits and more, but for the sizes that it allows; the size is checked already.
+        let verifying = ParsedPublicKey::new(&RSA_PKCS1_1024_8192_SHA256_FOR_LEGACY_USE_ONLY, &der).ok();
+        Ok(Self { verifying, encrypting: PublicEncryptingKey::from_der(&der).ok(), der })
     }
 
     /// Reads PEM text; the label does not matter.
@@ -53,11 +55,22 @@ impl OperatorPublicKey {
         Self::from_der(&pem::unwrap(text)?.1)
     }
 
-    /// Reads the registered form: base64 of the PEM text.
+    /// Reads what an operator has registered, as the Go node does. A key from the contract is read by this alone.
+    ///
+    /// # Errors
+    /// [`RsaError`].
+    pub fn from_registered(text: &[u8]) -> Result<Self, RsaError> {
+        Self::of(Numbers::from_spki(&pem::unwrap_registered(text)?)?)
+    }
+
+    /// Reads base64 of PEM text that somebody gives us: the registered form, and more that can only mean one key.
     ///
     /// # Errors
     /// [`RsaError`].
     pub fn from_base64(text: &str) -> Result<Self, RsaError> {
+        if let Ok(key) = Self::from_registered(text.as_bytes()) {
+            return Ok(key);
+        }
         let pem = STANDARD.decode(text).map_err(|_| RsaError::Base64)?;
         Self::from_pem(str::from_utf8(&pem).map_err(|_| RsaError::Pem)?)
     }
@@ -90,26 +103,25 @@ impl OperatorPublicKey {
     /// Whether `signature` is this operator's signature of `message`.
     #[must_use]
     pub fn verify(&self, message: &[u8], signature: &[u8]) -> bool {
-        signature.len() == RSA_LEN && self.verifying.verify_sig(message, signature).is_ok()
+        self.verify_digest(&sha256(message), signature)
     }
 
     /// As [`Self::verify`], for the SHA-256 digest of the message: several signers of one message share it.
     #[must_use]
     pub fn verify_digest(&self, digest: &[u8; 32], signature: &[u8]) -> bool {
-        digest::Digest::import_less_safe(digest, &digest::SHA256).is_ok_and(|digest| {
-            signature.len() == RSA_LEN && self.verifying.verify_digest_sig(&digest, signature).is_ok()
-        })
+        let Ok(signature) = <&[u8; RSA_LEN]>::try_from(signature) else { return false };
+        match &self.verifying {
+            Some(key) => digest::Digest::import_less_safe(digest, &digest::SHA256)
+                .is_ok_and(|digest| key.verify_digest_sig(&digest, signature).is_ok()),
+            None => {
+                self.numbers().and_then(|key| key.raise(signature)) == Some(numbers::signed_block(digest))
+            }
+        }
     }
 
-    /// Modulus and exponent; `None` for an exponent above 64 bits.
-    pub(super) fn numbers(&self) -> Option<([u8; RSA_LEN], u64)> {
-        let key = PublicKey::from_der(&self.der).ok()?;
-        let modulus = key.modulus().big_endian_without_leading_zero().try_into().ok()?;
-        let exponent = key.exponent();
-        let exponent = exponent.big_endian_without_leading_zero();
-        let fits = exponent.len() <= 8;
-        let number = exponent.iter().fold(0u64, |number, byte| number << 8 | u64::from(*byte));
-        fits.then_some((modulus, number))
+    /// Modulus and exponent. They are read anew, since most keys never need them.
+    pub(super) fn numbers(&self) -> Option<Numbers> {
+        Numbers::from_spki(&self.der).ok()
     }
 
     /// Encrypts up to 245 bytes to this operator. Two encryptions of one text differ.
@@ -117,11 +129,31 @@ impl OperatorPublicKey {
     /// # Errors
     /// [`RsaError::Library`], also for a longer text.
     pub fn encrypt(&self, plaintext: &[u8]) -> Result<[u8; RSA_LEN], RsaError> {
-        let key = Pkcs1PublicEncryptingKey::new(self.encrypting.clone()).map_err(|_| RsaError::Library)?;
+        let Some(key) = &self.encrypting else {
+            let encrypted = self.numbers().zip(padded(plaintext)).and_then(|(key, block)| key.raise(&block));
+            return encrypted.ok_or(RsaError::Library);
+        };
+        let key = Pkcs1PublicEncryptingKey::new(key.clone()).map_err(|_| RsaError::Library)?;
         let mut ciphertext = [0; RSA_LEN];
         let written = key.encrypt(plaintext, &mut ciphertext).map_err(|_| RsaError::Library)?.len();
         if written == RSA_LEN { Ok(ciphertext) } else { Err(RsaError::Library) }
     }
+}
+
+/// RSAES-PKCS1-v1_5: 0, 2, random bytes of which none is zero, 0, the text.
+fn padded(plaintext: &[u8]) -> Option<Zeroizing<[u8; RSA_LEN]>> {
+    let mut block = Zeroizing::new([0; RSA_LEN]);
+    let (head, text) = block.split_at_mut(RSA_LEN.checked_sub(plaintext.len())?);
+    text.copy_from_slice(plaintext);
+    let [_, kind, padding @ .., _] = head else { return None };
+    *kind = 2;
+    aws_lc_rs::rand::fill(padding).ok()?;
+    for byte in &mut *padding {
+        while *byte == 0 {
+            aws_lc_rs::rand::fill(std::slice::from_mut(byte)).ok()?;
+        }
+    }
+    (padding.len() >= MIN_PADDING).then_some(block)
 }
 
 /// SHA-256, the digest that operators sign.

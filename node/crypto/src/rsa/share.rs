@@ -1,10 +1,12 @@
 //! Key shares on their way to an operator.
 //!
 //! The plaintext is text: the share as hex digits, which ssv-keys writes with `0x` (66 bytes) and ssv-dkg without (64
-//! bytes). Readers take both, either letter case, and shorter hex with its leading zeros dropped.
+//! bytes). The Go node reads it as a number, and so do we: either letter case, leading zeros dropped, a minus sign, white
+//! space before it and anything after the next white space. Only the registered public key says whether it is the share.
 
 use super::{OperatorPrivateKey, OperatorPublicKey, RSA_LEN, RsaError};
 use crate::bls::{PublicKey, SecretKey};
+use crate::field::Scalar;
 use types::PublicKeyBytes;
 use zeroize::Zeroizing;
 
@@ -62,13 +64,24 @@ impl OperatorPrivateKey {
 
 /// Reads a share from its text.
 fn parse_share(text: &[u8]) -> Option<SecretKey> {
+    let word = text.split(u8::is_ascii_whitespace).find(|word| !word.is_empty())?;
+    let (is_negative, text) = word.strip_prefix(b"-").map_or((false, word), |rest| (true, rest));
     let digits = text.strip_prefix(b"0x").or_else(|| text.strip_prefix(b"0X")).unwrap_or(text);
+    let (zeros, digits) = digits.split_at(digits.len().saturating_sub(64));
+    if zeros.iter().any(|digit| *digit != b'0') {
+        return None;
+    }
     let mut padded = Zeroizing::new([b'0'; 64]);
     let start = padded.len().checked_sub(digits.len()).filter(|_| !digits.is_empty())?;
     padded.get_mut(start..)?.copy_from_slice(digits);
     let mut bytes = Zeroizing::new([0u8; 32]);
     hex::decode_to_slice(padded.as_slice(), bytes.as_mut_slice()).ok()?;
-    SecretKey::from_be_bytes(&bytes).ok()
+    let share = SecretKey::from_be_bytes(&bytes).ok()?;
+    if is_negative {
+        SecretKey::from_scalar(Scalar::default().minus(*share.to_scalar())).ok()
+    } else {
+        Some(share)
+    }
 }
 
 #[cfg(test)]
@@ -84,10 +97,15 @@ mod tests {
             format!("0x{digits}"),
             format!("0X{}", digits.to_uppercase()),
             digits.trim_start_matches('0').to_owned(),
+            format!("0x00{digits}"),
+            format!("{digits}\n"),
+            format!(" \t0x{digits}\r\nmore"),
+            // The order of the group, less the share.
+            "-64f894f130357099348a046558053dfed8146b479df2e04c3b17cdffed2a7211".to_owned(),
         ] {
             assert_eq!(*parse_share(text.as_bytes()).unwrap().to_be_bytes(), *expected.to_be_bytes());
         }
-        for text in ["", "0x", "zz", "0x0", &"f".repeat(64), &format!("0{digits}"), "12 34"] {
+        for text in ["", "0x", "zz", "0x0", &"f".repeat(64), &format!("1{digits}"), "-", " ", "-0"] {
             assert!(parse_share(text.as_bytes()).is_none(), "{text}");
         }
     }

@@ -4,18 +4,18 @@ use super::*;
 use crate::bls::SecretKey;
 use types::PublicKeyBytes;
 
-const PRIVATE: &str = include_str!("fixtures/private.pem");
+pub(super) const PRIVATE: &str = include_str!("fixtures/private.pem");
 const PRIVATE_PKCS8: &str = include_str!("fixtures/private-pkcs8.pem");
-const PUBLIC: &str = include_str!("fixtures/public.pem");
+pub(super) const PUBLIC: &str = include_str!("fixtures/public.pem");
 const PUBLIC_3072: &str = include_str!("fixtures/public-3072.pem");
 /// RSASSA-PKCS1-v1_5 with SHA-256 of [`MESSAGE`].
-const SIGNATURE: &str = include_str!("fixtures/signature.hex");
+pub(super) const SIGNATURE: &str = include_str!("fixtures/signature.hex");
 /// RSAES-PKCS1-v1_5 of [`SHARE`] as ssv-keys writes it.
 const CIPHERTEXT: &str = include_str!("fixtures/ciphertext.hex");
-const MESSAGE: &[u8] = b"The SSZ encoding of an SSVMessage";
-const SHARE: &str = "0ef51261f9680caefeafd3a2b19c9a067ba938bb620b7bb2c4e831ff12d58df0";
+pub(super) const MESSAGE: &[u8] = b"The SSZ encoding of an SSVMessage";
+pub(super) const SHARE: &str = "0ef51261f9680caefeafd3a2b19c9a067ba938bb620b7bb2c4e831ff12d58df0";
 
-fn share() -> SecretKey {
+pub(super) fn share() -> SecretKey {
     SecretKey::from_be_bytes(&hex::decode(SHARE).unwrap().try_into().unwrap()).unwrap()
 }
 

@@ -308,6 +308,7 @@ fn registered(known: &BTreeMap<u64, Standing<'_>>, id: OperatorId) -> Result<Reg
         Standing::Removed => return Err(ChainError::RemovedOperator { id }),
     };
     let text = std::str::from_utf8(text).map_err(|_| ChainError::OperatorKey { id })?.to_owned();
-    let key = OperatorPublicKey::from_base64(&text).map_err(|_| ChainError::OperatorKey { id })?;
+    let key =
+        OperatorPublicKey::from_registered(text.as_bytes()).map_err(|_| ChainError::OperatorKey { id })?;
     Ok(RegisteredOperator { id, key, text })
 }
