@@ -15,9 +15,13 @@ pub fn wrap(text: &str) -> Vec<u8> {
 /// The text inside a wrapped key, as bytes: it need not be UTF-8, nor a key at all.
 ///
 /// # Errors
-/// The bytes are not one ABI-encoded dynamic value.
+/// The bytes are not one ABI-encoded dynamic value in whole words. The Go node reads them as the result of a call, where padding must not
+/// be missing, and an operator that it skips must not exist for us.
 pub fn unwrap(wrapped: &[u8]) -> Result<Vec<u8>, Fault> {
-    match read::values(&[ParamType::Bytes], wrapped)?.pop() {
+    let value = read::values(&[ParamType::Bytes], wrapped)?.pop();
+    let (len, at) = (wrapped.len(), wrapped.len().next_multiple_of(32));
+    match value {
+        _ if len != at => Err(Fault::TooShort { at, len }),
         Some(Token::Bytes(text)) => Ok(text),
         _ => Err(Fault::UnknownType),
     }
@@ -35,6 +39,14 @@ mod tests {
         assert_eq!(wrapped[31], 0x20);
         assert_eq!(wrapped[62..64], [0x02, 0x64]);
         assert_eq!(unwrap(&wrapped).unwrap(), text.as_bytes());
+    }
+
+    #[test]
+    fn a_wrapped_key_has_whole_words() {
+        let wrapped = wrap(&"L".repeat(612));
+        assert_eq!(unwrap(&wrapped[..64 + 612]), Err(Fault::TooShort { at: 704, len: 676 }));
+        assert!(unwrap(&[wrapped.as_slice(), &[0]].concat()).is_err());
+        assert_eq!(unwrap(&[wrapped.as_slice(), &[7; 32]].concat()), unwrap(&wrapped));
     }
 
     #[test]
