@@ -43,6 +43,15 @@ pub fn ssv_message(bytes: &[u8]) {
 }
 
 pub fn qbft_message(bytes: &[u8]) {
+    // An empty list of justifications may be four zero bytes, as in the reference.
+    if let Some(message) =
+        QbftMessage::from_ssz_bytes(bytes).ok().filter(|read| read.ssz_bytes_len() < bytes.len())
+    {
+        let empty = [message.round_change_justification.is_empty(), message.prepare_justification.is_empty()];
+        let more = bytes.len().saturating_sub(message.ssz_bytes_len());
+        assert!((more == 4 && empty.contains(&true)) || (more == 8 && empty == [true; 2]));
+        return qbft_message(&message.as_ssz_bytes());
+    }
     on_the_wire::<QbftMessage>(bytes);
     let Some(message) = canonical::<QbftMessage>(bytes) else { return };
     let _ = (message.validate(), message.message_id());

@@ -7,10 +7,12 @@
 //!     PartialSignatureMessages   one operator's BLS signatures
 //! ```
 //!
-//! Decoding is strict and canonical: what decodes encodes back to the same bytes. The two forks share every
+//! Decoding is strict and canonical: what decodes encodes back to the same bytes, but for an empty list inside
+//! consensus data (`lenient`). The two forks share every
 //! layout and differ in two list limits, which the types cannot both carry: types hold the larger one and
 //! [`Wire`] applies the one of the fork.
 
+mod lenient;
 mod partial;
 mod qbft;
 mod signed;

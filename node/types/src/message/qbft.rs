@@ -1,8 +1,6 @@
 //! The consensus message.
 
-use ssz::Decode;
-
-use super::{SignedSsvMessage, Wire, WireError};
+use super::{SignedSsvMessage, Wire, WireError, lenient};
 use crate::ids::{MessageId, Root, Round, Slot};
 use crate::list::{ByteList, List};
 use crate::open_enum::{open_enum, ssz_as_u64};
@@ -29,9 +27,7 @@ ssz_as_u64!(QbftMessageType);
 pub type Justification<const N: usize> = ByteList<N>;
 
 /// One step of one consensus instance (`ssv-spec qbft/messages.go`).
-#[derive(
-    Clone, Debug, PartialEq, Eq, Hash, ssz_derive::Encode, ssz_derive::Decode, tree_hash_derive::TreeHash,
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, ssz_derive::Encode, tree_hash_derive::TreeHash)]
 pub struct QbftMessage {
     /// The step.
     pub msg_type: QbftMessageType,
@@ -106,10 +102,7 @@ impl QbftMessage {
 }
 
 fn decode_all<const N: usize>(items: &[ByteList<N>]) -> Result<Vec<SignedSsvMessage>, RefusalCode> {
-    items
-        .iter()
-        .map(|item| SignedSsvMessage::from_ssz_bytes(item).map_err(|_| RefusalCode::UnmarshalSsz))
-        .collect()
+    items.iter().map(|item| lenient::justification(item).map_err(|_| RefusalCode::UnmarshalSsz)).collect()
 }
 
 impl Wire for QbftMessage {

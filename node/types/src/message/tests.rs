@@ -208,6 +208,16 @@ fn canonical<T: Encode + Decode>(bytes: &[u8]) {
     }
 }
 
+/// An empty list of justifications may be four zero bytes.
+fn canonical_but_for_empty_lists(bytes: &[u8]) {
+    let Ok(message) = QbftMessage::from_ssz_bytes(bytes) else { return };
+    let empty = [message.round_change_justification.is_empty(), message.prepare_justification.is_empty()];
+    match bytes.len() - message.ssz_bytes_len() {
+        0 => canonical::<QbftMessage>(bytes),
+        more => assert!((more == 4 && empty.contains(&true)) || (more == 8 && empty == [true; 2])),
+    }
+}
+
 /// Damages one byte or cuts the end off.
 fn damage(bytes: &[u8], at: usize, value: u8, cut: usize) -> Vec<u8> {
     let mut damaged = bytes.to_vec();
@@ -242,7 +252,7 @@ proptest! {
         // Half of the damage falls on the head, where the offsets are.
         for at in [at, at % 40] {
             canonical::<SignedSsvMessage>(&damage(&signed.as_ssz_bytes(), at, value, cut));
-            canonical::<QbftMessage>(&damage(&qbft.as_ssz_bytes(), at, value, cut));
+            canonical_but_for_empty_lists(&damage(&qbft.as_ssz_bytes(), at, value, cut));
             canonical::<PartialSignatureMessages>(&damage(&bundle(&[1, 2]).as_ssz_bytes(), at, value, cut));
         }
     }
@@ -251,7 +261,7 @@ proptest! {
     fn any_bytes_decode_canonically_or_not_at_all(bytes in prop::collection::vec(any::<u8>(), 0..400)) {
         canonical::<SignedSsvMessage>(&bytes);
         canonical::<SsvMessage>(&bytes);
-        canonical::<QbftMessage>(&bytes);
+        canonical_but_for_empty_lists(&bytes);
         canonical::<PartialSignatureMessages>(&bytes);
     }
 }

@@ -1,0 +1,75 @@
+//! Consensus data as the reference reads it. Its decoder, fastssz, takes four zero bytes for an empty list of byte strings, which SSZ forbids.
+//!
+//! Go nodes count and relay such a message, so we must too (node/decisions/0149). Operators sign the bytes, which are kept as they came: nobody else can
+//! make the second encoding. The envelope itself stays strict, since it is rejected without signatures anyway.
+
+use ssz::{Decode, DecodeError};
+
+use super::{
+    Justification, MAX_FULL_DATA_LEN, QbftMessage, QbftMessageType, RsaSignature, SignedSsvMessage,
+    SsvMessage,
+};
+use crate::ids::{OperatorId, Root, Round, Slot};
+use crate::list::{ByteList, List};
+
+/// A list of up to 13 byte strings.
+struct Strings<T>(List<T, 13>);
+
+impl<T: Decode> Decode for Strings<T> {
+    fn is_ssz_fixed_len() -> bool {
+        false
+    }
+
+    fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
+        if bytes == [0; 4] { Ok(Self(List::empty())) } else { List::from_ssz_bytes(bytes).map(Self) }
+    }
+}
+
+/// The layout of [`QbftMessage`].
+#[derive(ssz_derive::Decode)]
+struct Step {
+    msg_type: QbftMessageType,
+    height: Slot,
+    round: Round,
+    identifier: ByteList<56>,
+    root: Root,
+    data_round: Round,
+    round_changes: Strings<Justification<{ QbftMessage::MAX_ROUND_CHANGE_LEN }>>,
+    prepares: Strings<Justification<{ QbftMessage::MAX_PREPARE_LEN }>>,
+}
+
+impl Decode for QbftMessage {
+    fn is_ssz_fixed_len() -> bool {
+        false
+    }
+
+    fn from_ssz_bytes(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let Step { msg_type, height, round, identifier, root, data_round, round_changes, prepares } =
+            Step::from_ssz_bytes(bytes)?;
+        Ok(Self {
+            msg_type,
+            height,
+            round,
+            identifier,
+            root,
+            data_round,
+            round_change_justification: round_changes.0,
+            prepare_justification: prepares.0,
+        })
+    }
+}
+
+/// The layout of [`SignedSsvMessage`].
+#[derive(ssz_derive::Decode)]
+struct Carried {
+    signatures: Strings<RsaSignature>,
+    operator_ids: List<OperatorId, 13>,
+    ssv_message: SsvMessage,
+    full_data: ByteList<MAX_FULL_DATA_LEN>,
+}
+
+/// Decodes a message that travels inside another.
+pub(super) fn justification(bytes: &[u8]) -> Result<SignedSsvMessage, DecodeError> {
+    let Carried { signatures, operator_ids, ssv_message, full_data } = Carried::from_ssz_bytes(bytes)?;
+    Ok(SignedSsvMessage { signatures: signatures.0, operator_ids, ssv_message, full_data })
+}
