@@ -87,7 +87,7 @@ refusals! {
     InvalidRole, "invalid role":
         20 "the role is none of 0 to 5"
             boole "the role is none of committee, proposer, validator registration, voluntary exit and aggregator committee (6)"
-            gloas "the same, without validator registration, and with payload attester (7) and proposer preferences (8)";
+            gloas "the same, without validator registration (which is ignored), and with payload attester (7) and proposer preferences (8)";
     NonExistentCommittee, "committee ID doesn't exist":
         21 "role committee: the registry has no such committee" boole "roles committee and aggregator committee: the same";
     NoValidators, "no validators for this committee ID":
@@ -101,7 +101,7 @@ refusals! {
     IncorrectTopic, "incorrect topic":
         28 "the topic is not the committee's" boole "the same; Boole's names and its subnets by the smallest hash";
     UndecodableData, "message data could not be decoded":
-        30 "the data is no SSZ of a consensus message",
+        30 "the data is no SSZ of a consensus message; here and in 41 and 43, four zero bytes pass for an empty list",
         58 "the data is no SSZ of partial signatures";
     NonDecidedWithMultipleSigners, "non-decided with multiple signers": 31 "several signers on a message that is not a commit";
     DecidedNotEnoughSigners, "not enough signers in decided message": 32 "several signers, but no quorum";
@@ -131,7 +131,7 @@ refusals! {
         45 "a proposal by an operator that does not lead the round" boole "the same; the leader moves on every 32 slots";
     RoundAlreadyAdvanced, "signer has already advanced to a later round":
         46 "one signer, for the same slot and by the same forwarder: an earlier round than before";
-    DifferentProposalData, "different proposal data": 47 "... the same round, with other full data than its proposal's";
+    DifferentProposalData, "different proposal data": 47 "... the same round, with other full data than its proposal's, whoever forwarded that";
     DuplicatedMessage, "message is duplicated": 48 "... the same round and kind again, or a second version by any forwarder";
     DecidedWithSameSigners, "decided with same number of signers": 49 "several signers, by the same forwarder: the same set again";
     EstimatedRoundTooFar, "message round is too far from estimated":
@@ -188,8 +188,7 @@ refusals! {
     KnownAuthorisations, "no new builder request authorisation":
         68 "no such rule" gloas "request authorisations: none that was not there already, for the same slot and by the same forwarder";
     TooManyPartialSignatures, "too many partial signature messages":
-        72 "committee: more than min(twice the validators, validators + 512) entries" boole "the same; aggregator committee: more than 13 for each validator"
-            gloas "the same; aggregator committee: more than min(five times the validators, validators + 2,048)",
+        72 "committee: more than min(twice the validators, validators + 512) entries" boole "the same; aggregator committee: more than min(five times the validators, validators + 2,048)",
         74 "sync committee contribution: more than 13 entries" boole "no such role",
         75 "other roles: more than one entry"
             gloas "the same, looked at after 63; proposer after consensus: more than 2; request authorisations: more than 8";

@@ -2,7 +2,8 @@
 //!
 //! **Deviation.** Nodes read the registry contract seconds apart, and hours apart when one was down. What a newer or older state of it explains is
 //! therefore nobody's fault, and is ignored where the reference rejects; node/decisions/0050 has the reasons. So is equivocation: the peer
-//! that forwards one of the versions cannot know of the other (node/decisions/0054).
+//! that forwards one of the versions cannot know of the other (node/decisions/0054). And so is what one release of the reference rejects and
+//! another relays (node/decisions/0149).
 
 use types::RunnerRole;
 
@@ -24,7 +25,7 @@ impl Refusal {
     /// id cannot be read breaks a rule that does not look at it.
     #[must_use]
     pub const fn verdict(self, role: RunnerRole) -> Verdict {
-        if self.may_be_registry_lag(role) || self.is_equivocation() {
+        if self.may_be_registry_lag(role) || self.is_equivocation() || self.depends_on_release(role) {
             Verdict::Ignore
         } else {
             self.verdict_of_the_reference()
@@ -47,6 +48,15 @@ impl Refusal {
         matches!(
             self,
             Self::DifferentProposalData | Self::DuplicatedMessage | Self::InvalidPartialSignatureTypeCount
+        )
+    }
+
+    /// Whether some release of the reference relays the message. Later ones take Boole's size of partial signatures in every fork, and those that
+    /// know no Gloas take registrations at any slot.
+    const fn depends_on_release(self, role: RunnerRole) -> bool {
+        matches!(
+            (self, role),
+            (Self::PartialSignaturesTooBig, _) | (Self::InvalidRole, RunnerRole::ValidatorRegistration)
         )
     }
 

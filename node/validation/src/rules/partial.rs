@@ -178,12 +178,9 @@ fn count_limits(subject: &Subject<'_>, kind: PartialSignatureType) -> CountLimit
         },
         // One aggregation, and one contribution for each of four subnets.
         RunnerRole::AggregatorCommittee => CountLimits {
-            entries: if is_gloas {
-                let contributions = sync_committee.saturating_mul(4);
-                validators.saturating_mul(5).min(validators.saturating_add(contributions))
-            } else {
-                validators.saturating_mul(13)
-            },
+            entries: validators
+                .saturating_mul(5)
+                .min(validators.saturating_add(sync_committee.saturating_mul(4))),
             per_validator: 5,
             above_per_validator: Refusal::SextupleValidatorIndex,
         },

@@ -186,10 +186,19 @@ impl<'a> Before<'a> {
         refuse_if(duties.iter().any(|count| *count > limit), Refusal::TooManyDuties)
     }
 
-    /// Rules 48 and 68 once more: no signer repeats a step by way of another forwarder. Their order is arbitrary, so only a repeated step counts.
+    /// Rules 47, 48 and 68 once more: no signer repeats a step by way of another forwarder. Their order is arbitrary, so only a repeated step counts.
     /// Checked last, so that the reference's reasons take precedence.
     pub(crate) fn is_first_version(&self) -> Result<(), Refusal> {
-        if self.note.step == Step::Decided { Ok(()) } else { self.is_new_among(self.of_slot.iter()) }
+        if self.note.step == Step::Decided {
+            return Ok(());
+        }
+        self.is_new_among(self.of_slot.iter())?;
+        // Our peers get both from us, and reject a round change whose value is not that of its signer's proposal in the round.
+        let Note { signer, round, root, .. } = self.note;
+        let is_other = |note: &Note| {
+            (note.step, note.signer, note.round) == (Step::Proposal, signer, round) && note.root != root
+        };
+        refuse_if(root != 0 && self.of_slot.iter().any(is_other), Refusal::DifferentProposalData)
     }
 
     /// All of them, in their order.

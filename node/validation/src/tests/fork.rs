@@ -75,9 +75,9 @@ fn bundles_of_the_merged_role() {
     assert_eq!(of(Type::Randao, &[0]), Some(Refusal::PartialSignatureTypeRoleMismatch));
     assert_eq!(of(Type::PostConsensus, &[0; 5]), None);
     assert_eq!(of(Type::PostConsensus, &[0; 6]), Some(Refusal::SextupleValidatorIndex));
-    let many: Vec<u64> = (0..26).collect();
+    let many: Vec<u64> = (0..10).collect();
     assert_eq!(of(Type::PostConsensus, &many), None);
-    let more: Vec<u64> = (0..27).collect();
+    let more: Vec<u64> = (0..11).collect();
     assert_eq!(of(Type::PostConsensus, &more), Some(Refusal::TooManyPartialSignatures));
 }
 

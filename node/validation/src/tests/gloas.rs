@@ -352,7 +352,7 @@ fn the_slot_of_the_message_decides_and_not_the_clock() {
 /// The rules whose content Gloas changes, each with the test that has its number.
 #[test]
 fn no_rule_of_gloas_is_without_a_test() {
-    let tested = [3, 20, 38, 50, 57, 61, 62, 65, 66, 67, 68, 69, 70, 71, 72, 75];
+    let tested = [3, 20, 38, 50, 57, 61, 62, 65, 66, 67, 68, 69, 70, 71, 75];
     let mut changed: Vec<u8> = page::rules()
         .into_iter()
         .filter(|(rule, _)| rule.gloas.is_some())

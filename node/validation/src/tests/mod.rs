@@ -8,6 +8,7 @@ mod gloas;
 mod inventory;
 mod lag;
 mod page;
+mod parity;
 mod partial;
 mod repetition;
 mod robust;

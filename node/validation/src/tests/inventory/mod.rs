@@ -2,7 +2,7 @@
 //! must follow.
 //!
 //! The other modules explore the rules one by one; this one makes sure that none is missing. The verdicts are written down here from
-//! the reference (ssv `message/validation`), not taken from the code; those of rules 22, 47, 48, 68 and 72 are ours (`verdict.rs`).
+//! the reference (ssv `message/validation`), not taken from the code; those of rules 22, 47, 48, 57, 68 and 72 are ours (`verdict.rs`).
 
 mod consensus;
 mod envelope;

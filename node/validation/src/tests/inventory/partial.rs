@@ -28,7 +28,7 @@ fn of_committee(world: &mut World, slot: Slot, role: RunnerRole, validators: u64
 }
 
 pub(super) const CASES: &[Case] = &[
-    rejected(
+    ignored(
         57,
         Refusal::PartialSignaturesTooBig,
         ALAN_ONLY,
@@ -175,8 +175,8 @@ pub(super) const CASES: &[Case] = &[
         72,
         Refusal::TooManyPartialSignatures,
         BOOLE_ONLY,
-        |w, s| of_committee(w, s, RunnerRole::AggregatorCommittee, 2).of_validators(0..26),
-        |w, s| of_committee(w, s, RunnerRole::AggregatorCommittee, 2).of_validators(0..27),
+        |w, s| of_committee(w, s, RunnerRole::AggregatorCommittee, 2).of_validators(0..10),
+        |w, s| of_committee(w, s, RunnerRole::AggregatorCommittee, 2).of_validators(0..11),
     ),
     rejected(
         73,
