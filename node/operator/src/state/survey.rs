@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use crypto::rsa::OperatorPublicKey;
+use crypto::rsa::{OperatorPublicKey, RsaError};
 use duty::ValidatorKeys;
 use registry::{SharedMap, ValidatorRow, ValidatorSet};
 use types::{CommitteeId, OperatorId, PublicKeyBytes};
@@ -19,8 +19,10 @@ use crate::state::selection::{Selected, Selection};
 /// Makes directories, one after the other.
 #[derive(Default)]
 pub struct Surveyor {
-    /// Parsed operator keys by the text they were parsed from; `None` for a text that is no key.
-    operator_keys: HashMap<OperatorId, (Vec<u8>, Option<OperatorPublicKey>)>,
+    /// Parsed operator keys by the text they were parsed from, or why the text is no key.
+    operator_keys: HashMap<OperatorId, (Vec<u8>, Result<OperatorPublicKey, RsaError>)>,
+    /// Those of them that were warned of.
+    warned: HashSet<OperatorId>,
     last: Arc<Directory>,
     /// What `last` was made of.
     rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
@@ -59,6 +61,7 @@ impl Surveyor {
                 None => {}
             }
         }
+        self.warn_of_keys(&ours);
         for (id, (members, validators)) in &self.sizes {
             let (validators, ours) = (*validators, ours.contains(id));
             let committee = match self.last.committee(*id).filter(|_| !has_other_keys) {
@@ -102,10 +105,9 @@ impl Surveyor {
         for (id, row) in set.operators() {
             let known = self.operator_keys.get(id).is_some_and(|(text, _)| *text == row.public_text);
             if !known {
-                let text = std::str::from_utf8(&row.public_text).ok();
-                let key = text.and_then(|text| OperatorPublicKey::from_base64(text).ok());
-                if key.is_none() {
-                    tracing::debug!(operator = %id, "the operator is registered with an invalid public key");
+                let key = OperatorPublicKey::from_registered(&row.public_text);
+                if let Err(error) = &key {
+                    tracing::debug!(operator = %id, %error, "the operator is registered with an invalid public key");
                 }
                 self.operator_keys.insert(*id, (row.public_text.clone(), key));
                 is_changed = true;
@@ -114,8 +116,25 @@ impl Surveyor {
         is_changed
     }
 
+    /// Warns once of each member of these committees whose messages cannot be verified. Strangers' keys are none of our business.
+    fn warn_of_keys(&mut self, ours: &HashSet<CommitteeId>) {
+        self.warned.retain(|id| self.operator_keys.contains_key(id));
+        for id in
+            ours.iter().filter_map(|committee| self.sizes.get(committee)).flat_map(|(members, _)| members)
+        {
+            if let Some((_, Err(error))) = self.operator_keys.get(id)
+                && self.warned.insert(*id)
+            {
+                tracing::warn!(
+                    operator = %id, %error,
+                    "a fellow operator's key is unusable, so its committees work without it: ask their owners to replace that operator"
+                );
+            }
+        }
+    }
+
     fn usable_operators(&self) -> impl Iterator<Item = OperatorId> {
-        self.operator_keys.iter().filter(|(_, (_, key))| key.is_some()).map(|(id, _)| *id)
+        self.operator_keys.iter().filter(|(_, (_, key))| key.is_ok()).map(|(id, _)| *id)
     }
 
     fn committee(
@@ -126,8 +145,10 @@ impl Surveyor {
         ours: bool,
     ) -> Committee {
         members.sort_unstable();
-        let keys =
-            members.iter().filter_map(|id| Some((*id, self.operator_keys.get(id)?.1.clone()?))).collect();
+        let keys = members
+            .iter()
+            .filter_map(|id| Some((*id, self.operator_keys.get(id)?.1.clone().ok()?)))
+            .collect();
         let keys = Arc::new(qbft::CommitteeKeys::new(keys));
         Committee { id, members, keys, validators, ours }
     }

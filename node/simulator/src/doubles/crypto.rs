@@ -24,8 +24,8 @@ pub mod rsa {
 
     impl OperatorPublicKey {
         /// The simulated registry has the operator's number in place of its key.
-        pub fn from_base64(text: &str) -> Result<Self, RsaError> {
-            text.parse().map(Self).map_err(|_| RsaError::Key)
+        pub fn from_registered(text: &[u8]) -> Result<Self, RsaError> {
+            String::from_utf8_lossy(text).parse().map(Self).map_err(|_| RsaError::Key)
         }
 
         pub fn verify_digest(&self, digest: &[u8; 32], signature: &[u8]) -> bool {

@@ -85,6 +85,8 @@ pub(super) struct Node {
     /// The section of its configuration that says whom it works for.
     pub role: String,
     pub beacon: Vec<String>,
+    /// Further lines of the section `p2p`.
+    pub p2p: String,
 }
 
 impl Node {
@@ -95,16 +97,17 @@ impl Node {
             process: None,
             place,
             beacon: vec![node::start()],
+            p2p: String::new(),
             role: format!("[observer]\nowners = [\"{OWNER}\"]"),
         }
     }
 
     pub fn start(&mut self, execution: &str, more: &str) {
         self.stop();
-        let (address, beacon, role) = (self.place.address, &self.beacon, &self.role);
+        let (address, beacon, role, p2p) = (self.place.address, &self.beacon, &self.role, &self.p2p);
         let config = format!(
             "[network]\nfile = \"network.toml\"\n[beacon]\nurls = {beacon:?}\n{role}\n[p2p]\nlisten = \"{address}\"\n\
-             tcp_port = 23001\nudp_port = 22001\n[api]\nlisten = \"{address}\"\nport = 26000\n[execution]\nurls = [\"{execution}\"]\n{more}"
+             tcp_port = 23001\nudp_port = 22001\n{p2p}[api]\nlisten = \"{address}\"\nport = 26000\n[execution]\nurls = [\"{execution}\"]\n{more}"
         );
         self.place.write("capstan.toml", &config, 0o644);
         let log = File::create(self.place.path("log")).unwrap();

@@ -13,6 +13,7 @@ mod moving;
 mod ready;
 mod requests;
 mod stake;
+mod unusual_keys;
 
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
