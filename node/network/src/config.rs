@@ -43,7 +43,7 @@ pub struct NetworkConfig {
     pub resolver: Resolver,
     /// Node records to start from, besides those of the rules.
     pub bootnodes: Vec<String>,
-    /// Where peers are kept for the next start; none keeps them in memory alone.
+    /// Where peers are kept for the next start, with their backoffs in a file beside it; none keeps them in memory alone.
     pub peers_file: Option<PathBuf>,
     /// Whether the key is used this once. Our record says so, and peers do not keep it.
     pub is_temporary: bool,
@@ -55,10 +55,15 @@ pub struct NetworkConfig {
     pub version: String,
     /// How long a peer is refused that we trimmed, whose score is bad, or that flooded us: [`BARRED`] but in tests.
     pub barred_for: Duration,
+    /// How long a connection may lack a gossip stream: [`STREAM_WAIT`] but in tests.
+    pub stream_wait: Duration,
 }
 
 /// How long a peer is refused that we sent away for its conduct or for want of room.
 pub const BARRED: Duration = Duration::from_secs(30 * 60);
+
+/// How long a connection may lack a gossip stream. The Go node opens one again within a second, or never.
+pub const STREAM_WAIT: Duration = Duration::from_secs(10);
 
 /// Peers that a node aims for under its second identity, besides those for each subnet.
 const SECOND_IDENTITY_PEERS: u32 = 20;
@@ -88,6 +93,7 @@ impl NetworkConfig {
             fork,
             version: self.version.clone(),
             barred_for: self.barred_for,
+            stream_wait: self.stream_wait,
         }
     }
 
@@ -115,6 +121,7 @@ impl NetworkConfig {
             fork: SsvFork::Alan,
             version: concat!("capstan/v", env!("CARGO_PKG_VERSION")).into(),
             barred_for: BARRED,
+            stream_wait: STREAM_WAIT,
         }
     }
 }

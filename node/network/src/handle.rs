@@ -13,7 +13,7 @@ use crate::drops::{DropCounts, DropReason, Drops};
 use crate::event::{Receipt, Urgency, Verdict};
 use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::rate::CommitteeLoad;
-use crate::peers::table::PeerRecord;
+use crate::peers::table::{PeerRecord, TopicPeers};
 use crate::reach::Reach;
 use crate::record;
 use crate::subnets::SubnetBits;
@@ -62,9 +62,6 @@ pub enum PublishError {
 /// Why a command was not carried out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
-    /// More topics than one announcement may carry.
-    #[error("too many topics: {0}, a node may announce at most 129")]
-    TooManyTopics(usize),
     /// The topic is not of this network.
     #[error("topic {0:?} does not belong to this network")]
     UnknownTopic(Topic),
@@ -91,9 +88,12 @@ pub(crate) enum Command {
     TurnAway(Receipt),
     Subscribe(BTreeSet<Topic>, oneshot::Sender<Result<(), CommandError>>),
     Load(BTreeMap<Topic, Vec<CommitteeLoad>>),
+    Prefer(SubnetBits),
     Fork(SsvFork, oneshot::Sender<Result<(), CommandError>>),
     Dial(PeerId, Multiaddr),
     Peers(oneshot::Sender<Vec<PeerRecord>>),
+    Topics(oneshot::Sender<BTreeMap<Topic, TopicPeers>>),
+    Seek(BTreeSet<Topic>),
     Traffic(oneshot::Sender<Traffic>),
     Known(oneshot::Sender<Vec<String>>),
     Meet(Vec<String>),
@@ -198,6 +198,14 @@ impl NetworkHandle {
         self.send(Command::Load(load)).await
     }
 
+    /// Names the subnets whose peers are sought first and trimmed last.
+    ///
+    /// # Errors
+    /// [`CommandError::Stopped`].
+    pub async fn prefer(&self, subnets: BTreeSet<types::SubnetId>) -> Result<(), CommandError> {
+        self.send(Command::Prefer(subnets.into_iter().collect())).await
+    }
+
     /// Announces the domain of a fork, in record and handshake, from now on. Topics are the caller's choice.
     ///
     /// # Errors
@@ -220,6 +228,23 @@ impl NetworkHandle {
     /// [`CommandError::Stopped`].
     pub async fn peers(&self) -> Result<Vec<PeerRecord>, CommandError> {
         self.ask(Command::Peers).await
+    }
+
+    /// The topics that we are on, with their peers.
+    ///
+    /// # Errors
+    /// [`CommandError::Stopped`].
+    pub async fn topics(&self) -> Result<BTreeMap<Topic, TopicPeers>, CommandError> {
+        self.ask(Command::Topics).await
+    }
+
+    /// Says that the peers on these topics do not bring what is due. Up to half of each mesh is replaced, and for two minutes up to four new peers
+    /// are sought, for whom others go if there is no room. Each call costs that much, so the caller spaces them.
+    ///
+    /// # Errors
+    /// [`CommandError::Stopped`].
+    pub async fn seek(&self, topics: impl IntoIterator<Item = Topic>) -> Result<(), CommandError> {
+        self.send(Command::Seek(topics.into_iter().collect())).await
     }
 
     /// What the network task did since its start.

@@ -1,5 +1,7 @@
 //! Counts of what the network task did since its start, for metrics.
 
+use crate::DisconnectReason;
+
 /// A count by who opened the connection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ByDirection {
@@ -45,6 +47,20 @@ pub struct Traffic {
     pub responses_sent: u64,
     /// Handshakes that peers answered.
     pub responses_received: u64,
+    /// By the reason's index.
+    pub(crate) partings: [u64; DisconnectReason::ALL.len()],
+}
+
+impl Traffic {
+    /// Peers that left for this reason, before or after their handshake.
+    #[must_use]
+    pub const fn parted(&self, reason: DisconnectReason) -> u64 {
+        self.partings[reason as usize]
+    }
+
+    pub(crate) const fn count_parting(&mut self, reason: DisconnectReason) {
+        count(&mut self.partings[reason as usize]);
+    }
 }
 
 pub(crate) const fn count(counter: &mut u64) {

@@ -5,10 +5,13 @@
 //! ones, unless both sides dialled at the same moment.
 
 use std::collections::HashMap;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use libp2p::PeerId;
 use libp2p::swarm::ConnectionId;
+
+use crate::peers::table::Direction;
 
 /// Two that dial each other have both connections within this time: longer than a dial may take.
 const BOTH_DIALLED: Duration = Duration::from_secs(15);
@@ -22,6 +25,22 @@ pub(super) struct Link {
     pub since: Instant,
     /// We say nothing on it: of two connections that both sides have dialled, each side speaks on the one that it had first.
     pub is_mute: bool,
+    pub streams: Streams,
+}
+
+/// The newest gossip stream of a connection in each direction. One is open while its task holds the other end, however that task ends.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Streams {
+    inbound: Option<Weak<()>>,
+    outbound: Option<Weak<()>>,
+}
+
+/// The gossip streams of a peer.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct OpenStreams {
+    pub inbound: bool,
+    pub outbound: bool,
+    pub has_had_inbound: bool,
 }
 
 #[derive(Debug, Default)]
@@ -76,6 +95,30 @@ impl LinkTable {
         self.0.get(peer).map_or(&[], |links| &links.all)
     }
 
+    /// A stream is open for as long as the result is held.
+    pub(super) fn stream_opened(&mut self, peer: &PeerId, id: ConnectionId, direction: Direction) -> Arc<()> {
+        let held = Arc::new(());
+        let link = self.0.get_mut(peer).and_then(|links| links.all.iter_mut().find(|link| link.id == id));
+        if let Some(Link { streams, .. }) = link {
+            let place = match direction {
+                Direction::Inbound => &mut streams.inbound,
+                Direction::Outbound => &mut streams.outbound,
+            };
+            *place = Some(Arc::downgrade(&held));
+        }
+        held
+    }
+
+    pub(super) fn open_streams(&self, peer: &PeerId) -> OpenStreams {
+        let all = || self.of(peer).iter().map(|link| &link.streams);
+        let is_open = |stream: &Weak<()>| stream.strong_count() > 0;
+        OpenStreams {
+            inbound: all().flat_map(|streams| &streams.inbound).any(is_open),
+            outbound: all().flat_map(|streams| &streams.outbound).any(is_open),
+            has_had_inbound: all().any(|streams| streams.inbound.is_some()),
+        }
+    }
+
     /// We are disconnecting the peer.
     pub(super) fn leave(&mut self, peer: &PeerId) {
         if let Some(links) = self.0.get_mut(peer) {
@@ -92,7 +135,13 @@ mod tests {
     const OUTBOUND: bool = true;
 
     fn link(number: usize, is_outbound: bool, since: Instant) -> Link {
-        Link { id: ConnectionId::new_unchecked(number), is_outbound, since, is_mute: false }
+        Link {
+            id: ConnectionId::new_unchecked(number),
+            is_outbound,
+            since,
+            is_mute: false,
+            streams: Streams::default(),
+        }
     }
 
     fn replaced(book: &mut LinkTable, peer: PeerId, is_outbound: bool, now: Instant) -> usize {

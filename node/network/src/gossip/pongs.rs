@@ -48,6 +48,11 @@ impl Pongs {
         timely.is_some_and(|pong| now.saturating_duration_since(pong) <= VALID_FOR)
     }
 
+    /// Whether a peer that answers pings has not answered the last one yet.
+    pub(crate) fn owes(&self, peer: &PeerId) -> bool {
+        self.0.get(peer).is_some_and(|known| known.owed.is_some())
+    }
+
     /// Peers that answered pings and do so no more.
     pub(crate) fn dead(&self, now: Instant) -> Vec<PeerId> {
         let is_dead = |known: &Answers| {

@@ -86,6 +86,11 @@ impl Conduct {
         *first = (*first + 1.0 / cap).min(1.0);
     }
 
+    /// What is left of its first deliveries on a topic, as a part of the cap.
+    pub(super) fn first_deliveries(&self, topic: Topic) -> f64 {
+        self.topics.get(&topic).map_or(0.0, |on| on.first)
+    }
+
     pub(super) fn delivered_invalid(&mut self, topic: Topic) {
         self.topics.entry(topic).or_default().invalid += 1.0;
     }

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use common::Backoff;
 use libp2p::{Multiaddr, PeerId};
 use lru::LruCache;
+use rand::seq::SliceRandom;
 
 use super::relevance::{DEAD_SUBNET, SubnetCounts, relevance};
 use crate::subnets::SubnetBits;
@@ -82,6 +83,10 @@ impl Candidates {
             Some(bootnode) => Some(bootnode),
             None => self.pool.get_mut(peer),
         }
+    }
+
+    pub(crate) fn contains(&self, peer: &PeerId) -> bool {
+        self.bootnodes.contains_key(peer) || self.pool.contains(peer)
     }
 
     /// Remembers a node, and says whether it was not known. A new address forgets earlier failures.
@@ -160,13 +165,7 @@ impl Candidates {
         counts: &SubnetCounts,
         busy: impl Fn(&PeerId) -> bool,
     ) -> Vec<(PeerId, Vec<Multiaddr>)> {
-        let mut due: Vec<(PeerId, SubnetBits)> = self
-            .bootnodes
-            .iter()
-            .chain(&self.pool)
-            .filter(|(peer, candidate)| candidate.not_before <= now && !busy(peer))
-            .map(|(peer, candidate)| (*peer, candidate.subnets))
-            .collect();
+        let mut due = self.due(now, busy);
         let mut counts = counts.clone();
         let mut chosen = Vec::new();
         while chosen.len() < room.vacant.saturating_add(room.overflow) {
@@ -178,17 +177,44 @@ impl Candidates {
             }
             due.swap_remove(index);
             counts.add(theirs);
-            let known = match self.bootnodes.get_mut(&peer) {
-                Some(bootnode) => Some(bootnode),
-                // To be chosen is not to be seen.
-                None => self.pool.peek_mut(&peer),
-            };
-            if let Some(candidate) = known {
-                candidate.not_before = now + FIRST_WAIT;
-                chosen.push((peer, candidate.addresses.clone()));
-            }
+            chosen.extend(self.take(peer, now));
         }
         chosen
+    }
+
+    /// As [`Self::choose`], but so many of those on any of these subnets, by lot: whoever states most subnets gains nothing by it.
+    pub(crate) fn draw(
+        &mut self,
+        now: Instant,
+        subnets: SubnetBits,
+        most: usize,
+        busy: impl Fn(&PeerId) -> bool,
+    ) -> Vec<(PeerId, Vec<Multiaddr>)> {
+        let mut due = self.due(now, busy);
+        due.retain(|(_, theirs)| !subnets.shared_with(*theirs).is_empty());
+        due.shuffle(&mut rand::rng());
+        due.into_iter().take(most).filter_map(|(peer, _)| self.take(peer, now)).collect()
+    }
+
+    /// Who may be dialled now.
+    fn due(&self, now: Instant, busy: impl Fn(&PeerId) -> bool) -> Vec<(PeerId, SubnetBits)> {
+        self.bootnodes
+            .iter()
+            .chain(&self.pool)
+            .filter(|(peer, candidate)| candidate.not_before <= now && !busy(peer))
+            .map(|(peer, candidate)| (*peer, candidate.subnets))
+            .collect()
+    }
+
+    /// Gives a node out to be dialled.
+    fn take(&mut self, peer: PeerId, now: Instant) -> Option<(PeerId, Vec<Multiaddr>)> {
+        let candidate = match self.bootnodes.get_mut(&peer) {
+            Some(bootnode) => bootnode,
+            // To be chosen is not to be seen.
+            None => self.pool.peek_mut(&peer)?,
+        };
+        candidate.not_before = now + FIRST_WAIT;
+        Some((peer, candidate.addresses.clone()))
     }
 
     /// Forgets what was not seen for long; bootnodes stay.

@@ -23,6 +23,10 @@ pub enum DisconnectReason {
     PingTimeout,
     /// It does not speak gossipsub.
     NoGossip,
+    /// A gossip stream was missing in one direction for too long.
+    NoStream,
+    /// It brought nothing on a subnet on which messages were due, and another peer has taken its place.
+    Silent,
     /// We are stopping.
     Shutdown,
 }
@@ -30,16 +34,21 @@ pub enum DisconnectReason {
 impl DisconnectReason {
     /// Whether the peer may not come back for a while.
     pub(crate) const fn bars(self) -> bool {
-        matches!(self, Self::BadScore | Self::Trimmed | Self::Flooding)
+        matches!(self, Self::BadScore | Self::Trimmed | Self::Flooding | Self::Silent)
     }
 
     /// Whether it no longer holds when the peer opens another connection.
     pub(crate) const fn is_cleared_by_reconnect(self) -> bool {
-        matches!(self, Self::PingTimeout | Self::NoGossip)
+        matches!(self, Self::PingTimeout) || self.is_want_of_gossip()
+    }
+
+    /// Whether the connection carried no gossip, which a new one may.
+    pub(crate) const fn is_want_of_gossip(self) -> bool {
+        matches!(self, Self::NoGossip | Self::NoStream)
     }
 
     /// Every reason.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 13] = [
         Self::Remote,
         Self::OtherNetwork,
         Self::HandshakeFailed,
@@ -50,6 +59,8 @@ impl DisconnectReason {
         Self::Flooding,
         Self::PingTimeout,
         Self::NoGossip,
+        Self::NoStream,
+        Self::Silent,
         Self::Shutdown,
     ];
 
@@ -67,6 +78,8 @@ impl DisconnectReason {
             Self::Flooding => "flooding",
             Self::PingTimeout => "ping_timeout",
             Self::NoGossip => "no_gossip",
+            Self::NoStream => "no_stream",
+            Self::Silent => "silent",
             Self::Shutdown => "shutdown",
         }
     }

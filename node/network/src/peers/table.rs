@@ -84,6 +84,15 @@ pub struct PeerRecord {
     pub score: f64,
 }
 
+/// The peers on a topic of ours.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TopicPeers {
+    /// Connected peers on its subnet, also by their word alone: those whom the dialler counts on.
+    pub serving: usize,
+    /// Those in our mesh.
+    pub meshed: usize,
+}
+
 /// What gossip knows of a peer.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct GossipView {
@@ -114,6 +123,10 @@ pub(crate) struct Peer {
     pub handshake_by: Instant,
     pub info: Option<NodeInfo>,
     pub agent: Option<String>,
+    /// The TCP port that it says it listens on.
+    pub listen_port: Option<u16>,
+    /// Heartbeats for which a gossip stream has been missing.
+    pub streamless: u32,
     /// Topics it is on; at most those of the network's forks.
     pub topics: BTreeSet<Topic>,
     /// Messages it was the first to forward to us, and that were rejected.
@@ -131,6 +144,11 @@ pub(crate) struct Peer {
 }
 
 impl Peer {
+    /// It has finished the handshake, and is not on its way out.
+    pub(crate) const fn is_settled(&self) -> bool {
+        self.info.is_some() && self.leaving.is_none() && self.disconnect_at.is_none()
+    }
+
     pub(crate) fn announced(&self) -> SubnetBits {
         self.info.as_ref().map_or(SubnetBits::default(), NodeInfo::subnets)
     }
@@ -175,11 +193,13 @@ pub(crate) fn short(text: &str) -> String {
 pub(crate) struct PeerTable {
     connected: HashMap<PeerId, Peer>,
     past: LruCache<PeerId, PeerRecord>,
+    /// The subnets whose peers are worth more.
+    pub preferred: SubnetBits,
 }
 
 impl PeerTable {
     pub(crate) fn new() -> Self {
-        Self { connected: HashMap::new(), past: LruCache::new(REMEMBERED) }
+        Self { connected: HashMap::new(), past: LruCache::new(REMEMBERED), preferred: SubnetBits::default() }
     }
 
     /// Notes a connection, whose handshake has to be done within `timeout`. False if the peer was connected already.
@@ -196,6 +216,7 @@ impl PeerTable {
             known.connections.push(id);
             known.address = address;
             known.direction = direction;
+            known.streamless = 0;
             return false;
         }
         let fresh = Peer {
@@ -207,6 +228,8 @@ impl PeerTable {
             handshake_by: now + timeout,
             info: None,
             agent: None,
+            listen_port: None,
+            streamless: 0,
             topics: BTreeSet::new(),
             rejected: 0,
             last_rejection: None,
@@ -279,14 +302,17 @@ impl PeerTable {
         self.connected.iter()
     }
 
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&PeerId, &mut Peer)> {
+        self.connected.iter_mut()
+    }
+
     /// Those that finished the handshake and are not on their way out.
     pub(crate) fn settled(&self) -> impl Iterator<Item = (&PeerId, &Peer)> {
-        self.iter()
-            .filter(|(_, peer)| peer.info.is_some() && peer.leaving.is_none() && peer.disconnect_at.is_none())
+        self.iter().filter(|(_, peer)| peer.is_settled())
     }
 
     pub(crate) fn subnet_counts(&self) -> SubnetCounts {
-        SubnetCounts::of(self.settled().map(|(_, peer)| peer.serves()))
+        SubnetCounts::of(self.settled().map(|(_, peer)| peer.serves())).preferring(self.preferred)
     }
 
     /// All records, the connected first.

@@ -1,6 +1,6 @@
 //! What the rest of the node asks for.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU8;
 use std::time::Instant;
 
@@ -14,10 +14,10 @@ use types::SsvFork;
 use super::Service;
 use crate::drops::DropReason;
 use crate::event::{Receipt, Urgency, Verdict};
-use crate::gossip::params::{MAX_PUBLISH_BYTES, MAX_TOPICS};
+use crate::gossip::params::MAX_PUBLISH_BYTES;
 use crate::gossip::score;
 use crate::handle::{Command, CommandError, Publication, PublishError};
-use crate::peers::table::DisconnectReason;
+use crate::peers::table::{DisconnectReason, TopicPeers};
 use crate::reach::upnp::Forwarding;
 use crate::topic::Topic;
 
@@ -74,6 +74,7 @@ impl Service {
                 self.load = load;
                 self.rescore();
             }
+            Command::Prefer(subnets) => self.peers.preferred = subnets,
             Command::Fork(fork, reply) => {
                 let _ = reply.send(self.set_fork(fork));
             }
@@ -81,6 +82,10 @@ impl Service {
             Command::Peers(reply) => {
                 let _ = reply.send(self.peers.records(self.gossip_view()));
             }
+            Command::Topics(reply) => {
+                let _ = reply.send(self.topic_peers());
+            }
+            Command::Seek(topics) => self.seek(topics),
             Command::Traffic(reply) => {
                 let _ = reply.send(self.router.lock().counted(self.traffic));
             }
@@ -95,6 +100,15 @@ impl Service {
             Command::Withdraw => self.withdraw(),
             Command::Shutdown(done) => self.stopping = Some(done),
         }
+    }
+
+    fn topic_peers(&self) -> BTreeMap<Topic, TopicPeers> {
+        let (router, counts) = (self.router.lock(), self.peers.subnet_counts());
+        let of = |topic: &Topic| TopicPeers {
+            serving: counts.get(topic.subnet) as usize,
+            meshed: router.mesh(*topic).len(),
+        };
+        self.topics.iter().map(|topic| (*topic, of(topic))).collect()
     }
 
     fn verdict(&mut self, receipt: &Receipt, verdict: Verdict) {
@@ -122,9 +136,6 @@ impl Service {
     }
 
     fn subscribe(&mut self, wanted: BTreeSet<Topic>) -> Result<(), CommandError> {
-        if wanted.len() > MAX_TOPICS {
-            return Err(CommandError::TooManyTopics(wanted.len()));
-        }
         if let Some(foreign) = wanted.iter().find(|topic| self.rules.topics.wire(**topic).is_none()) {
             return Err(CommandError::UnknownTopic(*foreign));
         }
@@ -140,7 +151,7 @@ impl Service {
     }
 
     fn withdraw(&mut self) {
-        // No topics are never too many, nor unknown.
+        // Only an unknown topic fails.
         let _ = self.subscribe(BTreeSet::new());
         (self.topics_known, self.is_withdrawn) = (false, true);
         self.discovery.rest();

@@ -9,6 +9,8 @@ mod handshake;
 mod known;
 mod peers;
 mod reach;
+mod search;
+mod streams;
 mod trusted;
 mod upkeep;
 
@@ -30,6 +32,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 use tokio::time::MissedTickBehavior;
 use types::DomainType;
 
+use self::search::Search;
 use crate::address::Family;
 use crate::behaviour::{Behaviour, BehaviourEvent};
 use crate::discovery::{Discovered, Discovery};
@@ -43,6 +46,7 @@ use crate::handle::{Command, EVENT_QUEUE, Publication};
 use crate::peers::candidates::{Candidates, Sighting};
 use crate::peers::file::PeersFile;
 use crate::peers::kept::KeptPeers;
+use crate::peers::relapses::Relapses;
 use crate::peers::table::PeerTable;
 use crate::peers::trusted::Trusted;
 use crate::reach::Reach;
@@ -107,6 +111,10 @@ pub(crate) struct Service {
     max_peers: u32,
     /// How long peers are refused that we sent away.
     barred_for: Duration,
+    /// How long a connection may lack a gossip stream.
+    stream_wait: Duration,
+    relapses: Relapses,
+    search: Option<Search>,
     /// Own messages that nobody was there to take.
     unsent: Unsent,
     traffic: Traffic,
@@ -137,6 +145,7 @@ pub(crate) struct Parts {
     pub is_temporary: bool,
     pub max_peers: u32,
     pub barred_for: Duration,
+    pub stream_wait: Duration,
 }
 
 /// What comes in from outside.
@@ -176,6 +185,7 @@ impl Service {
             is_temporary,
             max_peers,
             barred_for,
+            stream_wait,
         } = parts;
         Self {
             swarm,
@@ -202,6 +212,9 @@ impl Service {
             load: BTreeMap::new(),
             max_peers,
             barred_for,
+            stream_wait,
+            relapses: Relapses::new(),
+            search: None,
             unsent: Unsent::default(),
             traffic: Traffic::default(),
             upkeeps: 0,

@@ -7,6 +7,7 @@ use libp2p::{PeerId, connection_limits, identify};
 use tracing::{debug, warn};
 
 use super::Service;
+use super::streams::{as_candidate, listen_port};
 use super::trusted::{why_gone, why_unreached};
 use crate::behaviour::BehaviourEvent;
 use crate::drops::DropReason;
@@ -18,7 +19,7 @@ use crate::peers::table::{Connection, Direction, DisconnectReason};
 const HANDSHAKE_WAIT: Duration = Duration::from_secs(20);
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
 /// A trusted peer answers for its conduct like any other, but a committee may depend on it.
-const TRUSTED_BARRED: Duration = Duration::from_secs(60);
+pub(super) const TRUSTED_BARRED: Duration = Duration::from_secs(60);
 
 impl Service {
     pub(super) fn connection_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
@@ -87,16 +88,20 @@ impl Service {
 
     fn gone(&mut self, peer: PeerId) {
         let score = self.router.lock().score(&peer).unwrap_or(0.0);
-        let Some(direction) = self.peers.get(&peer).map(|known| known.direction) else { return };
+        let Some(known) = self.peers.get(&peer) else { return };
+        let (direction, known_as) = (known.direction, as_candidate(peer, known));
         let Some((reason, settled)) = self.peers.disconnected(&peer, score) else { return };
         let left = if settled { &mut self.traffic.disconnected } else { &mut self.traffic.refused };
         left.count(direction);
+        self.traffic.count_parting(reason);
         self.trusted.lost(&peer, why_gone(reason), Instant::now());
         if reason.bars() {
             let longest = if self.trusted.contains(&peer) { TRUSTED_BARRED } else { Duration::MAX };
             let until = Instant::now() + self.barred_for.min(longest);
             self.swarm.behaviour_mut().gate.bar(peer, until);
             self.candidates.rest(&peer, until);
+        } else if reason.is_want_of_gossip() {
+            self.dial_again(peer, known_as);
         } else {
             self.failed(&peer);
         }
@@ -139,6 +144,7 @@ impl Service {
             identify::Event::Received { peer_id, info, .. } => {
                 if let Some(known) = self.peers.get_mut(&peer_id) {
                     known.agent = Some(info.agent_version);
+                    known.listen_port = listen_port(&info.listen_addrs, &known.address);
                 }
             }
             identify::Event::Error { peer_id, error, .. } => {

@@ -10,6 +10,7 @@ use libp2p::swarm::SwarmEvent;
 use tracing::{debug, info};
 
 use super::Service;
+use super::search::Search;
 use crate::behaviour::PER_PEER;
 use crate::discovery::Need;
 use crate::gossip::params::HEARTBEAT_MILLIS;
@@ -26,7 +27,7 @@ const TRIM_EVERY: u64 = MINUTE / 2;
 /// Ticks between two occasions on which useful inbound peers are trimmed for newcomers.
 const ROTATE_EVERY: u64 = 5 * TRIM_EVERY;
 /// Ticks after which peers may begin handshakes again.
-const MINUTE: u64 = 60_000_u64.div_ceil(HEARTBEAT_MILLIS);
+pub(super) const MINUTE: u64 = 60_000_u64.div_ceil(HEARTBEAT_MILLIS);
 /// Peers that each subnet of ours adds to the target, and what it adds up to at most.
 const PER_SUBNET: u32 = 3;
 const MAX_PEERS: u32 = 150;
@@ -101,14 +102,21 @@ impl Service {
         deaf.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::NoGossip));
         dead.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::PingTimeout));
         flooding.into_iter().for_each(|peer| self.disconnect(peer, DisconnectReason::Flooding));
+        self.close_streamless();
         self.tend_addresses(now);
         self.dial_trusted();
+        self.search_on(now);
         self.dial_due();
         self.tell_reach();
         self.keep_peers();
         self.save_peers(now);
         let settled = self.peers.settled().count();
-        self.discovery.set_peers(need(self.subnets(), &self.peers.subnet_counts(), settled), settled);
+        let need = if self.search.as_ref().is_some_and(Search::wants_nodes) {
+            Need::Urgent
+        } else {
+            need(self.subnets(), &self.peers.subnet_counts(), settled)
+        };
+        self.discovery.set_peers(need, settled);
         if self.upkeeps.is_multiple_of(MINUTE) {
             self.peers.renew_handshakes();
         }

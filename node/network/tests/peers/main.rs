@@ -21,6 +21,8 @@ mod nodes;
 mod pings;
 mod records;
 mod returns;
+mod search;
+mod streams;
 mod support;
 mod trusted;
 mod upnp;

@@ -47,6 +47,12 @@ pub fn asking<C: Codec<Protocol = StreamProtocol> + Clone + Send + 'static>(
     request_response::Behaviour::with_codec(codec, protocols, config)
 }
 
+/// The handshake of a peer with this key.
+pub fn sealed(key: &Keypair) -> Vec<u8> {
+    let envelope = SignedEnvelope::new(key, "ssv".into(), b"ssv/nodeinfo".to_vec(), INFO.into()).unwrap();
+    envelope.into_protobuf_encoding()
+}
+
 /// Dials, and waits until the node has taken the connection.
 pub async fn connect<B: NetworkBehaviour>(swarm: &mut Swarm<B>, address: Multiaddr) -> PeerId {
     swarm.dial(address).unwrap();
@@ -83,9 +89,7 @@ impl Other {
         let handshake = asking(Raw, &[(HANDSHAKE, ProtocolSupport::Full)]);
         let mut swarm = swarm(key, Behaviour { gossip, handshake, ping: ping::Behaviour::default() });
         swarm.behaviour_mut().gossip.subscribe(&IdentTopic::new(TOPIC)).unwrap();
-        let info = INFO.as_bytes().to_vec();
-        let envelope = SignedEnvelope::new(key, "ssv".into(), b"ssv/nodeinfo".to_vec(), info).unwrap();
-        Self { swarm, sealed: envelope.into_protobuf_encoding() }
+        Self { swarm, sealed: sealed(key) }
     }
 
     /// What happens next; handshakes are answered on the way.
