@@ -101,7 +101,7 @@ impl SlotClock {
     }
 
     /// Waits for the middle of the next slot. A clock that is set back meanwhile does not prolong the wait.
-    pub(crate) async fn sleep_into_next_slot(&self) {
+    pub async fn sleep_into_next_slot(&self) {
         let now = unix_millis();
         let next = self.rules.slot_at(now).unwrap_or(Slot(0)).next();
         let length = self.rules.network.slot_millis();

@@ -1,0 +1,75 @@
+//! Who of which committee was last heard in time. Only accepted messages count, and none that could be a replay.
+//!
+//! **Bound**: the operators of each registered committee; those that have left the registry are forgotten at the next look.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use types::{CommitteeId, OperatorId, RunnerRole, Slot};
+
+/// Slots after its own in which a message is still news. Validation accepts most for an epoch, and exits for ever.
+const IN_TIME: u64 = 2;
+
+/// For each committee, the newest slot that each of its operators spoke about.
+pub(crate) type Spoken = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
+
+/// The same, shared.
+#[derive(Clone, Default)]
+pub(crate) struct Voices(Arc<Mutex<Spoken>>);
+
+impl Voices {
+    /// These operators have signed a message that was accepted in slot `now`.
+    pub(crate) fn hear(
+        &self,
+        committee: CommitteeId,
+        signers: &[OperatorId],
+        (role, slot): (RunnerRole, Slot),
+        now: Slot,
+    ) {
+        // Preferences are signed long before their slot, and can be kept until it comes.
+        if role == RunnerRole::ProposerPreferences || slot > now.next() || slot.saturating_add(IN_TIME) < now
+        {
+            return;
+        }
+        let mut all = self.lock();
+        let heard = all.entry(committee).or_default();
+        for signer in signers {
+            match heard.iter_mut().find(|(operator, _)| operator == signer) {
+                // What lies ahead of the clock is from before that was set back.
+                Some((_, newest)) => *newest = if *newest > now.next() { slot } else { slot.max(*newest) },
+                None => heard.push((*signer, slot)),
+            }
+        }
+    }
+
+    /// What was heard of the committees that still exist.
+    pub(crate) fn of(&self, exists: impl Fn(CommitteeId) -> bool) -> Spoken {
+        let mut all = self.lock();
+        all.retain(|committee, _| exists(*committee));
+        all.clone()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Spoken> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_that_may_be_a_replay_is_no_sign_of_life() {
+        let (voices, committee, signer) = (Voices::default(), CommitteeId([1; 32]), OperatorId(2));
+        let after = |role, slot, now| {
+            voices.hear(committee, &[signer], (role, Slot(slot)), Slot(now));
+            voices.of(|_| true).get(&committee).map(|heard| heard[0].1.get())
+        };
+        assert_eq!(after(RunnerRole::Committee, 97, 100), None);
+        assert_eq!(after(RunnerRole::VoluntaryExit, 3, 100), None);
+        assert_eq!(after(RunnerRole::ProposerPreferences, 100, 100), None);
+        assert_eq!([100, 98].map(|slot| after(RunnerRole::Committee, slot, 100)), [Some(100); 2]);
+        assert_eq!(after(RunnerRole::Committee, 50, 50), Some(50), "the clock was set back");
+        assert!(voices.of(|_| false).is_empty() && voices.of(|_| true).is_empty());
+    }
+}

@@ -1,0 +1,227 @@
+//! What was due on each subnet of our committees, and what was heard there. Facts only: whoever knows the peers draws the conclusion.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use types::{CommitteeId, OperatorId, Slot, SsvFork, SubnetId};
+
+use super::Overview;
+use crate::intake::voices::Spoken;
+use crate::state::directory::{Committee, Directory};
+
+/// Operators of its own that another committee needs for its silence to be a second fact: a quorum of the smallest.
+const INDEPENDENT: usize = 3;
+
+/// One subnet. *Fellows* are the other operators of those of our committees there that have votes to cast.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Hearing {
+    /// The fellows.
+    pub fellows: BTreeSet<OperatorId>,
+    /// A living operator of the committee that was heard last has spoken about this slot or a later one.
+    pub due: Option<Slot>,
+    /// The newest slot that a fellow was heard about.
+    pub heard: Option<Slot>,
+    /// What else is known, if `heard` is before `due`.
+    pub unheard: Option<Unheard>,
+}
+
+/// Of a subnet on which no fellow is heard.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Unheard {
+    /// The newest slot that another committee with an active validator was heard about there. Anybody can have one without.
+    pub others_heard: Option<Slot>,
+    /// Those of them that are not ours, and have three operators that are no fellows. Each votes in every epoch, unless it is dead.
+    pub witnesses: usize,
+    /// The newest slot that an operator who was once heard in that committee was heard about on any subnet.
+    pub heard_elsewhere: Option<Slot>,
+}
+
+impl Overview {
+    /// The subnets of our committees in a fork. None while our clock is so wrong that timely messages are refused.
+    ///
+    /// To be called once in a slot: while fellows are unheard, it passes over all validators of the network.
+    #[must_use]
+    pub fn hearing(&self, fork: SsvFork) -> BTreeMap<SubnetId, Hearing> {
+        let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
+        let spoken = self.verdicts.voices().of(|id| directory.committee(id).is_some());
+        let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
+        if offset > self.clock.rules().network.slot_millis() / 3
+            || self.committee_ahead(&directory, now).is_some()
+        {
+            return BTreeMap::new();
+        }
+        let active_among = |mut open: HashSet<CommitteeId>| {
+            let (statuses, mut active) = (self.statuses.all(), HashSet::new());
+            for (key, one) in directory.validators.after(None) {
+                if open.is_empty() {
+                    break;
+                }
+                let attests = || statuses.get(key).is_some_and(|known| known.attests_in(epoch));
+                if !one.liquidated && open.contains(&one.committee) && attests() {
+                    active.extend(open.take(&one.committee));
+                }
+            }
+            active
+        };
+        hearing(&directory, fork, &self.guards.quorums.due(now), &spoken, active_among)
+    }
+}
+
+fn hearing(
+    directory: &Directory,
+    fork: SsvFork,
+    due: &HashMap<CommitteeId, Option<Slot>>,
+    spoken: &Spoken,
+    active_among: impl FnOnce(HashSet<CommitteeId>) -> HashSet<CommitteeId>,
+) -> BTreeMap<SubnetId, Hearing> {
+    let is_other = |operator: &OperatorId| Some(*operator) != directory.operator;
+    let voices =
+        |id: CommitteeId| spoken.get(&id).into_iter().flatten().filter(|(operator, _)| is_other(operator));
+    let newest = |id| voices(id).map(|(_, slot)| *slot).max();
+    let subnet_of = |committee: &Committee| SubnetId::of(fork, &committee.members);
+
+    let (mut all, mut last_heard) = (BTreeMap::<_, Hearing>::new(), HashMap::new());
+    for committee in directory.own_committees() {
+        let subnet = subnet_of(committee);
+        let one = all.entry(subnet).or_default();
+        let Some(since) = due.get(&committee.id) else { continue };
+        one.fellows.extend(committee.members.iter().copied().filter(is_other));
+        // By the votes of a dead committee, a living one beside it would seem silent between two of its own.
+        if (newest(committee.id), *since) > (one.heard, one.due) {
+            (one.heard, one.due) = (newest(committee.id), *since);
+            last_heard.insert(subnet, committee.id);
+        }
+    }
+    if all.values().all(|one| one.heard >= one.due) {
+        return all;
+    }
+
+    let others = directory.committees.values().filter(|committee| !due.contains_key(&committee.id));
+    let others: Vec<_> = others
+        .map(|committee| (subnet_of(committee), committee))
+        .filter(|(subnet, _)| all.get(subnet).is_some_and(|one| one.heard < one.due))
+        .collect();
+    let active = active_among(others.iter().map(|(_, committee)| committee.id).collect());
+    let mut anywhere = HashMap::<OperatorId, Slot>::new();
+    for (operator, slot) in spoken.values().flatten() {
+        let last = anywhere.entry(*operator).or_default();
+        *last = (*slot).max(*last);
+    }
+    for (subnet, one) in all.iter_mut().filter(|(_, one)| one.heard < one.due) {
+        let there = || others.iter().filter(|(of, other)| of == subnet && active.contains(&other.id));
+        let is_witness = |other: &Committee| {
+            let own = other.members.iter().filter(|member| !one.fellows.contains(member));
+            !other.ours && own.count() >= INDEPENDENT
+        };
+        let once_heard = last_heard.get(subnet).into_iter().flat_map(|id| voices(*id));
+        one.unheard = Some(Unheard {
+            others_heard: there().filter_map(|(_, other)| newest(other.id)).max(),
+            witnesses: there().filter(|(_, other)| is_witness(other)).count(),
+            heard_elsewhere: once_heard.filter_map(|(operator, _)| anywhere.get(operator)).max().copied(),
+        });
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+
+    const FORK: SsvFork = SsvFork::Alan;
+    const OURS: [u64; 4] = [1, 2, 3, 4];
+
+    /// Operator 1, whose committee has had votes from slot 50 on.
+    struct World {
+        directory: Directory,
+        spoken: Spoken,
+        active: HashSet<CommitteeId>,
+        due: HashMap<CommitteeId, Option<Slot>>,
+        ours: CommitteeId,
+    }
+
+    fn subnet(members: [u64; 4]) -> SubnetId {
+        SubnetId::of(FORK, &members.map(OperatorId))
+    }
+
+    impl World {
+        fn new() -> Self {
+            let directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
+            let ours = CommitteeId::of(&OURS.map(OperatorId));
+            let due = HashMap::from([(ours, Some(Slot(50)))]);
+            let mut world = Self { directory, spoken: Spoken::new(), active: HashSet::new(), due, ours };
+            world.add(OURS);
+            world
+        }
+
+        fn add(&mut self, members: [u64; 4]) -> CommitteeId {
+            let (ours, members) = (members.contains(&1), members.map(OperatorId).to_vec());
+            let (id, keys) = (CommitteeId::of(&members), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
+            self.directory
+                .committees
+                .insert(id, Arc::new(Committee { id, members, keys, validators: 1, ours }));
+            id
+        }
+
+        /// A committee of these three and a fourth, on our subnet or on another.
+        fn add_with(&mut self, [a, b, c]: [u64; 3], is_here: bool) -> CommitteeId {
+            let mut all = (100..).map(|fourth| [a, b, c, fourth]);
+            self.add(all.find(|members| (subnet(*members) == subnet(OURS)) == is_here).unwrap())
+        }
+
+        fn says(&mut self, committee: CommitteeId, operator: u64, slot: u64) {
+            self.spoken.entry(committee).or_default().push((OperatorId(operator), Slot(slot)));
+        }
+
+        fn unheard(&self) -> Option<Unheard> {
+            hearing(&self.directory, FORK, &self.due, &self.spoken, |open| &open & &self.active)
+                [&subnet(OURS)]
+                .unheard
+        }
+    }
+
+    #[test]
+    fn our_own_messages_are_no_hearing_and_one_fellow_is() {
+        let mut world = World::new();
+        world.says(world.ours, 1, 60);
+        world.says(world.ours, 2, 49);
+        assert!(world.unheard().is_some());
+        world.says(world.ours, 3, 50);
+        assert_eq!(world.unheard(), None);
+    }
+
+    #[test]
+    fn another_committee_counts_with_an_active_validator_and_is_a_witness_with_operators_of_its_own() {
+        let mut world = World::new();
+        let [apart, akin, ours] = [[5, 6, 7], [2, 3, 5], [1, 6, 7]].map(|three| world.add_with(three, true));
+        let far = world.add_with([5, 6, 7], false);
+        world.says(apart, 5, 55);
+        world.says(far, 5, 60);
+        assert_eq!(world.unheard(), Some(Unheard::default()));
+        world.active.extend([apart, akin, ours, far]);
+        let expected = Unheard { others_heard: Some(Slot(55)), witnesses: 1, heard_elsewhere: None };
+        assert_eq!(world.unheard(), Some(expected));
+    }
+
+    #[test]
+    fn a_dead_committee_does_not_make_a_living_one_beside_it_seem_silent() {
+        let mut world = World::new();
+        let dead = world.add_with([1, 6, 7], true);
+        world.due.insert(dead, Some(Slot(90)));
+        world.says(dead, 6, 20);
+        assert!(world.unheard().is_some());
+        world.says(world.ours, 2, 70);
+        assert_eq!(world.unheard(), None);
+    }
+
+    /// Anybody can register living operators with shares that they cannot use.
+    #[test]
+    fn a_fellow_on_another_subnet_counts_only_if_it_was_once_heard_on_this_one() {
+        let mut world = World::new();
+        let far = world.add_with([2, 6, 7], false);
+        world.says(far, 2, 60);
+        assert_eq!(world.unheard().unwrap().heard_elsewhere, None);
+        world.says(world.ours, 2, 10);
+        assert_eq!(world.unheard().unwrap().heard_elsewhere, Some(Slot(60)));
+    }
+}
