@@ -1,6 +1,7 @@
 //! `GET /v1/status`: readiness, and a summary of each part of the node.
 
 mod parts;
+mod subnets;
 
 use std::collections::BTreeMap;
 
@@ -8,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::parts::*;
+pub use self::subnets::{SubnetProblem, TroubledSubnet};
 
 /// `GET /v1/status`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -221,6 +223,9 @@ pub struct PeersStatus {
     /// The peers in this node's `p2p.trusted_peers`.
     #[serde(default)]
     pub trusted: Vec<TrustedPeer>,
+    /// Subnets of this node's committees that have peers, but no mesh or none of the messages that are due; the gravest first.
+    #[serde(default)]
+    pub troubled_subnets: Vec<TroubledSubnet>,
 }
 
 /// A peer that is always dialled.

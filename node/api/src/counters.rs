@@ -21,6 +21,8 @@ pub struct Counters {
     pub disconnected: Counts,
     /// Those that left, or were sent away, before it.
     pub refused: Counts,
+    /// All that left, by reason.
+    pub parted: Counts,
     /// Node records that became candidates for dialling.
     pub records_accepted: u64,
     /// The others, by reason.

@@ -1,7 +1,12 @@
 //! `GET /v1/peers`: the connected and recently seen peers.
 
+use api_client::{PeersStatus, SubnetProblem};
+use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::counters::Counts;
+use crate::series::{by, count, counters, gauges};
 
 /// `GET /v1/peers`.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +46,21 @@ pub struct Peer {
     /// The subnets in which the peer is in this node's mesh.
     #[serde(default)]
     pub mesh: Vec<u8>,
+}
+
+/// Each series is there from the start, so that an alert sees its first change.
+pub(crate) fn register(registry: &mut Registry, status: &PeersStatus, parted: &Counts) {
+    let with = |problem| count(status.troubled_subnets.iter().filter(|one| one.problem == problem).count());
+    let rows = SubnetProblem::ALL.map(|problem| (problem.name(), with(problem)));
+    let help =
+        "Subnets of this node's committees that have peers, but no mesh or none of the messages that are due";
+    gauges(registry, "subnets_troubled", help, by("problem", rows));
+    counters(
+        registry,
+        "peers_left",
+        "Peers that left or were sent away, by reason",
+        by("reason", parted.clone()),
+    );
 }
 
 impl Peer {

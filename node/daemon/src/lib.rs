@@ -8,6 +8,7 @@ pub mod checkpoints;
 pub mod config;
 pub mod control;
 pub mod databases;
+pub mod deafness;
 pub mod errors;
 pub mod events;
 pub mod history_file;

@@ -73,7 +73,10 @@ async fn router(listen: IpAddr) -> Result<String, String> {
 }
 
 /// The part of the status.
-pub(crate) fn status(network: &network::NetworkHandle) -> api::PeersStatus {
+pub(crate) fn status(
+    network: &network::NetworkHandle,
+    troubled_subnets: Vec<api::TroubledSubnet>,
+) -> api::PeersStatus {
     let Reach { addresses, trusted, .. } = network.reach().borrow().clone();
     let trusted = trusted.into_iter().map(|one| api::TrustedPeer {
         id: one.peer.to_string(),
@@ -86,6 +89,7 @@ pub(crate) fn status(network: &network::NetworkHandle) -> api::PeersStatus {
         addresses: addresses.iter().map(ToString::to_string).collect(),
         enr: Some(network.local_enr()),
         trusted: trusted.collect(),
+        troubled_subnets,
     }
 }
 

@@ -138,6 +138,7 @@ impl Setup {
             fork,
             version: concat!("capstan/v", env!("CARGO_PKG_VERSION")).into(),
             barred_for: network::BARRED,
+            stream_wait: network::STREAM_WAIT,
         })
     }
 

@@ -133,7 +133,7 @@ async fn start_tasks(
     ports.open(&view);
     setup.trial.iter().for_each(|trial| trial.show(&view));
     tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
-    let mut execution_urls = reloader.execution_urls();
+    let (mut execution_urls, serve_last) = (reloader.execution_urls(), reloader.serve_last());
     let control = Arc::new(Controlled {
         view: Arc::clone(&view),
         reloader: reloader.into(),
@@ -221,7 +221,10 @@ async fn start_tasks(
         let origin = traces::Origin { chain: Arc::clone(&chain), service_name, peer_id: peer_id.clone() };
         tasks.open("traces", STOP_TIMEOUT, |stop| exporter.run(origin, stop));
     }
-    let accounting = Accounting::default();
+    let (accounting, deafness) = (Accounting::default(), crate::deafness::Deafness::default());
+    tasks.open("subnet watch", STOP_TIMEOUT, |stop| {
+        deafness.clone().run(clock.clone(), network.clone(), Arc::clone(&view.overview), stop)
+    });
     view.known.store(Some(Arc::new(Known {
         clock,
         registry: registry.clone(),
@@ -233,6 +236,7 @@ async fn start_tasks(
         rewards: rewards::Books::new(&setup.config.data_dir, setup.config.beacon.read_rewards),
         checkpoints,
         dropped_traces,
+        deafness,
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
 
@@ -305,6 +309,7 @@ async fn start_tasks(
         safety,
         proposals,
         skips_silent_leaders: setup.config.consensus.skip_silent_leaders,
+        serve_last,
     };
     tasks.open("conductor", STOP_TIMEOUT, |stop| run_operator(parts, overview, stop));
     // Stopped first, while the conductor can still finish its slot.

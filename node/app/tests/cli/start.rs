@@ -2,6 +2,7 @@
 //! decide.
 
 mod control;
+mod deafness;
 mod events;
 mod journal;
 mod process;

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 
 use api::{BeaconRequests, Counters, Counts, Exchanged};
 use beacon::RequestKind;
-use network::{ByDirection, Traffic};
+use network::{ByDirection, DisconnectReason, Traffic};
 use operator::Condition;
 
 use super::View;
@@ -28,6 +28,7 @@ pub(super) async fn collect(view: &View) -> Counters {
         connected: directions(traffic.connected),
         disconnected: directions(traffic.disconnected),
         refused: directions(traffic.refused),
+        parted: DisconnectReason::ALL.map(|reason| (reason.label(), traffic.parted(reason))).into(),
         records_accepted: traffic.records_accepted,
         records_skipped: Counts::from([
             ("other_network", traffic.records_of_other_networks),
