@@ -201,6 +201,31 @@ groups:
           summary: "{{ $labels.instance }} has only {{ $value }} peers"
           description: "Open the TCP and UDP port of the node to the outside, and check p2p.external_address. /v1/peers shows who left and why."
 
+      - alert: CapstanSubnetDeaf
+        expr: capstan_subnets_troubled{problem="deaf"} > 0
+        # The node has searched for other peers twice by then.
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has peers on {{ $value }} of its subnets, and hears none of the messages that others send there"
+          description: "`capstan status` names the subnets. Add the committees' other operators to p2p.trusted_peers, and restart."
+
+      - alert: CapstanSubnetSilent
+        expr: capstan_subnets_troubled{problem="silent"} > 0
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} hears nobody on {{ $value }} of its subnets: it is deaf there, or the other operators are down"
+          description: "`capstan status` names the operators. Ask them whether they serve the committee; if so, add them to p2p.trusted_peers."
+
+      - alert: CapstanSubnetWithoutMesh
+        expr: capstan_subnets_troubled{problem="no_mesh"} > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has peers but no mesh on {{ $value }} of its subnets, so messages come late"
+          description: "`capstan status` names the subnets. Look at their peers' scores in /v1/peers, and open the TCP and UDP port."
+
       - alert: CapstanClockOff
         expr: capstan_clock_off == 1
         for: 2m

@@ -338,3 +338,31 @@ tests:
           - { labels: '{alertname="CapstanSignerSharesMissing", instance="poor"}', value: 1 }
           - { labels: '{alertname="CapstanSignerFailing", instance="poor"}', value: 1 }
           - { labels: '{alertname="CapstanSignerForkUnsupported", instance="poor"}', value: 1 }
+
+  - name: a deaf subnet pages; one that may only have a dead committee, or lacks a mesh, does not; one that heals is quiet
+    interval: 1m
+    input_series:
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="heals", problem="deaf"}', values: '0x5 1x3 0x590' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="heals", problem="silent"}', values: '1x20 0x579' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="heals", problem="no_mesh"}', values: '2x10 0x589' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="deaf", problem="deaf"}', values: '2x200 0x399' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="deaf", problem="silent"}', values: '0x200 2x399' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="dead", problem="silent"}', values: '1x600' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="refused", problem="no_mesh"}', values: '1x600' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="CapstanSubnetDeaf", instance="deaf", severity="page"}', value: 1 }
+      - expr: 'count by (alertname, instance, severity) (max_over_time(ALERTS{alertstate="firing"}[1h]))'
+        eval_time: 59m
+        exp_samples:
+          - { labels: '{alertname="CapstanSubnetDeaf", instance="deaf", severity="page"}', value: 1 }
+          - { labels: '{alertname="CapstanSubnetSilent", instance="dead", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanSubnetWithoutMesh", instance="refused", severity="ticket"}', value: 1 }
+      - expr: 'count by (instance, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 240m
+        exp_samples:
+          - { labels: '{instance="deaf", severity="ticket"}', value: 1 }
+          - { labels: '{instance="dead", severity="ticket"}', value: 1 }
+          - { labels: '{instance="refused", severity="ticket"}', value: 1 }

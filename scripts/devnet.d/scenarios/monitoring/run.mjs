@@ -247,9 +247,10 @@ class Run {
     // This network has no standby group and no remote signer: the scenario `standby` fires those alerts. Nor has it Gloas, and so no preferences.
     // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
     // The slashing brake is off: it would stop the validators whose attestations and blocks are to be lost.
-    const expected = prometheus.alerts.filter((name) => !/^Capstan(SlashingBrake|Standby|Signer|Preferences|RegistrationsFail)/.test(name));
+    // Every peer here is an operator that forwards what it hears, so no subnet has peers and brings nothing.
+    const expected = prometheus.alerts.filter((name) => !/^Capstan(Subnet|SlashingBrake|Standby|Signer|Preferences|RegistrationsFail)/.test(name));
     const left = expected.filter((name) => !this.#claimed.has(name));
-    net.report.check("every alert had its cause, except those of standby groups, remote signers, the slashing brake, proposer preferences and failing registrations", left.length === 0, left.join(", ") || `${expected.length} alerts`);
+    net.report.check("every alert had its cause, except those of subnets, standby groups, remote signers, the slashing brake, proposer preferences and failing registrations", left.length === 0, left.join(", ") || `${expected.length} alerts`);
   }
 }
 
