@@ -100,6 +100,20 @@ pub const COMMITTEES_REQUESTS: Goal = goal("attestation requests a slot, 300 com
 pub const COMMITTEES_VOTES_MISSING: Goal = goal("attestations missing, 300 committees", AtMost(0.0), "", 0);
 /// `wide large`: likewise, of 3,000 validators.
 pub const LARGE_VOTES_MISSING: Goal = goal("attestations missing, committees of 4 to 13", AtMost(0.0), "", 0);
+/// `wide strangers`: of the validators that ran before, those that operator 1 did not submit in their slot.
+pub const STRANGERS_VOTES_MISSING: Goal = goal("attestations missing among strangers", AtMost(0.0), "", 0);
+/// `wide strangers`: medians, of the validators that ran before.
+pub const STRANGERS_ARRIVING: Goal =
+    goal("head event to attestations, strangers arriving against before", AtMost(1.5), "", 2);
+/// `wide strangers`: likewise.
+pub const STRANGERS_AT_WORK: Goal =
+    goal("head event to attestations, strangers at work against before", AtMost(1.5), "", 2);
+/// `wide strangers`: peak against peak, 128 KiB for each committee. It includes what the ledger and the caches gain meanwhile without them.
+pub const STRANGERS_MEMORY: Goal = goal("memory that 500 strangers' committees add", AtMost(64.0), " MiB", 0);
+/// `wide strangers`: from its first duty on.
+pub const STRANGERS_NEWCOMER: Goal = goal("attestations of an honest newcomer missing", AtMost(0.0), "", 0);
+/// `wide strangers`: at the end of the run.
+pub const STRANGERS_OBSTACLES: Goal = goal("reasons not to be ready among strangers", AtMost(0.0), "", 0);
 /// `wide scale`: the growth of a loud slot's processor time over that of its messages.
 pub const SCALE_PROCESSOR: Goal = goal("growth of processor time against that of gossip", AtMost(1.0), "", 2);
 /// `wide scale`: the growth of the peak over that of the registry.
@@ -179,6 +193,12 @@ mod tests {
             COMMITTEES_REQUESTS,
             COMMITTEES_VOTES_MISSING,
             LARGE_VOTES_MISSING,
+            STRANGERS_VOTES_MISSING,
+            STRANGERS_ARRIVING,
+            STRANGERS_AT_WORK,
+            STRANGERS_MEMORY,
+            STRANGERS_NEWCOMER,
+            STRANGERS_OBSTACLES,
             SCALE_PROCESSOR,
             SCALE_MEMORY,
             SCALE_DELAY,

@@ -54,6 +54,7 @@ struct Memory {
 pub struct BeaconChain {
     /// Unix seconds of slot 0.
     pub genesis: u64,
+    pub slot_seconds: u64,
     pub validators: Vec<PublicKeyBytes>,
     /// The index of every validator that can be asked for: the cluster's, and those of strangers.
     pub indices: HashMap<PublicKeyBytes, u64>,
@@ -72,7 +73,7 @@ pub fn checkpoint(epoch: u64) -> Checkpoint {
 impl BeaconChain {
     pub fn new(genesis: u64, validators: Vec<PublicKeyBytes>) -> Self {
         let indices = validators.iter().copied().zip(FIRST_INDEX..).collect();
-        Self { genesis, validators, indices, memory: Mutex::default() }
+        Self { genesis, slot_seconds: SECONDS_PER_SLOT, validators, indices, memory: Mutex::default() }
     }
 
     fn memory(&self) -> MutexGuard<'_, Memory> {

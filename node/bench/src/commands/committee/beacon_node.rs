@@ -11,11 +11,11 @@ use types::{Encode, PublicKeyBytes, Root, Slot, TreeHash};
 use url::Url;
 
 use super::beacon_chain::{
-    BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SECONDS_PER_SLOT, SLOTS_PER_EPOCH, checkpoint, everybody,
+    BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
 
-/// When in its slot a block becomes the head: about as late as on the main network.
-const HEAD: Duration = Duration::from_millis(1_500);
+/// The part of its slot after which a block becomes the head: 1.5 s of 12 s, about as late as on the main network.
+const HEAD: u32 = 8;
 
 /// When heads were announced, and what the operators submitted.
 #[derive(Default)]
@@ -99,8 +99,9 @@ impl World {
     pub async fn produce_blocks(self: Arc<Self>) -> Result<()> {
         loop {
             let (slot, into) = self.now()?;
-            let block = HEAD.saturating_sub(into);
-            if into < HEAD && self.chain.head().0 < slot {
+            let head = Duration::from_secs(self.chain.slot_seconds) / HEAD;
+            let block = head.saturating_sub(into);
+            if into < head && self.chain.head().0 < slot {
                 tokio::time::sleep(block).await;
                 let root = self.chain.propose(slot)?;
                 self.records().announced.insert(slot, Instant::now());
@@ -109,7 +110,7 @@ impl World {
                 }
             }
             let (_, into) = self.now()?;
-            tokio::time::sleep(Duration::from_secs(SECONDS_PER_SLOT).saturating_sub(into)).await;
+            tokio::time::sleep(Duration::from_secs(self.chain.slot_seconds).saturating_sub(into)).await;
         }
     }
 
@@ -117,8 +118,11 @@ impl World {
     pub fn now(&self) -> Result<(Slot, Duration)> {
         let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH)?;
         let since = since.saturating_sub(Duration::from_secs(self.chain.genesis));
-        let slot = since.as_secs() / SECONDS_PER_SLOT;
-        Ok((Slot(slot), since.saturating_sub(Duration::from_secs(slot.saturating_mul(SECONDS_PER_SLOT)))))
+        let slot = since.as_secs() / self.chain.slot_seconds;
+        Ok((
+            Slot(slot),
+            since.saturating_sub(Duration::from_secs(slot.saturating_mul(self.chain.slot_seconds))),
+        ))
     }
 
     /// Waits until a slot begins.
@@ -128,7 +132,7 @@ impl World {
             if now >= slot {
                 return Ok(());
             }
-            tokio::time::sleep(Duration::from_secs(SECONDS_PER_SLOT).saturating_sub(into)).await;
+            tokio::time::sleep(Duration::from_secs(self.chain.slot_seconds).saturating_sub(into)).await;
         }
     }
 
@@ -155,7 +159,7 @@ const ROUTES: [Route; 25] = [
     (mock::PATH_VERSION, |_| data(&json!({"version": "Scripted/1"}))),
     (mock::PATH_SYNCING, |asked| mock::report(asked.world.chain.head().0.0, 0, &[])),
     (mock::PATH_GENESIS, genesis),
-    (mock::PATH_SPEC, |_| data(&json!(spec()))),
+    (mock::PATH_SPEC, |asked| data(&json!(spec(asked.world.chain.slot_seconds)))),
     (mock::PATH_FINALITY, finality),
     (mock::PATH_VALIDATORS, validators),
     ("/eth/v1/beacon/states/head/committees", committees),
@@ -193,11 +197,11 @@ fn genesis(asked: &Asked<'_>) -> Answer {
     }))
 }
 
-fn spec() -> BTreeMap<String, String> {
+fn spec(slot_seconds: u64) -> BTreeMap<String, String> {
     let mut spec: BTreeMap<String, String> = [
         ("CONFIG_NAME", "scripted".to_owned()),
         ("PRESET_BASE", "mainnet".to_owned()),
-        ("SECONDS_PER_SLOT", SECONDS_PER_SLOT.to_string()),
+        ("SECONDS_PER_SLOT", slot_seconds.to_string()),
         ("SLOTS_PER_EPOCH", SLOTS_PER_EPOCH.to_string()),
         ("DEPOSIT_CHAIN_ID", "31337".to_owned()),
     ]

@@ -55,16 +55,25 @@ pub fn register<'a>(
     members: &[u64],
     key_of: impl Fn(u64) -> Option<&'a OperatorPublicKey>,
 ) -> Result<(PublicKeyBytes, Log)> {
-    let mut rng = rand::rng();
-    let secret = SecretKey::from_scalar(Scalar::random(&mut rng))?;
+    let secret = SecretKey::from_scalar(Scalar::random(&mut rand::rng()))?;
+    Ok((secret.public_key().to_bytes(), register_key(&secret, owner, nonce, members, key_of)?))
+}
+
+/// The same for the validator with this key, which gets new shares.
+pub fn register_key<'a>(
+    secret: &SecretKey,
+    owner: Address,
+    nonce: usize,
+    members: &[u64],
+    key_of: impl Fn(u64) -> Option<&'a OperatorPublicKey>,
+) -> Result<Log> {
     let ids: Vec<_> = members.iter().copied().map(OperatorId).collect();
     let quorum = ids.len() - ids.len().saturating_sub(1) / 3;
-    let shares = split(&secret, &ids, quorum, &mut rng)?;
-    let mut shares_data = owner_nonce::sign(&secret, &owner, u64::try_from(nonce)?).0.to_vec();
+    let shares = split(secret, &ids, quorum, &mut rand::rng())?;
+    let mut shares_data = owner_nonce::sign(secret, &owner, u64::try_from(nonce)?).0.to_vec();
     shares.iter().for_each(|share| shares_data.extend(share.secret.public_key().to_bytes().0));
     for (share, id) in shares.iter().zip(members) {
         shares_data.extend(encrypt_share(key_of(*id).context("an operator without a key")?, &share.secret)?);
     }
-    let key = secret.public_key().to_bytes();
-    Ok((key, validator(owner, members, &key, shares_data)))
+    Ok(validator(owner, members, &secret.public_key().to_bytes(), shares_data))
 }

@@ -13,6 +13,7 @@ use test_support::Process;
 use types::SsvFork;
 use url::Url;
 
+use super::beacon_chain::SECONDS_PER_SLOT;
 use crate::commands::support::capstan;
 
 const HOST: Ipv4Addr = Ipv4Addr::LOCALHOST;
@@ -25,6 +26,7 @@ pub struct Site {
     pub folder: PathBuf,
     pub execution: Url,
     pub fork: SsvFork,
+    pub slot_seconds: u64,
     /// Of the nodes that are started from now on, as `nice` takes it.
     pub niceness: u8,
     /// Further sections of their configuration.
@@ -33,14 +35,20 @@ pub struct Site {
 
 /// The description of the network, as that of the main network but for its names.
 pub fn network_text(fork: SsvFork) -> String {
+    network_text_at(fork, SECONDS_PER_SLOT)
+}
+
+/// The same with slots of so many seconds, and rounds in proportion.
+fn network_text_at(fork: SsvFork, seconds: u64) -> String {
+    let (quick, slow) = (seconds * 1_000 / 6, seconds * 10_000);
     let forks = match fork {
         SsvFork::Alan => "",
         SsvFork::Boole => "[forks]\nboole = 1\n",
     };
     format!(
         "name = \"local\"\npreset = \"mainnet\"\nchain_id = 31337\ncontract = \"{}\"\ndeploy_block = 1\nfollow_distance = 1\n\
-             seconds_per_slot = 12\n[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"\n[timeouts]\nquick_ms = 2000\n\
-             slow_ms = 120000\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n{forks}",
+             seconds_per_slot = {seconds}\n[domains]\nalan = \"0x00000402\"\nboole = \"0x00000403\"\n[timeouts]\nquick_ms = {quick}\n\
+             slow_ms = {slow}\n[peers]\nip_colocation_limit = 0\ninbound_rate_limit = 0\n{forks}",
         crate::commands::registry::chain::CONTRACT
     )
 }
@@ -53,6 +61,7 @@ impl Site {
             folder: folder.to_owned(),
             execution,
             fork: SsvFork::Alan,
+            slot_seconds: SECONDS_PER_SLOT,
             niceness: 0,
             settings: String::new(),
         })
@@ -60,7 +69,7 @@ impl Site {
 
     /// Writes the description of the network.
     pub fn write_network(&self) -> Result<()> {
-        Ok(fs::write(self.network(), network_text(self.fork))?)
+        Ok(fs::write(self.network(), network_text_at(self.fork, self.slot_seconds))?)
     }
 
     fn network(&self) -> PathBuf {

@@ -17,7 +17,7 @@ use crate::commands::support::unix_seconds;
 pub const OPERATORS: [u64; 4] = [1, 2, 3, 4];
 /// Logs of other contracts in a full block. Their bloom filter says "maybe" of more than half of all contracts.
 const FOREIGN_LOGS: u64 = 300;
-/// Seconds between two blocks.
+/// Seconds between two blocks, unless a chain says otherwise.
 const BLOCK_SECONDS: u64 = 12;
 
 pub const CONTRACT: Address = Address::repeat_byte(0xc0);
@@ -37,7 +37,7 @@ pub struct Shape {
     pub head: u64,
     /// Of ten blocks, so many are full.
     pub full: u64,
-    /// Whether there is another block every twelve seconds.
+    /// Whether there is another block every few seconds.
     pub grows: bool,
 }
 
@@ -48,6 +48,7 @@ pub struct Chain {
     foreign_bloom: Bloom,
     /// Unix seconds of the head at the start.
     start: u64,
+    block_seconds: u64,
     /// Blocks that came faster than the clock.
     mined: AtomicU64,
 }
@@ -78,8 +79,14 @@ impl Chain {
             foreign_logs,
             foreign_bloom,
             start,
+            block_seconds: BLOCK_SECONDS,
             mined: AtomicU64::default(),
         }
+    }
+
+    /// With another block every so many seconds.
+    pub fn with_block_seconds(self, block_seconds: u64) -> Self {
+        Self { block_seconds, ..self }
     }
 
     /// The newest block.
@@ -88,7 +95,7 @@ impl Chain {
             if self.shape.grows { unix_seconds().unwrap_or_default().saturating_sub(self.start) } else { 0 };
         self.shape
             .head
-            .saturating_add(since / BLOCK_SECONDS)
+            .saturating_add(since / self.block_seconds)
             .saturating_add(self.mined.load(Ordering::Relaxed))
     }
 
@@ -99,8 +106,15 @@ impl Chain {
 
     /// Puts logs into the next block.
     pub fn add(&self, logs: Vec<Log>) {
-        let next = self.head().saturating_add(1);
-        self.events.write().unwrap_or_else(PoisonError::into_inner).entry(next).or_default().extend(logs);
+        self.add_each(vec![logs]);
+    }
+
+    /// Puts logs into the blocks from the next one on.
+    pub fn add_each(&self, blocks: Vec<Vec<Log>>) {
+        let mut events = self.events.write().unwrap_or_else(PoisonError::into_inner);
+        for (number, logs) in (self.head().saturating_add(1)..).zip(blocks) {
+            events.entry(number).or_default().extend(logs);
+        }
     }
 
     fn is_full(&self, number: u64) -> bool {
@@ -119,8 +133,8 @@ impl Chain {
         let (newer, older) = (number.saturating_sub(self.shape.head), self.shape.head.saturating_sub(number));
         let time = self
             .start
-            .saturating_add(newer.saturating_mul(BLOCK_SECONDS))
-            .saturating_sub(older.saturating_mul(BLOCK_SECONDS));
+            .saturating_add(newer.saturating_mul(self.block_seconds))
+            .saturating_sub(older.saturating_mul(self.block_seconds));
         format!(
             "{{\"number\":\"{number:#x}\",\"hash\":\"{hash}\",\"parentHash\":\"{parent}\",\"timestamp\":\"{time:#x}\",\"logsBloom\":\"{bloom}\"}}"
         )

@@ -3,6 +3,7 @@
 //! It is a process of this build, and so are the other members of its committees. The chains and all strangers are scripted and in this process. Only
 //! operator 1 is measured, by what the system knows of its process and by what reaches the beacon node and the peers.
 
+mod arrival;
 mod committees;
 mod crowd;
 mod first_start;
@@ -14,6 +15,7 @@ mod sample;
 mod scale;
 mod slots;
 mod stage;
+mod strangers;
 mod syncs;
 
 use std::io::Write;
@@ -33,6 +35,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
             Part::FirstStart => first_start::run(&options, out),
             Part::Committees => committees::run(&options, out),
             Part::Large => committees::run_large(&options, out),
+            Part::Strangers => strangers::run(&options, out),
             Part::Scale => scale::run(&options, out),
         }
         .context(part.name())?;

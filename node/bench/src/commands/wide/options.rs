@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, bail};
 use types::SsvFork;
 
-const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | scale]... [--boole] [--slots N] [--quiet N] \
-    [--warm-up N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--folder FOLDER]";
+const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--slots N] [--quiet N] \
+    [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--folder FOLDER]";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
@@ -15,11 +15,13 @@ pub enum Part {
     FirstStart,
     Committees,
     Large,
+    Strangers,
     Scale,
 }
 
 impl Part {
-    const ALL: [Self; 5] = [Self::Relay, Self::FirstStart, Self::Committees, Self::Large, Self::Scale];
+    const ALL: [Self; 6] =
+        [Self::Relay, Self::FirstStart, Self::Committees, Self::Large, Self::Strangers, Self::Scale];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -27,6 +29,7 @@ impl Part {
             Self::FirstStart => "first-start",
             Self::Committees => "committees",
             Self::Large => "large",
+            Self::Strangers => "strangers",
             Self::Scale => "scale",
         }
     }
@@ -42,6 +45,8 @@ pub struct Options {
     pub quiet: Option<u64>,
     /// Slots in which the nodes must become ready.
     pub warm_up: Option<u64>,
+    /// The length of a slot in the part `strangers`.
+    pub slot_seconds: Option<u64>,
     /// Of operator 1.
     pub validators: Option<usize>,
     /// Validators of strangers.
@@ -62,6 +67,7 @@ impl Options {
             slots: None,
             quiet: None,
             warm_up: None,
+            slot_seconds: None,
             validators: None,
             strangers: 130_000,
             subnets: 88,
@@ -80,6 +86,7 @@ impl Options {
                 "--slots" => options.slots = Some(count()?.try_into()?),
                 "--quiet" => options.quiet = Some(count()?.try_into()?),
                 "--warm-up" => options.warm_up = Some(count()?.try_into()?),
+                "--slot-seconds" => options.slot_seconds = Some(count()?.try_into()?),
                 "--validators" => options.validators = Some(count()?),
                 "--strangers" => options.strangers = count()?,
                 "--subnets" => options.subnets = count()?,

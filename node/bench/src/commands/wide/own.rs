@@ -16,17 +16,17 @@ use crate::commands::registry::chain::OPERATORS;
 /// Of the validators that only bring operator 1 on a subnet.
 const IDLE_OWNER: Address = Address::repeat_byte(0x16);
 /// Committees that are drawn before it is said that there are not enough.
-const DRAWS: usize = 100_000;
+pub const DRAWS: usize = 100_000;
 
 /// Operator 1 and others of these, ascending.
-fn draw(size: usize, others: RangeInclusive<u64>, rng: &mut ChaCha20Rng) -> Vec<u64> {
+pub fn draw(size: usize, others: RangeInclusive<u64>, rng: &mut ChaCha20Rng) -> Vec<u64> {
     let mut members = others.choose_multiple(rng, size.saturating_sub(1));
     members.push(1);
     members.sort_unstable();
     members
 }
 
-fn topic(fork: SsvFork, members: &[u64]) -> Topic {
+pub fn topic(fork: SsvFork, members: &[u64]) -> Topic {
     let ids: Vec<_> = members.iter().copied().map(OperatorId).collect();
     Topic { fork, subnet: SubnetId::of(fork, &ids) }
 }

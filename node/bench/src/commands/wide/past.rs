@@ -33,6 +33,8 @@ pub struct Past {
     pub logs: BTreeMap<u64, Vec<Log>>,
     /// The validators of strangers, in the order of their indices on the beacon chain.
     pub validators: Vec<PublicKeyBytes>,
+    /// Validators that are on the beacon chain already, and register with operator 1 later.
+    pub coming: Vec<PublicKeyBytes>,
     /// The data folder that operator 1 begins with.
     pub data: Option<PathBuf>,
 }
@@ -67,7 +69,7 @@ impl Past {
             write_registry(&RegistryDb::open(partial.path())?, strangers, &validators)?;
             fs::rename(partial.path(), &data)?;
         }
-        Ok(Self { logs: BTreeMap::new(), validators, data: Some(data) })
+        Ok(Self { validators, data: Some(data), ..Self::default() })
     }
 
     /// The first block after it.

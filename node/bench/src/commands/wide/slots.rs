@@ -10,7 +10,7 @@ use types::Slot;
 
 use super::sample::{Sample, Times};
 use super::stage::{FIRST_SLOT, Stage};
-use crate::commands::committee::beacon_chain::SLOTS_PER_EPOCH;
+use crate::commands::committee::beacon_chain::{FIRST_INDEX, SLOTS_PER_EPOCH};
 
 /// A slot is measured from so long before it begins, as its first moments are its busiest.
 const EARLY: Duration = Duration::from_millis(250);
@@ -88,8 +88,11 @@ impl<'a> Watch<'a> {
         let (slot, world) = (self.next, &self.stage.world);
         self.next = Slot(slot.0 + 1);
         let before = std::mem::replace(&mut self.last, sample_before(self.stage, self.next).await?);
-        let (now, due) = (&self.last, world.chain.seats(slot).count());
-        let votes = world.records().votes.get(&(0, slot)).cloned().unwrap_or_default();
+        let watched = self.stage.watched;
+        let (now, due) =
+            (&self.last, world.chain.seats(slot).filter(|(number, _)| *number < watched).count());
+        let mut votes = world.records().votes.get(&(0, slot)).cloned().unwrap_or_default();
+        votes.retain(|index, _| *index < FIRST_INDEX + watched);
         let row = Row {
             slot,
             processor: number(now.processor_millis - before.processor_millis),

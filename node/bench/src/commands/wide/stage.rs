@@ -46,6 +46,9 @@ pub struct Cast {
 /// The chains are served until the runtime ends.
 pub struct Stage {
     pub world: Arc<World>,
+    pub execution: Arc<Chain>,
+    /// Validators whose votes are measured: the first of the beacon chain's own, without those that come later.
+    pub watched: u64,
     /// Operator 1.
     pub node: Node,
     pub others: Vec<Node>,
@@ -59,6 +62,11 @@ pub struct Stage {
 impl Stage {
     /// Starts the world and the nodes.
     pub async fn start(cast: Cast, options: &Options, out: &mut impl Write) -> Result<Self> {
+        Self::start_at(SECONDS_PER_SLOT, cast, options, out).await
+    }
+
+    /// The same with slots, and execution blocks, of so many seconds.
+    pub async fn start_at(seconds: u64, cast: Cast, options: &Options, out: &mut impl Write) -> Result<Self> {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let Cast { cluster, mut past, nodes, niceness, warm_up } = cast;
@@ -82,17 +90,20 @@ impl Stage {
         for (place, log) in cluster.logs.into_iter().enumerate() {
             past.logs.entry(first + u64::try_from(place / IN_A_BLOCK)?).or_default().push(log);
         }
-        let mut beacon = BeaconChain::new(0, cluster.validators);
+        let (watched, coming) = (u64::try_from(cluster.validators.len())?, past.coming.len());
+        let mut beacon = BeaconChain::new(0, [cluster.validators, std::mem::take(&mut past.coming)].concat());
+        beacon.slot_seconds = seconds;
         beacon.indices.extend(past.validators.iter().copied().zip(0..));
-        let (registered, now) = (beacon.indices.len(), unix_seconds()?);
-        beacon.genesis = now - (FIRST_VOTES.0 - warm_up) * SECONDS_PER_SLOT;
+        let (registered, now) = (beacon.indices.len() - coming, unix_seconds()?);
+        beacon.genesis = now - (FIRST_VOTES.0 - warm_up) * seconds;
         beacon.propose(Slot(FIRST_VOTES.0 - warm_up - 1))?;
         let world = World::new(beacon);
         tokio::spawn(Arc::clone(&world).produce_blocks());
         let shape = Shape { first: 1, head: past.end() + SINCE, full: 0, grows: true };
-        let execution = client::serve(Arc::new(Chain::of(shape, past.logs, now)), Pace::default()).await?;
+        let execution = Arc::new(Chain::of(shape, past.logs, now).with_block_seconds(seconds));
+        let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
 
-        let mut site = Site { fork: options.fork, ..Site::new(folder.path(), execution)? };
+        let mut site = Site { fork: options.fork, slot_seconds: seconds, ..Site::new(folder.path(), url)? };
         site.program = options.program.clone().unwrap_or(site.program);
         site.write_network()?;
         let (started, mut all) = (Instant::now(), Vec::<Node>::new());
@@ -107,7 +118,7 @@ impl Stage {
         let log = own_folder.join("log");
         let (program, pid) = (site.program.display(), node.pid());
         writeln!(out, "operator 1 is process {pid} of {program}, and logs to {}", log.display())?;
-        Ok(Self { world, node, others, started, registered, log, _folder: folder })
+        Ok(Self { world, execution, watched, node, others, started, registered, log, _folder: folder })
     }
 
     /// Operator 1's status; `None` while it does not answer.
@@ -167,7 +178,7 @@ impl Stage {
     pub fn start_of(&self, slot: Slot) -> Result<Instant> {
         let ((now, into), at) = (self.world.now()?, Instant::now());
         let ahead = slot.0.checked_sub(now.0).context("the measurement has fallen behind the slots")?;
-        Ok(at + Duration::from_secs(ahead * SECONDS_PER_SLOT) - into)
+        Ok(at + Duration::from_secs(ahead * self.world.chain.slot_seconds) - into)
     }
 }
 
