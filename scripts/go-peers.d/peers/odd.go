@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -80,32 +79,30 @@ func (o *oddPeer) keepStream(name string) {
 	}
 }
 
-// errand is for the neighbours of a role; of one version, if that is named.
-func (o *oddPeer) errand(oddity oddities.Oddity, role, version string) errand {
-	to := slices.DeleteFunc(o.dialled(), func(name string) bool {
-		return o.Nodes[name].Role != role || version != "" && o.Nodes[name].Version != version
-	})
-	return errand{oddity, strings.TrimSpace(role + " " + version), to}
+func (o *oddPeer) neighbours(role string) []string {
+	return slices.DeleteFunc(o.dialled(), func(name string) bool { return o.Nodes[name].Role != role })
 }
 
 // errands gives each oddity the longest way that it can take.
 func (o *oddPeer) errands() (once, repeated []errand) {
 	for _, oddity := range oddities.All() {
+		throughCore := errand{oddity, "core", o.neighbours("core")}
 		switch {
 		case oddity.Kind == "rpc":
-			repeated = append(repeated, o.errand(oddity, "operator", ""))
+			repeated = append(repeated, errand{oddity, "operator", o.neighbours("operator")})
 		case oddity.Ssv == oddities.Relayed && oddity.Newest == oddities.Relayed:
-			repeated = append(repeated, o.errand(oddity, "core", ""))
+			repeated = append(repeated, throughCore)
 		default:
 			// In the core, one version would end the other's streams for it, or it would be taken for a duplicate.
-			if oddity.Ssv.Passes() {
-				repeated = append(repeated, o.errand(oddity, "forwarder", "ssv"))
-			}
-			if oddity.Newest.Passes() {
-				repeated = append(repeated, o.errand(oddity, "forwarder", "newest"))
+			// Each forwarder gets a message of its own, which no other operator's plain copy can overtake.
+			verdicts := map[string]oddities.Verdict{"ssv": oddity.Ssv, "newest": oddity.Newest}
+			for _, name := range o.neighbours("forwarder") {
+				if version := o.Nodes[name].Version; verdicts[version].Passes() {
+					repeated = append(repeated, errand{oddity, "forwarder " + version, []string{name}})
+				}
 			}
 			if len(once) == 0 && oddity.Ssv == oddities.Nameless && oddity.Newest == oddities.Nameless {
-				once = append(once, o.errand(oddity, "core", ""))
+				once = append(once, throughCore)
 			}
 		}
 	}
