@@ -19,7 +19,8 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
                 --short: the quick version
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies statuses ceremony empty-slots
-                bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards peers traces dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
+                bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards peers go-peers traces dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
+                --short: the quick version of go-peers
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
                 --all-duties, instead of names: the scenarios in the first row; --part NAME (may be repeated) or --slow selects among them
   status        print the status table; --json for programs, --watch to keep it updated
@@ -160,6 +161,7 @@ async function checkScenarios(options, named) {
   const { runScenarios } = await import("./scenarios/run.mjs");
   const { faultsNamed } = await import("./scenarios/faults/run.mjs");
   for (const name of named) if (!Object.hasOwn(SCENARIOS, name)) throw new UsageError(`there is no scenario ${name}: choose from ${Object.keys(SCENARIOS).join(", ")}`);
+  for (const name of named) if (options.short && !SCENARIOS[name].short) throw new UsageError(`the scenario ${name} has no shorter version: leave out its name or the option`);
   if (options.slow && named.length > 0) throw new UsageError("--slow is a run of its own: name no scenario with it");
   if (options.fault.length > 0 && named.join() !== "faults") throw new UsageError("--fault goes with the scenario faults alone");
   const faults = faultsNamed(options.fault);
@@ -168,7 +170,7 @@ async function checkScenarios(options, named) {
   endOnInterrupt(new Processes(layout));
   // Not measured: the scenarios have deadlines in seconds.
   const secondsPerSlot = askedSlotSeconds(options) ?? SHORTEST_SLOT_SECONDS;
-  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults });
+  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, isShort: options.short });
 }
 
 /**
@@ -176,7 +178,7 @@ async function checkScenarios(options, named) {
  * @param {string[]} names
  */
 async function check(options, names) {
-  if (names.length > 0 && (options.short || options.stage !== undefined)) throw new UsageError("a scenario has no shorter version: leave out its name or the option");
+  if (names.length > 0 && options.stage !== undefined) throw new UsageError("a scenario has no stages: leave out its name or the option");
   if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
   if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
   const stage = options.stage === undefined ? undefined : whole(options.stage, "--stage");

@@ -72,11 +72,11 @@ export class Capstan {
   }
 
   /**
-   * @param {Sender & { key: string, passwordFile: string }} input
+   * @param {Sender & { key: string, passwordFile?: string }} input
    * @returns {Promise<RegisteredOperator>}
    */
   registerOperator({ key, passwordFile, ...sender }) {
-    return this.json("operator", "register", "--key", key, "--password-file", passwordFile, ...senderArgs(sender));
+    return this.json("operator", "register", "--key", key, ...(passwordFile ? ["--password-file", passwordFile] : []), ...senderArgs(sender));
   }
 
   /**

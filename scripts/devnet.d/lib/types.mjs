@@ -51,6 +51,7 @@
  * @property {{ ipColocation: number, inboundRate: number }} [limits]
  * @property {string} [logLevel]
  * @property {boolean} [asksBuilder]
+ * @property {Record<number, number>} [keyBits] of the operators whose RSA key is not made by `capstan`
  * @property {Record<number, number>} [gasLimits] of the operators that set one
  * @property {Record<number, Record<string, string>>} [habits] by operator and name of a node, the client that the node acts as
  * @property {"geth"} [execution] the execution client, where it is not anvil
@@ -138,7 +139,7 @@
  * @property {string[]} notes what the operator should know although the node may be ready
  * @property {{ block: number | null, block_hash: string | null, digest: string | null }} registry
  * @property {{ node: string | null }} beacon
- * @property {{ connected: number }} peers
+ * @property {{ connected: number, troubled_subnets?: { problem: string }[] }} peers
  * @property {{ known: number, mine: number, ready: number }} validators
  * @property {Totals} duties
  * @property {Record<string, number>} refused

@@ -23,6 +23,8 @@ import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
 import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
 import { needsGoNode, runGoNode, startMixed } from "./go-node/run.mjs";
+import { FULL as GO_PEERS, SHORT as GO_PEERS_IN_SHORT } from "./go-peers/plan.mjs";
+import { goPeersScenario, needsGo } from "./go-peers/run.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
@@ -63,7 +65,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
 
 /**
  * What the command line asks for.
- * @typedef {{ dir?: string, basePort: number, secondsPerSlot: number, binary?: string, faults?: Fault[] }} Options
+ * @typedef {{ dir?: string, basePort: number, secondsPerSlot: number, binary?: string, faults?: Fault[], isShort?: boolean }} Options
  */
 
 /**
@@ -77,6 +79,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {(net: Network, secondsPerSlot: number) => Promise<unknown>} [before]
  * @property {(net: Network, input: { secondsPerSlot: number, step: (text: string) => void }) => Promise<unknown>} [start] in the place of the usual network
  * @property {(layout: Layout) => BeaconOptions} [beaconOptions]
+ * @property {Pick<Scenario, "plan" | "start" | "run">} [short] what differs with `--short`, where it has such a form
  * @property {number} [secondsPerSlot]
  * @property {number} [minSecondsPerSlot] the command line may ask for more
  * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone
@@ -144,6 +147,8 @@ export const SCENARIOS = {
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
+  // A round lasts a sixth of a slot, and has three steps over four hops.
+  "go-peers": { ...goPeersScenario(GO_PEERS), short: goPeersScenario(GO_PEERS_IN_SHORT), needs: needsGo, minSecondsPerSlot: 4, isOnRequest: true },
   traces: { plan: TRACES, run: runTraces, isOnRequest: true },
   "dead-leader": { plan: DEAD_LEADER, run: runDeadLeader, isOnRequest: true },
   // With shorter slots a proposer's round is no longer the part of a slot that it is on the public networks, or no longer than a block takes to build.

@@ -16,7 +16,8 @@ import { clearFolder } from "../network/up.mjs";
  * @param {string} name
  * @param {Run} run
  */
-export async function runScenario(name, { scenario, options, program, tools, report, step }) {
+export async function runScenario(name, { scenario: full, options, program, tools, report, step }) {
+  const scenario = options.isShort ? { ...full, ...full.short } : full;
   const { dir, basePort } = options;
   const { minSecondsPerSlot = 0, secondsPerSlot = Math.max(options.secondsPerSlot, minSecondsPerSlot) } = scenario;
   const layout = new Layout({ dir, basePort, plan: scenario.plan });

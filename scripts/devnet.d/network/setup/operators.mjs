@@ -1,12 +1,24 @@
 // Operators: an empty folder with keys each, a registration on chain, a configuration of folders and addresses only.
-import { randomBytes } from "node:crypto";
+import { generateKeyPair, randomBytes } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
+import { promisify } from "node:util";
 import { blockDelayMillis, sideOf } from "../../lib/plans.mjs";
 import { CERTIFICATE, hasCeremonies } from "./ceremony.mjs";
 /** @import { Capstan } from "../../lib/capstan.mjs" */
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Processes } from "../../lib/processes.mjs" */
+
+/**
+ * An operator key as other tools make it: in PEM, without a password.
+ * @param {string} file
+ * @param {number} bits
+ */
+export async function writePlainKey(file, bits) {
+  const { privateKey } = await promisify(generateKeyPair)("rsa", { modulusLength: bits });
+  if (privateKey.asymmetricKeyDetails?.modulusLength !== bits) throw new Error(`Node.js made no key of ${bits} bits`);
+  writeFileSync(file, privateKey.export({ type: "pkcs1", format: "pem" }), { mode: 0o600 });
+}
 
 /**
  * @param {Layout} layout
@@ -18,7 +30,8 @@ export async function createKeys(layout, capstan) {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const passwordFile = path.join(dir, "operator.pass");
     writeFileSync(passwordFile, `${randomBytes(16).toString("hex")}\n`, { mode: 0o600 });
-    await capstan.newOperatorKey({ out: path.join(dir, "operator.json"), passwordFile });
+    const [out, bits] = [path.join(dir, "operator.json"), layout.plan.keyBits?.[operator]];
+    await (bits === undefined ? capstan.newOperatorKey({ out, passwordFile }) : writePlainKey(out, bits));
     await capstan.newNetworkKey({ out: path.join(dir, "network.key") });
   }
 }
