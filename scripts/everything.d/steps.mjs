@@ -23,6 +23,11 @@ import { usageOf } from "../vectors.d/usage.mjs";
 /** Beside the ports of `scripts/devnet up` and of `scripts/test`. */
 const BASE_PORT = 20000;
 
+const WITH_GETH = ["scripts/setup", "--geth"];
+const WITH_GO = ["scripts/setup", "--go"];
+/** @type {Record<string, string[] | undefined>} */
+const SETUPS = { geth: WITH_GETH, large: WITH_GETH, prysm: WITH_GETH, "go-peers": WITH_GO };
+
 /** The results are those of the full counts, whatever the shell has from a shorter run. */
 const FULL_COUNTS = {
   CAPSTAN_PROPERTY_INPUTS: undefined,
@@ -97,7 +102,7 @@ export async function allSteps(dir) {
     ...scenarios.filter(([name, scenario]) => scenario.isOnRequest && name !== "slow").map(([name, scenario]) => ({
       ...check(`part-${name}`, name),
       group: "part",
-      setup: ["geth", "large", "prysm"].includes(name) ? ["scripts/setup", "--geth"] : undefined,
+      setup: SETUPS[name],
       needs: scenario.needs,
     })),
     check("slow", "slow"),
@@ -105,6 +110,7 @@ export async function allSteps(dir) {
     { name: "chart", command: ["scripts/chart", "--dir", folderOf("chart")], needs: () => needsChartTools() },
     { name: "properties", command: ["scripts/properties"] },
     { name: "fuzz", command: ["scripts/fuzz"] },
+    { name: "fuzz-go", command: ["scripts/fuzz-go", "60"], setup: WITH_GO },
     // The fixture of a seed that fails would otherwise be a change of the tree.
     { name: "simulator", command: ["scripts/simulate", "--seeds", "0..100000", "--keep-going", "--fixtures", folderOf(".")], closing: /^\d+ violations$/ },
     { name: "defects", command: ["scripts/simulate", "--defects"] },

@@ -33,7 +33,7 @@ test("the simulator runs as for its published results", () => {
 });
 
 test("what is too slow for CI runs here", () => {
-  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/simulate --defects", "scripts/properties", "scripts/models", "scripts/mutants", "scripts/constant-time"]) assert.ok(commands.includes(command), command);
+  for (const command of ["scripts/test --full", "scripts/fuzz", "scripts/fuzz-go 60", "scripts/simulate --defects", "scripts/properties", "scripts/models", "scripts/mutants", "scripts/constant-time"]) assert.ok(commands.includes(command), command);
 });
 
 test("no two steps have one name", () => {
