@@ -7,7 +7,7 @@ use tokio::sync::watch;
 pub enum DropReason {
     /// An incoming message carried a signature; the forwarder was penalised.
     SignaturePresent,
-    /// An incoming message named no author; the forwarder was penalised.
+    /// An incoming message named no author that the Go node can read: it was taken, but this copy is not relayed.
     AuthorMissing,
     /// The consumer's event queue was full: the message was ignored and is not relayed.
     EventQueueFull,
@@ -28,12 +28,16 @@ pub enum DropReason {
     PeerBarred,
     /// A peer's send queue was full: the message went to the others and not to it.
     PeerQueueFull,
-    /// A peer announced messages without a recent, timely pong: they were not asked for.
+    /// A peer announced messages without a recent, timely pong: they were asked for, but it is not held to them.
     StaleAnnouncement,
     /// A message came on a topic that we are not on: it was not taken note of, nobody is punished.
     TopicNotJoined,
     /// A peer brought more messages than the whole network carries: the surplus was not taken note of.
     MessageRate,
+    /// Parts of an RPC could not be read, or it had too many: they were skipped, and the stream goes on.
+    RpcUnreadable,
+    /// A long RPC was given up, since the unfinished ones of all peers took too much memory; its stream goes on.
+    RpcAbandoned,
     /// A handshake did not parse, or its signature did not hold.
     HandshakeInvalid,
     /// A peer began more handshakes in a minute than it has any use for; it was disconnected.
@@ -42,7 +46,7 @@ pub enum DropReason {
 
 impl DropReason {
     /// Every reason, in order of its index.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 18] = [
         Self::SignaturePresent,
         Self::AuthorMissing,
         Self::EventQueueFull,
@@ -57,6 +61,8 @@ impl DropReason {
         Self::StaleAnnouncement,
         Self::TopicNotJoined,
         Self::MessageRate,
+        Self::RpcUnreadable,
+        Self::RpcAbandoned,
         Self::HandshakeInvalid,
         Self::HandshakeTooOften,
     ];
@@ -79,6 +85,8 @@ impl DropReason {
             Self::StaleAnnouncement => "stale_announcement",
             Self::TopicNotJoined => "topic_not_joined",
             Self::MessageRate => "message_rate",
+            Self::RpcUnreadable => "rpc_unreadable",
+            Self::RpcAbandoned => "rpc_abandoned",
             Self::HandshakeInvalid => "handshake_invalid",
             Self::HandshakeTooOften => "handshake_too_often",
         }

@@ -65,7 +65,8 @@ pub struct InboundMessage {
     pub data: Bytes,
     /// The peer that forwarded it, and that answers for it.
     pub from: PeerId,
-    /// The peer that wrote it, by the word of whoever brought it; it may be us, truly (before a restart) or not.
+    /// The peer that wrote it, by the word of whoever brought it; it may be us, truly (before a restart) or not. The forwarder, if
+    /// it names nobody.
     pub author: PeerId,
     /// When it reached us.
     pub received_at: SystemTime,

@@ -53,9 +53,9 @@ impl Network {
         let peer_id = key.public().to_peer_id();
         let drops = Arc::<Drops>::default();
         let bootnodes = bootnodes(&config.bootnodes, &rules.bootnodes)?;
-        let (file, kept) = kept_peers(&config, &rules).await;
         let (events, event_queue) = mpsc::channel(EVENT_QUEUE);
         let router = SharedRouter::new(Router::new(peer_id, &rules, events.clone(), drops.clone()));
+        let (file, kept) = kept_peers(&config, &rules, &router).await;
         let trusted = Trusted::new(&config.trusted_peers, peer_id, Instant::now());
         router.lock().trusted = trusted.ids().collect();
 
@@ -116,6 +116,7 @@ impl Network {
             is_temporary: config.is_temporary,
             max_peers: config.max_peers,
             barred_for: config.barred_for,
+            stream_wait: config.stream_wait,
         });
         service.dial_bootnodes(&bootnodes);
         service.meet_kept();
@@ -171,10 +172,14 @@ fn bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, Sta
 }
 
 /// The peers of earlier runs. One whose record is of another fork is kept too: discovery fetches its new one.
-async fn kept_peers(config: &NetworkConfig, rules: &WireRules) -> (Option<PeersFile>, KeptPeers) {
+async fn kept_peers(
+    config: &NetworkConfig,
+    rules: &WireRules,
+    router: &SharedRouter,
+) -> (Option<PeersFile>, KeptPeers) {
     let Some(path) = config.peers_file.clone() else { return (None, KeptPeers::new(Vec::new())) };
     let is_ours = |enr: &Enr| record::entries(enr).domain.is_some_and(|domain| rules.has_domain(domain));
-    let (file, kept) = PeersFile::open(path, is_ours).await;
+    let (file, kept) = PeersFile::open(path, router.clone(), is_ours).await;
     (Some(file), KeptPeers::new(kept))
 }
 

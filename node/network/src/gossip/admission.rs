@@ -3,6 +3,7 @@
 //! A peer brings a message once. The whole main network carries 1,783 messages a second on 128 subnets, some 14 on each. A peer may
 //! bring 500 a second and 50 for each topic that we are on: four times what there is on all subnets, forty times what there is on one, should most
 //! of it gather on a few. It may bring that of twenty seconds at once: the backlog of a stalled connection. An honest peer meets neither.
+//! Each message that we accept adds one to every peer's allowance: a stranger's valid messages, however many, are not held against their forwarders.
 
 use std::collections::HashSet;
 use std::num::NonZeroUsize;
@@ -45,11 +46,13 @@ struct Bucket {
     since: Instant,
     /// Messages refused since the bucket was full.
     refused: u64,
+    /// The accepted messages that it has been credited with.
+    accepted: u64,
 }
 
 impl Bucket {
     const fn full(allowance: Allowance, now: Instant) -> Self {
-        Self { credit: allowance.burst.saturating_mul(PARTS), since: now, refused: 0 }
+        Self { credit: allowance.burst.saturating_mul(PARTS), since: now, refused: 0, accepted: 0 }
     }
 
     /// How many of so many messages may pass.
@@ -75,12 +78,18 @@ pub(crate) struct Admission {
     buckets: Option<LruCache<PeerId, Bucket>>,
     /// Peers from which a whole burst was refused, without a pause in which they could bring another.
     flooding: HashSet<PeerId>,
+    accepted: u64,
 }
 
 impl Admission {
     /// `limited`: whether peers have an allowance.
     pub(crate) fn new(limited: bool) -> Self {
-        Self { buckets: limited.then(|| LruCache::new(MEMORY)), flooding: HashSet::new() }
+        Self { buckets: limited.then(|| LruCache::new(MEMORY)), flooding: HashSet::new(), accepted: 0 }
+    }
+
+    /// A message was valid, so every peer may bring it.
+    pub(crate) const fn note_accepted(&mut self) {
+        self.accepted += 1;
     }
 
     /// Whether a peer may bring one more message while we are on so many topics.
@@ -88,6 +97,8 @@ impl Admission {
         let Some(buckets) = &mut self.buckets else { return true };
         let allowance = Allowance::on(topics);
         let bucket = buckets.get_or_insert_mut(*peer, || Bucket::full(allowance, now));
+        let earned = self.accepted - std::mem::replace(&mut bucket.accepted, self.accepted);
+        bucket.credit = bucket.credit.saturating_add(earned.saturating_mul(PARTS));
         let taken = bucket.take(1, allowance, now);
         if bucket.refused >= allowance.burst {
             bucket.refused = 0;

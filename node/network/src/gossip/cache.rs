@@ -9,6 +9,7 @@ use libp2p::PeerId;
 use super::message_id::{Id, Key};
 use super::params::{HISTORY_GOSSIP, HISTORY_LENGTH};
 use super::wire::Frame;
+use crate::event::Urgency;
 use crate::topic::Topic;
 
 /// Twenty slots of the main network's gossip.
@@ -18,12 +19,23 @@ const OVERHEAD: usize = 512;
 /// A message is taken only while there is room for so many like it: large ones cannot crowd out the usual ones.
 const HEADROOM: usize = 16;
 
+/// Whether a message may be passed on as it is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Naming {
+    Named,
+    /// No copy has had an author yet.
+    Nameless,
+    /// The same, and it is valid: it leaves when one has.
+    Withheld(Urgency),
+}
+
 pub(super) struct Entry {
     pub id: Id,
     pub topic: Topic,
     pub frame: Frame,
     /// Who it names as its author; none of our own.
     pub author: Option<PeerId>,
+    pub naming: Naming,
     /// The peers that brought it, until it is passed on.
     pub brought: Vec<PeerId>,
     /// The peers that got it on request, once for each time.
@@ -60,28 +72,37 @@ impl Cache {
         self.bytes + HEADROOM * (bytes + OVERHEAD) <= MAX_BYTES
     }
 
-    /// Keeps a message until its verdict. One of others comes with its author and its forwarder.
+    /// Keeps a message until its verdict. One of others comes with its author, if any, and its forwarder.
     pub(super) fn insert(
         &mut self,
         key: Key,
         id: Id,
         topic: Topic,
         frame: Frame,
-        came: Option<(PeerId, PeerId)>,
+        came: Option<(Option<PeerId>, PeerId)>,
     ) {
         let (author, from) = came.unzip();
-        let brought = from.into_iter().collect();
+        let naming = if author == Some(None) { Naming::Nameless } else { Naming::Named };
+        let (author, brought) = (author.flatten(), from.into_iter().collect());
         self.remove(key);
         self.bytes += frame.len() + OVERHEAD;
         self.entries.insert(
             key,
-            Entry { id, topic, frame, author, brought, answered: Vec::new(), is_accepted: false },
+            Entry { id, topic, frame, author, naming, brought, answered: Vec::new(), is_accepted: false },
         );
         self.present.came.push(key);
     }
 
     pub(super) fn get_mut(&mut self, key: Key) -> Option<&mut Entry> {
         self.entries.get_mut(&key)
+    }
+
+    /// Puts a copy with an author in the place of a nameless one; gives what that was.
+    pub(super) fn name(&mut self, key: Key, author: PeerId, frame: Frame) -> Option<Naming> {
+        let entry = self.entries.get_mut(&key)?;
+        self.bytes = self.bytes - entry.frame.len() + frame.len();
+        (entry.author, entry.frame) = (Some(author), frame);
+        Some(std::mem::replace(&mut entry.naming, Naming::Named))
     }
 
     /// An accepted message.

@@ -3,6 +3,7 @@
 //! The [`router`] decides and does no I/O. [`protocol`] tells it of connections, [`streams`] carries its bytes, and [`pings`] its pings.
 
 mod admission;
+mod assembly;
 mod cache;
 mod links;
 pub(crate) mod message_id;

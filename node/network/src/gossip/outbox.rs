@@ -111,6 +111,11 @@ impl Outbox {
         }
     }
 
+    /// The peer asks for what it may have declined: it had no room for its copy.
+    pub(super) fn want(&mut self, id: Id) {
+        self.unwanted.remove(&id);
+    }
+
     /// Moves what is to be written next into `out`.
     pub(super) fn take(&mut self, out: &mut Vec<u8>) {
         out.append(&mut self.control);

@@ -13,8 +13,8 @@ pub const MAX_MESSAGE_BYTES: usize = GossipLimits::MAX_MESSAGE_LEN;
 const RPC_OVERHEAD: usize = 512;
 /// Largest message we publish: its RPC must not pass the limit, or the receiver resets the stream.
 pub const MAX_PUBLISH_BYTES: usize = MAX_MESSAGE_BYTES - RPC_OVERHEAD;
-/// Topics that we announce at most: older Go nodes refuse the whole RPC beyond it.
-pub const MAX_TOPICS: usize = 129;
+/// Topics that one RPC of ours announces: the Go node refuses a whole RPC with more than 129. Nobody limits their sum.
+pub(crate) const MAX_TOLD_TOPICS: usize = 128;
 /// Topics that one RPC of a peer may announce. Around a fork a Go node is on the topics of both, and tells all of them at once.
 pub(crate) const MAX_HEARD_TOPICS: usize = 2 * SubnetId::COUNT as usize + 1;
 

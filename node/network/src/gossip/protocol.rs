@@ -16,7 +16,7 @@ use libp2p::swarm::{
 };
 use libp2p::{Multiaddr, PeerId};
 
-use super::links::Link;
+use super::links::{Link, Streams};
 use super::pings;
 use super::router::SharedRouter;
 pub(crate) use super::streams::Silenced;
@@ -58,7 +58,7 @@ impl Gossip {
             router.remove_peer(&peer);
             router.add_peer(peer, is_outbound, address, now);
         }
-        router.links.add(peer, Link { id, is_outbound, since: now, is_mute });
+        router.links.add(peer, Link { id, is_outbound, since: now, is_mute, streams: Streams::default() });
         let line = Line { router: self.router.clone(), peer, link: id };
         streams::Handler::new(line.clone(), is_mute).select(pings::Handler::new(line))
     }

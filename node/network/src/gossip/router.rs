@@ -1,12 +1,17 @@
 //! The gossip router: who is on which topic, who is in our meshes, and what each peer is sent. It does no I/O and is told the time.
 //!
 //! This file has the peers and the heartbeat; `messages` takes and relays, `mesh` grafts and prunes, `announcements` does IHAVE and IWANT,
-//! `pings` says who is pinged when.
+//! `caution` answers a new stream, `backoffs` says who is not grafted, `pings` says who is pinged when.
 
 mod announcements;
+mod backoffs;
+mod caution;
 mod mesh;
 mod messages;
 mod pings;
+#[cfg(any(test, feature = "strangers"))]
+pub(crate) mod probe;
+mod renewal;
 #[cfg(test)]
 mod tests;
 
@@ -22,14 +27,17 @@ use lru::LruCache;
 use tokio::sync::{Notify, mpsc};
 
 use self::announcements::{Asking, Requests};
-use self::mesh::{Backoffs, Mesh};
+use self::backoffs::Backoffs;
+use self::caution::Caution;
+use self::mesh::Mesh;
 use self::messages::Held;
 use super::admission::Admission;
+use super::assembly::Unfinished;
 use super::cache::Cache;
 use super::links::LinkTable;
 use super::message_id::Keys;
 use super::outbox::Outbox;
-use super::params::MAX_HEARD_TOPICS;
+use super::params::{MAX_HEARD_TOPICS, MAX_TOLD_TOPICS};
 use super::pongs::Pongs;
 use super::score::{Conduct, GRAYLIST};
 use super::seen::Seen;
@@ -65,8 +73,9 @@ struct Peer {
     /// Peers too many at its address.
     surplus: u32,
     takes_idontwant: bool,
-    /// It has opened a stream to us.
-    has_spoken: bool,
+    /// We have opened a stream to it.
+    was_spoken_to: bool,
+    caution: Caution,
     topics: BTreeSet<Topic>,
     conduct: Conduct,
     /// As of the last heartbeat or penalty.
@@ -101,6 +110,7 @@ pub(crate) struct Router {
 
     pub(super) links: LinkTable,
     pub(crate) pongs: Pongs,
+    pub(super) unfinished: Unfinished,
     peers: HashMap<PeerId, Peer>,
     departed: LruCache<PeerId, Conduct>,
     /// Subscriptions that changed and are not reported yet.
@@ -142,6 +152,7 @@ impl Router {
             drops,
             links: LinkTable::default(),
             pongs: Pongs::default(),
+            unfinished: Unfinished::default(),
             peers: HashMap::new(),
             departed: LruCache::new(MAX_DEPARTED),
             changed: BTreeSet::new(),
@@ -168,7 +179,8 @@ impl Router {
             address,
             surplus: 0,
             takes_idontwant: false,
-            has_spoken: false,
+            was_spoken_to: false,
+            caution: Caution::default(),
             topics: BTreeSet::new(),
             score: conduct.score(0, now),
             conduct,
@@ -211,22 +223,23 @@ impl Router {
         link: ConnectionId,
         takes_idontwant: bool,
         out: &mut Vec<u8>,
+        now: Instant,
     ) -> Option<Arc<Notify>> {
         let peer = self.peers.get_mut(id).filter(|_| self.links.has(id, link))?;
         peer.takes_idontwant = takes_idontwant;
-        if !self.meshes.is_empty() {
-            out.extend(wire::subscribe(self.meshes.keys().map(|topic| self.names.name(*topic)), true));
+        let waker = peer.outbox.waker();
+        if std::mem::replace(&mut peer.was_spoken_to, true) {
+            self.begin_caution(id, now);
         }
-        Some(peer.outbox.waker())
+        out.extend(self.all_subscriptions());
+        Some(waker)
     }
 
-    /// A peer has opened its stream. A Go node that lost an earlier one has forgotten our topics with it.
-    pub(super) fn speaks(&mut self, id: &PeerId) {
-        if let Some(peer) = self.peers.get_mut(id)
-            && std::mem::replace(&mut peer.has_spoken, true)
-        {
-            peer.outbox.tell(&wire::subscribe(self.meshes.keys().map(|topic| self.names.name(*topic)), true));
-        }
+    /// The RPCs that tell all our topics.
+    fn all_subscriptions(&self) -> Vec<u8> {
+        let names: Vec<_> = self.meshes.keys().map(|topic| self.names.name(*topic)).collect();
+        let rpcs = names.chunks(MAX_TOLD_TOPICS).map(|names| wire::subscribe(names.iter().copied(), true));
+        rpcs.collect::<Vec<_>>().concat()
     }
 
     /// Moves what is to be written to a peer next into `out`; false if that connection has been replaced.
@@ -235,7 +248,8 @@ impl Router {
         peer.map(|peer| peer.outbox.take(out)).is_some()
     }
 
-    /// Takes in the complete RPCs at the start of `stream`, and gives what is left of it.
+    /// Takes in the complete RPCs at the start of `stream`, and gives what is left of it. Only a bad length ends the stream: what is
+    /// within an RPC may be a stranger's, passed on by an honest peer.
     pub(crate) fn receive<'a>(
         &mut self,
         from: &PeerId,
@@ -245,8 +259,11 @@ impl Router {
         while let Some((rpc, rest)) = wire::split(stream)? {
             stream = rest;
             let is_heard = self.peers.get(from).is_some_and(|peer| peer.score > GRAYLIST);
-            if is_heard && wire::subscriptions(rpc) <= MAX_HEARD_TOPICS {
-                wire::read(rpc, |part| self.part(from, part, now))?;
+            if is_heard
+                && (wire::subscriptions(rpc) > MAX_HEARD_TOPICS
+                    || wire::read(rpc, |part| self.part(from, part, now)).is_err())
+            {
+                self.drops.count(DropReason::RpcUnreadable);
             }
         }
         Ok(stream)
@@ -270,6 +287,11 @@ impl Router {
 
     pub(crate) fn heartbeat(&mut self, now: Instant) {
         self.heartbeats += 1;
+        let abandoned = self.unfinished.abandoned();
+        if abandoned > 0 {
+            self.drops.count_many(DropReason::RpcAbandoned, abandoned);
+            self.asking.forgive_all();
+        }
         self.judge_promises(now);
         self.rescore(now);
         self.tend_meshes(now);

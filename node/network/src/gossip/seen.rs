@@ -53,7 +53,7 @@ impl Seen {
         self.shards[shard(key)].remove(&key);
     }
 
-    /// Notes that a message that was seen is invalid.
+    /// Notes that a message that was seen is invalid; or, by the key of an id, that what came under it is not passed on.
     pub(super) fn reject(&mut self, key: Key) {
         if self.contains(key) {
             self.rejected.insert(key);

@@ -17,14 +17,14 @@ use libp2p::{PeerId, Stream};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::debug;
 
+use super::assembly::{Assembly, READ};
 use super::router::SharedRouter;
+use crate::peers::table::Direction;
 
 /// The version with IDONTWANT.
 const NEWEST: &str = "/meshsub/1.2.0";
 /// Streams that we open on one connection. After that it is ended, and the peer dialled again.
 const MAX_STREAMS: u8 = 5;
-/// Bytes that are read at once; other connections have their turn then.
-const READ: usize = 32 * 1024;
 
 /// Negotiates a version of gossipsub.
 #[derive(Debug, Clone, Copy)]
@@ -77,29 +77,22 @@ pub(super) struct Line {
 }
 
 impl Line {
-    /// Reads until the stream ends or breaks a rule. The buffer grows with what has come, not with what a length promises.
+    /// Reads until the stream ends or has a length that no RPC may have.
     async fn read(&self, mut stream: Stream) -> io::Result<()> {
-        self.router.lock().speaks(&self.peer);
-        let (mut buffer, mut filled) = (vec![0; READ], 0);
+        self.router.lock().speaks(&self.peer, Instant::now());
+        let _open = self.router.lock().links.stream_opened(&self.peer, self.link, Direction::Inbound);
+        let mut assembly = Assembly::new(self.router.lock().unfinished.clone());
         loop {
-            if filled + READ / 2 > buffer.len() {
-                buffer.resize(filled + READ, 0);
-            }
-            let came = stream.read(&mut buffer[filled..]).await?;
-            let is_full = filled + came == buffer.len();
-            filled += came;
-            let left = {
-                let mut router = self.router.lock();
+            let space = assembly.space();
+            let came = stream.read(space).await?;
+            let is_full = came == space.len();
+            {
+                let (mut router, now) = (self.router.lock(), Instant::now());
                 if came == 0 || !router.links.has(&self.peer, self.link) {
                     return Ok(());
                 }
-                router.receive(&self.peer, &buffer[..filled], Instant::now()).map_err(io::Error::other)?.len()
-            };
-            if left < filled {
-                buffer.copy_within(filled - left..filled, 0);
-                filled = left;
-                buffer.truncate(READ.max(filled));
-                buffer.shrink_to(2 * READ);
+                let take = |bytes: &[u8]| router.receive(&self.peer, bytes, now).map(<[u8]>::len);
+                assembly.came(came, now, take).map_err(io::Error::other)?;
             }
             if is_full {
                 tokio::task::yield_now().await;
@@ -110,13 +103,21 @@ impl Line {
     /// Writes our topics, and then whatever waits for the peer.
     async fn write(&self, mut stream: Stream, version: &str) -> io::Result<()> {
         let mut buffer = Vec::new();
-        let opened = self.router.lock().opened(&self.peer, self.link, version == NEWEST, &mut buffer);
+        let opened =
+            self.router.lock().opened(&self.peer, self.link, version == NEWEST, &mut buffer, Instant::now());
         let Some(waker) = opened else { return Ok(()) };
+        let _open = self.router.lock().links.stream_opened(&self.peer, self.link, Direction::Outbound);
         while self.router.lock().take(&self.peer, self.link, &mut buffer) {
             if buffer.is_empty() {
                 stream.flush().await?;
                 buffer.shrink_to(READ);
-                waker.notified().await;
+                // Nobody answers on this stream, so a read ends only with the stream. A write would notice that too, and lose what it carries.
+                let mut byte = [0];
+                tokio::select! {
+                    biased;
+                    () = waker.notified() => {}
+                    _ = stream.read(&mut byte) => return Err(io::ErrorKind::ConnectionReset.into()),
+                }
             } else {
                 stream.write_all(&buffer).await?;
                 buffer.clear();

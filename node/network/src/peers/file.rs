@@ -1,140 +1,145 @@
-//! The file of kept peers: one a line, as the time of the last contact and the signed record.
-//!
-//! It only saves a node from waiting for its bootnodes, so whatever is wrong with it costs a warning and no more. The disk is used off the network
-//! task, for one write at a time.
+//! What is remembered of peers over a restart. One file has the kept peers, one a line, as the time of the last contact and the signed
+//! record. Another beside it has the backoffs of gossip, which change often and matter for a minute.
 
-use std::fs::{self, File};
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::path::PathBuf;
+use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use common::Backoff;
 use discv5::Enr;
-use tokio::task::{JoinSet, spawn_blocking};
 use tracing::warn;
 
 use super::kept::{Kept, KeptPeers, MAX_KEPT};
+use super::saved::{self, Content, Saved};
+use crate::gossip::router::SharedRouter;
 
 /// No more is read: a line has some 400 bytes at most.
 const MAX_BYTES: u64 = 128 * 1024;
+/// The same for backoffs, whose lines have some 100.
+const MAX_BACKOFF_BYTES: u64 = 512 * 1024;
 /// The pause after a write doubles: the first peers are saved at once, and the coming and going of later ones seldom.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(5 * 60));
-/// How long a stopping node waits for the disk.
-const LAST_WRITE: Duration = Duration::from_secs(2);
+/// A node that crashes again and again knows nearly all of its backoffs, and one that has run for long most of them.
+const BACKOFF_PAUSES: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(10));
 
-/// The file, and how far it is behind.
+impl Content for KeptPeers {
+    fn version(&self) -> u64 {
+        Self::version(self)
+    }
+
+    fn text(&self) -> String {
+        self.all().iter().map(|kept| format!("{} {}\n", kept.seen, kept.record.to_base64())).collect()
+    }
+}
+
+impl Content for SharedRouter {
+    fn version(&self) -> u64 {
+        self.lock().backoffs_version()
+    }
+
+    fn text(&self) -> String {
+        self.lock().saved_backoffs(Instant::now(), clock())
+    }
+}
+
+fn clock() -> Duration {
+    UNIX_EPOCH.elapsed().unwrap_or_default()
+}
+
+/// Both files.
 pub(crate) struct PeersFile {
-    path: PathBuf,
-    /// Gives the version that it has written.
-    write: JoinSet<io::Result<u64>>,
-    written: u64,
-    is_failing: bool,
-    not_before: Instant,
-    pauses: Backoff,
+    peers: Saved,
+    backoffs: Saved,
+    router: SharedRouter,
 }
 
 impl PeersFile {
-    /// The file, and the peers in it whose records are `ours`.
-    pub(crate) async fn open(path: PathBuf, ours: impl Fn(&Enr) -> bool) -> (Self, Vec<Kept>) {
-        let from = path.clone();
-        let lines = match spawn_blocking(move || read(&from)).await.unwrap_or_else(|error| Err(error.into()))
-        {
-            Ok(lines) => lines,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
-            Err(error) => {
-                warn!(file = %path.display(), %error, "cannot read the known peers file; starting from the bootnodes");
-                Vec::new()
-            }
-        };
-        let all = lines.len();
-        let kept: Vec<Kept> = lines.into_iter().flatten().filter(|kept| ours(&kept.record)).collect();
-        if kept.len() < all {
-            let lines = all.saturating_sub(kept.len());
+    /// The files, and the kept peers whose records are `ours`. The router gets its backoffs.
+    pub(crate) async fn open(
+        path: PathBuf,
+        router: SharedRouter,
+        ours: impl Fn(&Enr) -> bool,
+    ) -> (Self, Vec<Kept>) {
+        let text = saved::read(&path, MAX_BYTES).await.unwrap_or_else(|error| {
+            warn!(file = %path.display(), %error, "cannot read the known peers file; starting from the bootnodes");
+            String::new()
+        });
+        let lines = || text.lines().take(MAX_KEPT);
+        let kept: Vec<Kept> = lines().filter_map(parse).filter(|kept| ours(&kept.record)).collect();
+        let lines = lines().count().saturating_sub(kept.len());
+        if lines > 0 {
             warn!(file = %path.display(), lines, "skipped known peers that are damaged or belong to another network; the file will be rewritten");
         }
-        let (write, not_before) = (JoinSet::new(), Instant::now());
-        (Self { path, write, written: 0, is_failing: false, not_before, pauses: PAUSES }, kept)
+        let beside = path.with_extension("backoffs");
+        match saved::read(&beside, MAX_BACKOFF_BYTES).await {
+            Ok(text) => router.lock().restore_backoffs(&text, Instant::now(), clock()),
+            Err(error) => {
+                warn!(file = %beside.display(), %error, "cannot read the gossip backoffs; starting without them");
+            }
+        }
+        let (peers, backoffs) = (Saved::new(path, PAUSES), Saved::new(beside, BACKOFF_PAUSES));
+        (Self { peers, backoffs, router }, kept)
     }
 
-    /// Begins a write if one is due. Never waits.
+    /// Begins the writes that are due. Never waits.
     pub(crate) fn save_if_due(&mut self, kept: &KeptPeers, now: Instant) {
-        if let Some(Ok(outcome)) = self.write.try_join_next() {
-            self.note(outcome);
-        }
-        if self.write.is_empty() && self.not_before <= now && self.begin(kept) {
-            self.not_before = now + self.pauses.failed();
-        }
+        self.peers.save_if_due(kept, now);
+        self.backoffs.save_if_due(&self.router, now);
     }
 
     /// Writes what is not written yet.
-    pub(crate) async fn close(mut self, kept: &KeptPeers) {
-        let last = async {
-            self.finish().await;
-            self.begin(kept);
-            self.finish().await;
-        };
-        if tokio::time::timeout(LAST_WRITE, last).await.is_err() {
-            warn!(file = %self.path.display(), "known peers were not saved in time: the disk is slow");
-        }
-    }
-
-    /// False if there is nothing new.
-    fn begin(&mut self, kept: &KeptPeers) -> bool {
-        let version = kept.version();
-        if version == self.written {
-            return false;
-        }
-        let (path, all) = (self.path.clone(), kept.all());
-        self.write.spawn_blocking(move || write(&path, &all).map(|()| version));
-        true
-    }
-
-    async fn finish(&mut self) {
-        if let Some(Ok(outcome)) = self.write.join_next().await {
-            self.note(outcome);
-        }
-    }
-
-    fn note(&mut self, outcome: io::Result<u64>) {
-        let was_failing = std::mem::replace(&mut self.is_failing, outcome.is_err());
-        match outcome {
-            Ok(version) => self.written = version,
-            Err(_) if was_failing => {}
-            Err(error) => {
-                warn!(file = %self.path.display(), %error, "cannot save known peers; check disk space and permissions");
-            }
-        }
+    pub(crate) async fn close(self, kept: &KeptPeers) {
+        futures::future::join(self.peers.close(kept), self.backoffs.close(&self.router)).await;
     }
 }
 
-/// The lines; `None` for a damaged one.
-fn read(path: &Path) -> io::Result<Vec<Option<Kept>>> {
-    // To open a pipe would take for ever.
-    if !fs::metadata(path)?.is_file() {
-        return Err(io::Error::other("not a regular file"));
-    }
-    let mut bytes = Vec::new();
-    File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
-    let parse = |line: &str| {
-        let (seen, record) = line.split_once(' ')?;
-        Some(Kept { seen: seen.parse().ok()?, record: record.parse().ok()? })
-    };
-    Ok(String::from_utf8_lossy(&bytes).lines().take(MAX_KEPT).map(parse).collect())
-}
-
-/// The earlier file stays until all of the new one is on disk.
-fn write(path: &Path, all: &[Kept]) -> io::Result<()> {
-    let text: String =
-        all.iter().map(|kept| format!("{} {}\n", kept.seen, kept.record.to_base64())).collect();
-    common::files::replace(path, text.as_bytes())
+/// None for a damaged line.
+fn parse(line: &str) -> Option<Kept> {
+    let (seen, record) = line.split_once(' ')?;
+    Some(Kept { seen: seen.parse().ok()?, record: record.parse().ok()? })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::sync::Arc;
+
     use enr::CombinedKey;
+    use libp2p::PeerId;
+    use types::NetworkRules;
 
     use super::*;
+    use crate::gossip::router::Router;
+    use crate::gossip::wire::Control;
     use crate::peers::kept::tests::node;
+    use crate::rules::WireRules;
+
+    async fn open(path: PathBuf) -> (PeersFile, Vec<Kept>) {
+        let rules = WireRules::new(&NetworkRules::builtin("mainnet").unwrap());
+        let router = Router::new(PeerId::random(), &rules, tokio::sync::mpsc::channel(1).0, Arc::default());
+        PeersFile::open(path, SharedRouter::new(router), |_| true).await
+    }
+
+    #[tokio::test]
+    async fn backoffs_are_saved_while_the_node_runs_and_when_it_stops() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, peer, kept) = (folder.path().join("peers.txt"), PeerId::random(), one_peer());
+        for (name, is_killed) in [("ssv.v2.1", true), ("ssv.v2.2", false)] {
+            let ((mut file, _), now) = (open(path.clone()).await, Instant::now());
+            file.router.lock().add_peer(peer, false, None, now);
+            file.router.lock().receive(&peer, &Control::prune(name, 60).frame(), now).unwrap();
+            if is_killed {
+                file.save_if_due(&kept, now);
+                file.peers.finish().await;
+                file.backoffs.finish().await;
+            } else {
+                file.close(&kept).await;
+            }
+        }
+        let (file, peers) = open(path.clone()).await;
+        let text = file.router.text();
+        assert!(["ssv.v2.1", "ssv.v2.2"].iter().all(|name| text.contains(&format!(" {peer} {name}\n"))));
+        assert_eq!((peers, fs::read_to_string(path).unwrap()), (kept.all(), kept.text()));
+    }
 
     fn one_peer() -> KeptPeers {
         let (mut kept, (peer, record)) =
@@ -149,20 +154,20 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (path, obstacle) = (folder.path().join("peers"), folder.path().join("peers.new"));
         let (earlier, later) = (one_peer(), one_peer());
-        write(&path, &earlier.all()).unwrap();
+        fs::write(&path, earlier.text()).unwrap();
         fs::create_dir(&obstacle).unwrap();
-        let (mut file, _) = PeersFile::open(path.clone(), |_| true).await;
+        let (mut file, _) = open(path.clone()).await;
         let now = Instant::now();
         file.save_if_due(&later, now);
-        file.finish().await;
+        file.peers.finish().await;
         fs::remove_dir(&obstacle).unwrap();
         file.save_if_due(&later, now);
-        file.finish().await;
-        assert_eq!(PeersFile::open(path.clone(), |_| true).await.1, earlier.all());
+        file.peers.finish().await;
+        assert_eq!(open(path.clone()).await.1, earlier.all());
 
         file.save_if_due(&later, now + PAUSES.pause());
-        file.finish().await;
-        assert_eq!(PeersFile::open(path, |_| true).await.1, later.all());
+        file.peers.finish().await;
+        assert_eq!(open(path).await.1, later.all());
     }
 
     #[tokio::test]
@@ -172,7 +177,7 @@ mod tests {
         let text = sound[0].record.to_base64();
         let lines = format!("\n7\nsoon {text}\n7 {}\n7 {text}\n", &text[..text.len() - 9]);
         fs::write(&path, [&[0xff, 0][..], lines.as_bytes()].concat()).unwrap();
-        assert_eq!(PeersFile::open(path, |_| true).await.1, sound);
-        assert_eq!(PeersFile::open(folder.path().to_owned(), |_| true).await.1, []);
+        assert_eq!(open(path).await.1, sound);
+        assert_eq!(open(folder.path().to_owned()).await.1, []);
     }
 }

@@ -1,5 +1,5 @@
-//! What a peer of another implementation announces: its topics, however many, and messages, which are asked for while it answers pings, and not
-//! otherwise.
+//! What a peer of another implementation announces: its topics, however many, and messages, which are asked for whether it answers pings
+//! or not.
 
 use std::io;
 use std::sync::Arc;
@@ -165,25 +165,17 @@ async fn a_peer_that_is_on_all_topics_of_two_forks_is_heard() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn who_answers_no_ping_is_not_asked() {
+async fn who_answers_no_ping_is_asked_too() {
     let node = Node::join(None).await;
-    let mut drops = node.handle.drops();
     let (mut swarm, frames) = announcer(libp2p::swarm::dummy::Behaviour);
     open(&mut swarm, &node).await;
     frames.send(announcement(0)).await.unwrap();
-    let ignored = drops.wait_for(|drops| drops.get(DropReason::StaleAnnouncement) == 1);
-    let run = async {
-        loop {
-            let event = swarm.select_next_some().await;
-            let is_asked = matches!(
-                event,
-                SwarmEvent::Behaviour(AnnouncerEvent::Gossip(request_response::Event::Message { .. }))
-            );
-            assert!(!is_asked, "an announcement over a line that is not current was believed");
-        }
+    let is_asked = |event: &_| {
+        matches!(
+            event,
+            SwarmEvent::Behaviour(AnnouncerEvent::Gossip(request_response::Event::Message { .. }))
+        )
     };
-    tokio::select! {
-        counted = within(ignored) => { counted.unwrap(); }
-        () = run => {}
-    }
+    within(async { while !is_asked(&swarm.select_next_some().await) {} }).await;
+    assert_eq!(node.handle.drops().borrow().get(DropReason::StaleAnnouncement), 1);
 }

@@ -1,6 +1,6 @@
-//! Who breaks the rules loses score: by our verdict, or by the author rule of the wire.
+//! Who breaks the rules loses score: by our verdict, or by a signature on the wire.
 
-use crate::support::other::{gossip, swarm};
+use crate::support::other::{drive, gossip, swarm};
 use crate::support::{Node, pair, topic, within};
 use futures::StreamExt;
 use libp2p::swarm::SwarmEvent;
@@ -63,11 +63,12 @@ async fn rogue(address: Multiaddr, authenticity: MessageAuthenticity, key: libp2
     let wire = IdentTopic::new("ssv.v2.114");
     swarm.behaviour_mut().subscribe(&wire).unwrap();
     swarm.dial(address).unwrap();
-    loop {
-        if let SwarmEvent::Behaviour(gossipsub::Event::Subscribed { .. }) = swarm.select_next_some().await {
-            swarm.behaviour_mut().publish(wire.clone(), b"rogue".to_vec()).unwrap();
-        }
-    }
+    while !matches!(
+        swarm.select_next_some().await,
+        SwarmEvent::Behaviour(gossipsub::Event::Subscribed { .. })
+    ) {}
+    swarm.behaviour_mut().publish(wire, b"rogue".to_vec()).unwrap();
+    drive(swarm).await;
 }
 
 /// Runs a rogue against a node until the node has counted the reason; gives the rogue's score.
@@ -98,9 +99,17 @@ async fn a_signed_message_is_refused_and_its_forwarder_pays() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_message_without_author_is_refused_and_its_forwarder_pays() {
-    let score = score_after(DropReason::AuthorMissing, |_, _| MessageAuthenticity::Anonymous).await;
-    assert!(score < -39.0, "{score}");
+async fn a_message_without_author_is_handed_up_and_nobody_pays() {
+    let mut node = Node::join(None).await;
+    let key = libp2p::identity::Keypair::generate_secp256k1();
+    let peer = key.public().to_peer_id();
+    let rogue = tokio::spawn(rogue(node.handle.address(), MessageAuthenticity::Anonymous, key));
+    let message = node.message().await;
+    assert_eq!((message.author, &message.data[..]), (peer, &b"rogue"[..]));
+    node.handle.verdict(message.receipt, Verdict::Accept);
+    let score = node.record_of(peer).await.score;
+    assert!(score > 0.0, "{score}");
+    rogue.abort();
 }
 
 #[tokio::test(flavor = "multi_thread")]

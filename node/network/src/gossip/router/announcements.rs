@@ -1,8 +1,11 @@
 //! Gossip outside the mesh: we announce what we have (IHAVE), and ask for what others announce (IWANT).
 //!
-//! Announcements are taken only from peers with a recent, timely pong. A peer keeps a message for six heartbeats, and loses score for
-//! what it announces and then does not deliver. After a stall (the network was cut, or one side was suspended) old announcements
-//! arrive, of messages that the peer no longer has. A timely pong shows that what follows it on the connection is recent.
+//! A peer keeps a message for six heartbeats, and loses score for what it announces and then does not deliver. After a stall (the network
+//! was cut, or one side was suspended) old announcements arrive, of messages that the peer no longer has. So it is held to its word only
+//! after a recent, timely pong, which shows that what follows it on the connection is recent.
+//!
+//! An id is easy to forge. If we refused what came under one, each peer that announces it is still asked, once, and does
+//! not pay if it is the same again.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
@@ -10,72 +13,124 @@ use std::time::Instant;
 use libp2p::PeerId;
 use rand::seq::{IndexedRandom, IteratorRandom, SliceRandom};
 
-use super::{Peer, Router};
+use super::Router;
 use crate::drops::DropReason;
 use crate::gossip::message_id::{Id, Key};
 use crate::gossip::outbox::Lane;
 use crate::gossip::params::{FOLLOW_UP, LAZY, MAX_IDS, RETRANSMISSIONS};
 use crate::gossip::score::GOSSIP;
-use crate::gossip::wire::{Control, Ids};
+use crate::gossip::wire::{self, Control, Frame, Ids, Message, Part};
 
 /// Control bytes in an RPC of ours, and such RPCs for one peer in a heartbeat: what libp2p takes by default.
 const RPC_BYTES: usize = 15_000;
 const MAX_RPCS: usize = 10;
 /// Ids of one peer's announcements, or requests, that are looked at in a heartbeat: a slot of the main network, and as much again.
 const MAX_LOOKED_AT: usize = 50_000;
-/// Peers that are asked for one message in a heartbeat: one of them may be lying.
+/// Peers that are asked for one message at first. They may be lying: from the next heartbeat on, all who announce it are asked.
 const ASKED_OF: u8 = 2;
+/// Heartbeats for which it is remembered that a peer was asked for a refused id: longer than it announces one, or takes to answer.
+const DOUBT_HEARTBEATS: u64 = 8;
 
-/// What passed between us and a peer in this heartbeat.
+/// What passed between us and a peer, in this heartbeat.
 #[derive(Default)]
 pub(super) struct Requests {
     announced: usize,
     requested: usize,
     /// The messages that we asked it for.
     asked: HashSet<Key>,
+    /// It is not held to them.
+    is_forgiven: bool,
+    /// The refused ids that we asked it for of late, each with the heartbeat.
+    doubted: HashMap<Key, u64>,
+}
+
+impl Requests {
+    /// Whether it was asked for this id although we had refused something under it.
+    pub(super) fn has_doubted(&self, key: Key) -> bool {
+        self.doubted.contains_key(&key)
+    }
+
+    pub(super) const fn forgive(&mut self) {
+        self.is_forgiven = true;
+    }
 }
 
 /// What we have asked for.
 #[derive(Default)]
 pub(super) struct Asking {
-    /// How many peers were asked for a message in this heartbeat.
+    /// How many peers were asked for a message in this heartbeat, and in the one before.
     times: HashMap<Key, u8>,
+    before: HashMap<Key, u8>,
     /// One message, drawn at random, of all that a peer was asked for in a heartbeat; with the time when it is overdue.
     promises: VecDeque<(Instant, PeerId, Key)>,
+    /// Nobody is held to what was asked for in this heartbeat.
+    is_forgiven: bool,
 }
 
 impl Asking {
     /// We have turned a message away, so a missing one is not its peer's fault.
-    pub(super) fn forgive(&mut self) {
+    pub(super) fn forgive_all(&mut self) {
         self.promises.clear();
+        self.is_forgiven = true;
     }
+
+    pub(super) fn forgive(&mut self, peer: &PeerId) {
+        self.promises.retain(|(_, of, _)| of != peer);
+    }
+
+    /// Whether one more peer is asked for a message; it is counted then.
+    fn takes_one_more(&mut self, key: Key) -> bool {
+        let times = self.times.entry(key).or_default();
+        *times = times.saturating_add(1);
+        *times <= ASKED_OF || self.before.contains_key(&key)
+    }
+}
+
+/// The frame of a message, with another author.
+fn with_author(frame: &[u8], author: &[u8]) -> Option<Frame> {
+    let (rpc, mut renamed) = (wire::split(frame).ok()??.0, None);
+    let rename = |part| {
+        if let Part::Message(message) = part {
+            renamed = Some(Message { author, ..message }.frame().0);
+        }
+    };
+    wire::read(rpc, rename).ok()?;
+    renamed
 }
 
 impl Router {
     /// A peer has messages.
     pub(super) fn announced(&mut self, from: &PeerId, name: &[u8], ids: Ids<'_>, now: Instant) {
-        if let Some(peer) = self.peers.get_mut(from) {
-            peer.announced_in = Some(self.heartbeats);
-        }
+        let Some(peer) = self.peers.get_mut(from) else { return };
+        peer.announced_in = Some(self.heartbeats);
         if !self.pongs.is_current(from, now) {
-            return self.drops.count(DropReason::StaleAnnouncement);
+            self.drops.count(DropReason::StaleAnnouncement);
+            peer.requests.forgive();
         }
         let Some(topic) = self.names.topic(name).filter(|topic| self.meshes.contains_key(topic)) else {
             return;
         };
         // A peer that reads nothing cannot be asked, and must not count as one that was.
-        let can_ask = |peer: &Peer| peer.score >= GOSSIP && peer.outbox.takes_hints();
-        let Some(peer) = self.peers.get_mut(from).filter(|peer| can_ask(peer)) else { return };
+        if peer.score < GOSSIP || !peer.outbox.takes_hints() {
+            return;
+        }
         let (requests, mut wanted) = (&mut peer.requests, Vec::new());
         for id in ids.iter().take(MAX_LOOKED_AT - requests.announced) {
             requests.announced += 1;
             let key = id.on(topic);
-            if requests.asked.len() < MAX_IDS && !self.seen.contains(key) {
-                let times = self.asking.times.entry(key).or_default();
-                if *times < ASKED_OF && requests.asked.insert(key) {
-                    *times += 1;
-                    wanted.push(id);
-                }
+            let is_new = !self.seen.contains(key);
+            let is_wanted = is_new
+                || (self.seen.is_rejected(key)
+                    && !requests.has_doubted(key)
+                    && self.cache.by_id(id).is_none());
+            if is_wanted
+                && requests.asked.len() < MAX_IDS
+                && !requests.asked.contains(&key)
+                && self.asking.takes_one_more(key)
+            {
+                requests.asked.insert(key);
+                requests.doubted.extend((!is_new).then_some((key, self.heartbeats)));
+                wanted.push(id);
             }
         }
         if !wanted.is_empty() && peer.outbox.hint(&Control::iwant(&wanted).frame()) {
@@ -89,11 +144,17 @@ impl Router {
         for id in ids.iter().take(MAX_LOOKED_AT - peer.requests.requested) {
             peer.requests.requested += 1;
             if let Some(entry) = self.cache.by_id(id)
-                && entry.author != Some(*from)
                 && entry.answered.iter().filter(|asker| *asker == from).count() < RETRANSMISSIONS
             {
-                entry.answered.push(*from);
-                peer.outbox.send(Lane::Relayed, id, &entry.frame, now);
+                // The Go node penalises a message in its own name, and a broken promise too. Who asks has not written it, or has restarted.
+                let is_author = entry.author == Some(*from);
+                let renamed = is_author.then(|| with_author(&entry.frame, &self.own_id)).flatten();
+                // A renamed frame is not shared with the cache, so it is made only once.
+                entry
+                    .answered
+                    .extend(std::iter::repeat_n(*from, if is_author { RETRANSMISSIONS } else { 1 }));
+                peer.outbox.want(id);
+                peer.outbox.send(Lane::Relayed, id, renamed.as_ref().unwrap_or(&entry.frame), now);
             }
         }
     }
@@ -109,13 +170,15 @@ impl Router {
                 peer.conduct.misbehaved();
             }
         }
+        let are_forgiven = std::mem::take(&mut self.asking.is_forgiven);
         for (id, peer) in &mut self.peers {
-            let asked = std::mem::take(&mut peer.requests).asked;
-            self.asking
-                .promises
-                .extend(asked.iter().choose(&mut rand::rng()).map(|key| (now + FOLLOW_UP, *id, *key)));
+            let Requests { asked, is_forgiven, mut doubted, .. } = std::mem::take(&mut peer.requests);
+            doubted.retain(|_, since| *since + DOUBT_HEARTBEATS > self.heartbeats);
+            peer.requests.doubted = doubted;
+            let drawn = asked.iter().choose(&mut rand::rng()).filter(|_| !is_forgiven && !are_forgiven);
+            self.asking.promises.extend(drawn.map(|key| (now + FOLLOW_UP, *id, *key)));
         }
-        self.asking.times = HashMap::new();
+        self.asking.before = std::mem::take(&mut self.asking.times);
     }
 
     /// Tells some subscribers outside each mesh of the last heartbeats' messages. All topics of a peer share RPCs, as the Go node

@@ -1,10 +1,8 @@
 //! Topics and meshes: joining, leaving, GRAFT and PRUNE, as gossipsub 1.1 specifies them.
 
-use std::num::NonZeroUsize;
 use std::time::{Duration, Instant};
 
 use libp2p::PeerId;
-use lru::LruCache;
 use rand::seq::SliceRandom;
 
 use super::{Peer, Router};
@@ -19,32 +17,15 @@ use crate::topic::Topic;
 const TARGET: usize = MESH_TARGET as usize;
 /// The longest backoff that a peer can ask for.
 const MAX_BACKOFF: Duration = Duration::from_secs(3600);
-/// 256 peers on every topic.
-const MAX_BACKOFFS: NonZeroUsize = NonZeroUsize::new(32_768).unwrap();
+/// The peer counts a backoff from a little later or earlier than we do, and penalises a GRAFT within it.
+pub(super) const BACKOFF_SLACK: Duration = HEARTBEAT.saturating_mul(2);
+/// Peers that every mesh gets before any is filled up.
+const FIRST_PEERS: usize = 2;
 
 /// A topic that we are on.
 pub(super) struct Mesh {
     pub peers: Vec<PeerId>,
     pub first_deliveries_cap: f64,
-}
-
-/// Until when a peer stays out of a mesh. It outlives the connection, as the peer's own record of it does.
-pub(super) struct Backoffs(LruCache<(PeerId, Topic), Instant>);
-
-impl Backoffs {
-    pub(super) fn new() -> Self {
-        Self(LruCache::sparse(MAX_BACKOFFS))
-    }
-
-    fn extend(&mut self, peer: PeerId, topic: Topic, until: Instant) {
-        let known = self.0.get_or_insert_mut((peer, topic), || until);
-        *known = until.max(*known);
-    }
-
-    /// Whether it holds, or ended less than `slack` ago.
-    fn holds(&self, peer: &PeerId, topic: Topic, slack: Duration, now: Instant) -> bool {
-        self.0.peek(&(*peer, topic)).is_some_and(|until| now < *until + slack)
-    }
 }
 
 impl Router {
@@ -59,6 +40,7 @@ impl Router {
             self.prune(&peer, topic, LEAVE_BACKOFF, now);
         }
         self.meshes.remove(&topic);
+        self.asking.forgive_all();
         self.tell_all(topic, false);
     }
 
@@ -99,7 +81,13 @@ impl Router {
         };
         if !joins {
             self.set_meshed(from, topic, None);
-        } else if self.mesh(topic).len() < MESH_LOW
+            return;
+        }
+        // A Go node that has left a topic does not note who joins it, until it is on it again.
+        if let Some(peer) = self.peers.get_mut(from).filter(|_| self.meshes.contains_key(&topic)) {
+            peer.outbox.tell(&wire::subscribe([self.names.name(topic)], true));
+        }
+        if self.mesh(topic).len() < MESH_LOW
             && self.peers.get(from).is_some_and(|peer| self.may_graft(from, peer, topic, now))
         {
             // A thin mesh does not wait for the heartbeat.
@@ -123,6 +111,7 @@ impl Router {
         let Some((mesh, peer)) = self.meshes.get_mut(&topic).zip(self.peers.get_mut(id)) else {
             return false;
         };
+        peer.caution.owed.remove(&topic);
         if mesh.peers.contains(id) == since.is_some() {
             return false;
         }
@@ -138,15 +127,24 @@ impl Router {
         }
     }
 
-    /// The peer counts its backoff from a little later or earlier than we do, and penalises a GRAFT within it.
-    fn may_graft(&self, id: &PeerId, peer: &Peer, topic: Topic, now: Instant) -> bool {
-        peer.score >= 0.0 && !self.backoffs.holds(id, topic, 2 * HEARTBEAT, now)
+    pub(super) fn may_graft(&self, id: &PeerId, peer: &Peer, topic: Topic, now: Instant) -> bool {
+        peer.score >= 0.0
+            && peer.caution.allows_graft(now)
+            && !self.backoffs.holds(id, Some(topic), BACKOFF_SLACK, now)
+            && !self.backoffs.holds(id, None, Duration::ZERO, now)
     }
 
-    fn take_in(&mut self, id: &PeerId, topic: Topic, now: Instant) {
+    pub(super) fn take_in(&mut self, id: &PeerId, topic: Topic, now: Instant) {
         if self.set_meshed(id, topic, Some(now)) {
-            self.tell(id, &Control::graft(self.names.name(topic)));
+            self.send_graft(id, topic, now);
         }
+    }
+
+    pub(super) fn send_graft(&mut self, id: &PeerId, topic: Topic, now: Instant) {
+        if let Some(peer) = self.peers.get_mut(id) {
+            peer.caution.note_graft(topic, now);
+        }
+        self.tell(id, &Control::graft(self.names.name(topic)));
     }
 
     /// Takes up to so many peers into a mesh, at random among those that `is_wanted` picks.
@@ -157,9 +155,9 @@ impl Router {
         candidates.iter().take(most).for_each(|id| self.take_in(id, topic, now));
     }
 
-    fn prune(&mut self, id: &PeerId, topic: Topic, backoff: Duration, now: Instant) {
+    pub(super) fn prune(&mut self, id: &PeerId, topic: Topic, backoff: Duration, now: Instant) {
         self.set_meshed(id, topic, None);
-        self.backoffs.extend(*id, topic, now + backoff);
+        self.backoffs.extend(*id, Some(topic), now + backoff);
         self.tell(id, &Control::prune(self.names.name(topic), backoff.as_secs()));
     }
 
@@ -169,14 +167,15 @@ impl Router {
             return;
         };
         self.note_subscription(from, topic, true);
-        if self.mesh(topic).contains(from) {
+        let (is_meshed, is_full) = (self.mesh(topic).contains(from), self.mesh(topic).len() >= MESH_HIGH);
+        let is_early = self.backoffs.holds(from, Some(topic), Duration::ZERO, now);
+        let Some(peer) = self.peers.get_mut(from) else { return };
+        if is_meshed {
+            peer.caution.owed.remove(&topic);
             return;
         }
-        let (is_full, is_early) =
-            (self.mesh(topic).len() >= MESH_HIGH, self.backoffs.holds(from, topic, Duration::ZERO, now));
-        let Some(peer) = self.peers.get_mut(from) else { return };
-        // A peer that has restarted knows none of its backoffs. A penalty for each topic would get it banned.
-        if is_early && !std::mem::replace(&mut peer.grafted_early, true) {
+        // A peer with a new stream may have restarted, and then knows none of its backoffs.
+        if is_early && !peer.caution.holds(now) && !std::mem::replace(&mut peer.grafted_early, true) {
             peer.conduct.misbehaved();
         }
         if is_early || peer.score < 0.0 || (is_full && !peer.is_outbound) {
@@ -192,7 +191,10 @@ impl Router {
         let backoff =
             backoff_seconds.filter(|seconds| *seconds > 0).map_or(PRUNE_BACKOFF, Duration::from_secs);
         self.set_meshed(from, topic, None);
-        self.backoffs.extend(*from, topic, now + backoff.min(MAX_BACKOFF));
+        self.backoffs.extend(*from, Some(topic), now + backoff.min(MAX_BACKOFF));
+        if let Some(until) = self.peers.get(from).and_then(|peer| peer.caution.after_prune(topic, now)) {
+            self.backoffs.extend(*from, None, until);
+        }
     }
 
     /// The mesh's peers with their scores and whether we dialled them.
@@ -203,7 +205,20 @@ impl Router {
 
     /// Brings every mesh back to its size and makeup.
     pub(super) fn tend_meshes(&mut self, now: Instant) {
-        for topic in self.meshes.keys().copied().collect::<Vec<_>>() {
+        for id in self.peers.keys().copied().collect::<Vec<_>>() {
+            self.graft_again(&id, now);
+        }
+        // GRAFTs are scarce while streams are new, so the thinnest meshes come first.
+        let mut topics: Vec<_> = self.meshes.keys().copied().collect();
+        for size in 0..FIRST_PEERS {
+            for topic in &topics {
+                if self.mesh(*topic).len() == size {
+                    self.graft(*topic, 1, now, |_| true);
+                }
+            }
+        }
+        topics.sort_by_key(|topic| self.mesh(*topic).len());
+        for topic in topics {
             let (mut standings, mut leaving): (Vec<_>, Vec<_>) =
                 self.standings(topic).into_iter().partition(|(_, score, _)| *score >= 0.0);
             if standings.len() > MESH_HIGH {

@@ -1,24 +1,27 @@
 //! Messages: taking them in, the verdict, relaying, publishing.
 //!
-//! **The author rule.** The Go node publishes with its peer id as author and without a signature, and penalises whoever forwards
-//! anything else. So do we, before the message counts as seen.
+//! **Author and signature.** The Go node penalises whoever forwards a message with a signature. So do we, before it counts as seen.
+//! It takes any author or none, but knows all messages without a readable one by one and the same id. With an author of our making such a
+//! message would be new to it, and rejected as its forwarder's duplicate one hop later. So we use it, and relay only a copy that has an author.
 //!
 //! **Pace.** A peer that has sent us a message, or declined it, needs no copy. So what we only relay waits for as long as its [`Urgency`] allows.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant, SystemTime};
 
+use bytes::Bytes;
 use libp2p::PeerId;
 use rand::seq::SliceRandom;
 
 use super::Router;
 use crate::drops::DropReason;
 use crate::event::{InboundMessage, NetworkEvent, Receipt, Urgency, Verdict};
-use crate::gossip::message_id::{Id, Key};
+use crate::gossip::cache::Naming;
+use crate::gossip::message_id::{Author, Id, Key};
 use crate::gossip::outbox::Lane;
 use crate::gossip::params::{IDONTWANT_FROM, MAX_PUBLISH_BYTES, MESH_TARGET};
 use crate::gossip::score::PUBLISH;
-use crate::gossip::wire::{Control, Message};
+use crate::gossip::wire::{Control, Frame, Message};
 use crate::handle::PublishError;
 use crate::topic::Topic;
 use crate::traffic::count;
@@ -35,6 +38,16 @@ const MAX_BROUGHT: usize = 24;
 /// Accepted messages that are held, for each of [`HOLDS`], with the time when they may leave. Each is in the cache, so they are as bounded.
 pub(super) type Held = [VecDeque<(Instant, Key)>; 2];
 
+/// A message's author, its frame as it is relayed, and the data within that. An author proves nothing, so one that Go reads and
+/// libp2p would penalise is replaced by the forwarder.
+fn framed(message: &Message<'_>, from: &PeerId) -> (Option<PeerId>, (Frame, Bytes)) {
+    match Author::read(message.author) {
+        Author::Peer(author) => (Some(author), message.frame()),
+        Author::GoOnly => (Some(*from), Message { author: &from.to_bytes(), ..*message }.frame()),
+        Author::Nameless => (None, Message { author: &[], ..*message }.frame()),
+    }
+}
+
 impl Router {
     pub(super) fn message(&mut self, from: &PeerId, message: &Message<'_>, now: Instant) {
         let Some(topic) = self.names.topic(message.topic).filter(|topic| self.meshes.contains_key(topic))
@@ -44,14 +57,9 @@ impl Router {
         if !self.admission.admits(from, self.meshes.len(), now) {
             return self.drops.count(DropReason::MessageRate);
         }
-        if message.signature.is_some() || message.author.is_empty() {
+        if message.signature.is_some() {
             self.penalise(from, topic, now);
-            let is_signed = message.signature.is_some();
-            return self.drops.count(if is_signed {
-                DropReason::SignaturePresent
-            } else {
-                DropReason::AuthorMissing
-            });
+            return self.drops.count(DropReason::SignaturePresent);
         }
         let key = self.keys.of(topic, message.data);
         if let Some(entry) = self.cache.get_mut(key) {
@@ -59,10 +67,19 @@ impl Router {
             {
                 entry.brought.push(*from);
             }
+            if entry.naming != Naming::Named
+                && let (Some(author), (frame, _)) = framed(message, from)
+                && let Some(Naming::Withheld(urgency)) = self.cache.name(key, author, frame)
+            {
+                self.pass_on(key, message.data.len(), urgency, now);
+            }
         } else if !self.seen.contains(key) {
             self.hand_up(from, topic, key, message);
         } else if self.seen.is_rejected(key) {
-            self.penalise(from, topic, now);
+            let id = Id::of(message.data).on(topic);
+            if !self.peers.get(from).is_some_and(|peer| peer.requests.has_doubted(id)) {
+                self.penalise(from, topic, now);
+            }
         }
     }
 
@@ -72,14 +89,13 @@ impl Router {
         let size = message.data.len();
         let has_room = size <= MAX_PUBLISH_BYTES && self.cache.has_room(size);
         let Some(place) = self.events.try_reserve().ok().filter(|_| has_room) else {
-            self.asking.forgive();
+            self.asking.forgive_all();
             return self.drops.count(DropReason::EventQueueFull);
         };
-        // Go takes ids that libp2p refuses, and passes them on. An author proves nothing, so such a one is replaced.
-        let (author, (frame, data)) = match PeerId::from_bytes(message.author) {
-            Ok(author) => (author, message.frame()),
-            Err(_) => (*from, Message { author: &from.to_bytes(), ..*message }.frame()),
-        };
+        let (author, (frame, data)) = framed(message, from);
+        if author.is_none() {
+            self.drops.count(DropReason::AuthorMissing);
+        }
         let id = Id::of(message.data);
         let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic };
         self.seen.insert(key);
@@ -91,7 +107,7 @@ impl Router {
             topic,
             data,
             from: *from,
-            author,
+            author: author.unwrap_or(*from),
             received_at,
         }));
     }
@@ -101,7 +117,7 @@ impl Router {
         if let Some(entry) = self.cache.remove(receipt.key) {
             self.seen.remove(receipt.key);
             self.seen.remove(entry.id.on(entry.topic));
-            self.asking.forgive();
+            self.asking.forgive_all();
         }
     }
 
@@ -134,23 +150,20 @@ impl Router {
     /// Acts on a verdict; `urgency` is that of an accepted message.
     pub(crate) fn judged(&mut self, receipt: &Receipt, verdict: Verdict, urgency: Urgency, now: Instant) {
         let Receipt { key, from, topic, .. } = *receipt;
-        if self.cache.get_mut(key).is_none_or(|entry| entry.is_accepted()) {
+        let Some(entry) = self.cache.get_mut(key).filter(|entry| !entry.is_accepted()) else {
             return self.drops.count(DropReason::VerdictTooLate);
-        }
+        };
+        let (id, is_named) = (entry.id, entry.naming == Naming::Named);
         match verdict {
             Verdict::Accept => {
-                self.cache.accept(key);
-                if receipt.size >= IDONTWANT_FROM {
-                    self.decline_copies(key);
-                }
+                self.admission.note_accepted();
                 if let Some((peer, mesh)) = self.peers.get_mut(&from).zip(self.meshes.get(&topic)) {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
-                match urgency {
-                    Urgency::Now | Urgency::High => self.forward(key, now),
-                    Urgency::Medium => self.held[0].push_back((now + HOLDS[0], key)),
-                    Urgency::Low => self.held[1].push_back((now + HOLDS[1], key)),
+                if is_named {
+                    return self.pass_on(key, receipt.size, urgency, now);
                 }
+                entry.naming = Naming::Withheld(urgency);
             }
             Verdict::Ignore => drop(self.cache.remove(key)),
             Verdict::Reject(_) => {
@@ -159,6 +172,21 @@ impl Router {
                     self.penalise(&peer, topic, now);
                 }
             }
+        }
+        // It may have been a forgery with the id of a message that is still to come.
+        self.seen.reject(id.on(topic));
+    }
+
+    /// Relays a valid message, now or after its hold, and has it announced.
+    fn pass_on(&mut self, key: Key, size: usize, urgency: Urgency, now: Instant) {
+        self.cache.accept(key);
+        if size >= IDONTWANT_FROM {
+            self.decline_copies(key);
+        }
+        match urgency {
+            Urgency::Now | Urgency::High => self.forward(key, now),
+            Urgency::Medium => self.held[0].push_back((now + HOLDS[0], key)),
+            Urgency::Low => self.held[1].push_back((now + HOLDS[1], key)),
         }
     }
 

@@ -51,6 +51,7 @@ impl Router {
     fn may_announce(&self, id: &PeerId, peer: &Peer) -> bool {
         let is_outside = |topic| self.meshes.get(topic).is_some_and(|mesh| !mesh.peers.contains(id));
         peer.announced_in.is_some_and(|heartbeat| heartbeat + SELDOM > self.heartbeats)
+            || !peer.caution.owed.is_empty()
             || peer.topics.iter().any(is_outside)
     }
 }

@@ -1,5 +1,8 @@
 //! The router on a clock of the test's, with peers that are byte strings.
 
+mod forwarders;
+mod new_streams;
+
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -153,8 +156,6 @@ fn a_message_is_relayed_after_its_verdict_but_not_to_its_author_or_those_who_bro
     assert_eq!(world.who_got(&peers, &message(b"m")), [0; 0]);
     world.judge(&receipt, Verdict::Accept, Urgency::Now);
     assert_eq!(world.who_got(&peers, &message(b"m")), [3, 4, 5, 6, 7]);
-    world.says(&peers[1], &Control::iwant(&[Id::of(b"m")]).frame());
-    assert_eq!(world.got(&peers[1]), []);
     assert!(world.score(&peers[0]) > 0.0 && world.score(&peers[2]) == 0.0);
     assert_eq!(world.router.publish(topic(1), b"m", world.now), Err(PublishError::Duplicate));
 }
@@ -408,15 +409,6 @@ fn a_peer_that_cannot_be_asked_keeps_us_from_asking_nobody_else() {
 }
 
 #[test]
-fn an_rpc_of_more_parts_than_any_client_writes_ends_the_stream() {
-    let mut world = World::new();
-    let peer = world.mesh()[0];
-    let mut control = Control::default();
-    (0..100_000).for_each(|_| control.append(&Control::graft("")));
-    assert_eq!(world.router.receive(&peer, &control.frame(), world.now), Err(wire::Malformed));
-}
-
-#[test]
 fn a_message_that_was_turned_away_is_asked_for_and_taken_from_another_peer() {
     let mut world = World::new();
     let peers = world.mesh();
@@ -425,19 +417,6 @@ fn a_message_that_was_turned_away_is_asked_for_and_taken_from_another_peer() {
     world.says(&peers[1], &Control::ihave(NAME, &[Id::of(b"m")]).frame());
     assert_eq!(world.got(&peers[1]), [Got::IWant(1)]);
     assert!(world.brings(&peers[1], b"m").is_some());
-}
-
-#[test]
-fn a_peer_that_opens_another_stream_is_told_our_topics_again() {
-    let mut world = World::new();
-    let peer = world.mesh()[0];
-    let told = [(); 2].map(|()| {
-        let mut bytes = Vec::new();
-        world.router.speaks(&peer);
-        world.router.peers.get_mut(&peer).unwrap().outbox.take(&mut bytes);
-        bytes
-    });
-    assert_eq!(told, [Vec::new(), wire::subscribe([NAME, "ssv.v2.2"], true).to_vec()]);
 }
 
 /// The heartbeats among the next 24 at which each peer is pinged.
@@ -471,16 +450,13 @@ fn only_peers_that_may_announce_are_pinged_often() {
 }
 
 #[test]
-fn a_mesh_peer_that_announces_is_pinged_at_once_and_heard_from_then_on() {
+fn a_mesh_peer_that_announces_is_pinged_at_once() {
     let mut world = World::new();
     let peer = world.mesh()[0];
     let announcement = Control::ihave(NAME, &[Id::of(b"m")]).frame();
     world.wait(7 * HEARTBEAT);
     world.says(&peer, &announcement);
-    assert_eq!(world.got(&peer), []);
     assert_eq!(pings(&mut world, &[peer]), [[1, 4, 8, 12, 24]]);
-    world.says(&peer, &announcement);
-    assert_eq!(world.got(&peer), [Got::IWant(1)]);
 }
 
 #[test]
@@ -518,4 +494,21 @@ fn own_messages_wake_a_writer_once_when_they_are_flushed() {
     assert_eq!(world.got(&peer).len(), 31);
     world.router.flush();
     assert!(!is_woken(), "nothing waits");
+}
+
+#[test]
+fn newcomers_displace_the_oldest_members_that_are_not_trusted_and_brought_nothing() {
+    let mut world = World::new();
+    let (members, outside) = (world.mesh(), world.peers(3, true, false));
+    world.router.trusted = vec![members[0]];
+    let receipt = world.brings(&members[1], b"news").unwrap();
+    world.judge(&receipt, Verdict::Accept, Urgency::Now);
+    for _ in 0..2 {
+        world.router.renew_mesh(topic(1), &outside[..2], world.now);
+        let mesh = world.router.mesh(topic(1));
+        assert_eq!(mesh[..6], [&members[..2], &members[4..]].concat());
+        assert!(mesh.len() == 8 && !mesh.contains(&outside[2]));
+    }
+    assert!(world.got(&members[2]).contains(&Got::Prune(PRUNE_BACKOFF.as_secs())));
+    assert_eq!(world.got(&outside[0]), [Got::Graft]);
 }
