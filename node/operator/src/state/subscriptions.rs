@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use network::{CommandError, CommitteeLoad, MAX_TOPICS, NetworkHandle, Topic};
+use network::{CommandError, CommitteeLoad, NetworkHandle, Topic};
 use types::rules::ForkWatch;
 use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
@@ -44,20 +44,11 @@ impl Subscriptions {
     }
 
     /// The topics of our subnets, with the committees that use each.
-    ///
-    /// **Bound**: [`MAX_TOPICS`], what one announcement may carry. Around a fork both forks together may have more: then topics of the
-    /// fork that is not in force are left out.
     pub(crate) fn topics(&self, directory: &Directory) -> BTreeMap<Topic, Vec<CommitteeLoad>> {
         let mut topics = BTreeMap::<_, Vec<_>>::new();
         for fork in &self.forks {
-            let subnets = directory.subnets(*fork);
-            let places = MAX_TOPICS.saturating_sub(topics.len());
-            if subnets.len() > places {
-                tracing::warn!(%fork, left_out = subnets.len().saturating_sub(places), "too many topics for one subscription announcement");
-            }
-            topics.extend(
-                subnets.into_iter().take(places).map(|subnet| (Topic { fork: *fork, subnet }, Vec::new())),
-            );
+            let subnets = directory.subnets(*fork).into_iter();
+            topics.extend(subnets.map(|subnet| (Topic { fork: *fork, subnet }, Vec::new())));
         }
         for committee in directory.committees.values() {
             for fork in &self.forks {
@@ -179,15 +170,9 @@ mod tests {
     }
 
     #[test]
-    fn the_fork_in_force_keeps_its_topics_when_both_have_too_many() {
+    fn a_large_operator_leaves_no_topic_out_around_a_fork() {
         let (forks, directory) = (lifecycle(10, 320), directory(2000));
-        let subscriptions = Subscriptions::now(&forks.watch());
-        let topics = subscriptions.topics(&directory);
-        assert_eq!(topics.len(), MAX_TOPICS);
-        let own: HashSet<_> = directory
-            .own_committees()
-            .map(|committee| SubnetId::of(SsvFork::Boole, &committee.members))
-            .collect();
-        assert_eq!(topics.keys().filter(|topic| topic.fork == SsvFork::Boole).count(), own.len());
+        let topics = Subscriptions::now(&forks.watch()).topics(&directory);
+        assert_eq!(topics.len(), 2 * SubnetId::COUNT as usize);
     }
 }
