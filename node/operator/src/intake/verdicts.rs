@@ -12,6 +12,7 @@ use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};
 
 use crate::clock::SlotClock;
+use crate::intake::voices::Voices;
 
 /// Gossip messages by verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -30,7 +31,7 @@ pub struct GossipCounts {
 
 /// The counts, shared.
 #[derive(Clone, Default)]
-pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>);
+pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>, Voices);
 
 impl Verdicts {
     /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
@@ -63,6 +64,8 @@ impl Verdicts {
 
     /// Counts a message that was accepted in slot `now`.
     fn accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
+        let about = (candidate.message.ssv_message.msg_id.role(), candidate.slot());
+        self.1.hear(candidate.committee, &candidate.message.operator_ids, about, now);
         let mut counts = self.lock();
         counts.took.observe(took);
         count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
@@ -80,6 +83,10 @@ impl Verdicts {
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));
         count(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
+    }
+
+    pub(crate) const fn voices(&self) -> &Voices {
+        &self.1
     }
 
     pub(crate) fn counts(&self) -> GossipCounts {
@@ -139,7 +146,9 @@ fn urgency(role: RunnerRole, step: Step, is_own: bool) -> Urgency {
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // Selection proofs are sent at the start of the slot, and needed two thirds into it.
+        // The Go node sends a committee's selection proofs as late as a third into the slot. There is only one message for each member.
+        (RunnerRole::AggregatorCommittee, Step::Before) => Urgency::Medium,
+        // A validator's selection proofs are sent at the start of the slot, and needed two thirds into it.
         (_, Step::Before) if aggregates => unhurried,
         _ if is_own => Urgency::High,
         // A decided message repeats commits that have been passed on already.
@@ -167,6 +176,7 @@ mod tests {
         assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);
         assert_eq!(of(RunnerRole::Committee, false), [medium, high, medium, low, medium]);
         assert_eq!(of(RunnerRole::Aggregator, false), [low, medium, medium, low, medium]);
+        assert_eq!(of(RunnerRole::AggregatorCommittee, false), [medium, medium, medium, low, medium]);
         assert_eq!(of(RunnerRole::Proposer, true), [Urgency::Now; 5]);
         assert_eq!(of(RunnerRole::Committee, true), [high; 5]);
         assert_eq!(of(RunnerRole::Aggregator, true), [medium, high, high, high, high]);
