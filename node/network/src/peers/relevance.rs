@@ -2,6 +2,9 @@
 //!
 //! A subnet of ours without any peer counts 16, with one peer 4, with two 1, else nothing.
 //! Source: ssv `network/p2p/p2p_discovery.go`.
+//!
+//! Anybody can put a public operator on every subnet, which would leave it one peer on those that it lives on. So a preferred subnet keeps three
+//! peers whatever the others need, and has a claim to six.
 
 use types::SubnetId;
 
@@ -10,16 +13,25 @@ use crate::subnets::SubnetBits;
 /// Worth of a subnet that has no peer yet.
 pub(crate) const DEAD_SUBNET: u32 = 16;
 
-/// Connected peers per subnet.
+/// Worth of a subnet by the peers that it has; with more, nothing.
+const USUAL: &[u32] = &[DEAD_SUBNET, 4, 1];
+/// The same of a preferred one. Its first peer is worth more than that of all other subnets together.
+const PREFERRED: &[u32] = &[128 * DEAD_SUBNET, 4 * DEAD_SUBNET, DEAD_SUBNET, 8, 6, 5];
+
+/// Connected peers per subnet, and the subnets that are preferred.
 #[derive(Debug, Clone)]
-pub(crate) struct SubnetCounts([u32; SubnetId::COUNT as usize]);
+pub(crate) struct SubnetCounts([u32; SubnetId::COUNT as usize], SubnetBits);
 
 impl SubnetCounts {
     /// Counts the peers of each subnet.
     pub(crate) fn of(peers: impl IntoIterator<Item = SubnetBits>) -> Self {
-        let mut counts = Self([0; SubnetId::COUNT as usize]);
+        let mut counts = Self([0; SubnetId::COUNT as usize], SubnetBits::default());
         peers.into_iter().for_each(|peer| counts.add(peer));
         counts
+    }
+
+    pub(crate) const fn preferring(self, subnets: SubnetBits) -> Self {
+        Self(self.0, subnets)
     }
 
     pub(crate) fn add(&mut self, peer: SubnetBits) {
@@ -38,7 +50,7 @@ impl SubnetCounts {
         }
     }
 
-    fn get(&self, subnet: SubnetId) -> u32 {
+    pub(crate) fn get(&self, subnet: SubnetId) -> u32 {
         self.0.get(usize::from(subnet.get())).copied().unwrap_or(0)
     }
 
@@ -50,15 +62,11 @@ impl SubnetCounts {
 
 /// The worth of a peer on `theirs` to a node on `ours`.
 pub(crate) fn relevance(ours: SubnetBits, theirs: SubnetBits, counts: &SubnetCounts) -> u32 {
-    ours.shared_with(theirs)
-        .iter()
-        .map(|subnet| match counts.get(subnet) {
-            0 => DEAD_SUBNET,
-            1 => 4,
-            2 => 1,
-            _ => 0,
-        })
-        .sum()
+    let worth = |subnet| {
+        let by_count = if counts.1.contains(subnet) { PREFERRED } else { USUAL };
+        by_count.get(usize::try_from(counts.get(subnet)).ok()?)
+    };
+    ours.shared_with(theirs).iter().filter_map(worth).sum()
 }
 
 #[cfg(test)]

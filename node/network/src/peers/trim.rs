@@ -117,6 +117,29 @@ mod tests {
     }
 
     #[test]
+    fn a_preferred_subnet_keeps_its_peers_on_a_node_that_is_put_on_all_others() {
+        let ours: Vec<u8> = (0..128).collect();
+        // How many of eight peers on subnet 0 are left when the node is trimmed to `target`, with so many on each other subnet.
+        let left = |on_others: usize, target: usize, preferred: &[u8]| {
+            let others = ours[1..].repeat(on_others);
+            let mut peers: Vec<_> =
+                [0; 8].iter().chain(&others).map(|subnet| peer(false, &[*subnet])).collect();
+            while peers.len() > target {
+                let counts =
+                    SubnetCounts::of(peers.iter().map(|peer| peer.serves)).preferring(bits(preferred));
+                let chosen = choose(&peers, bits(&ours), &counts, Crowding { overall: true, ..ROOM });
+                if chosen.is_empty() {
+                    break;
+                }
+                peers.retain(|peer| chosen.iter().all(|(id, _)| *id != peer.peer));
+            }
+            peers.iter().filter(|peer| peer.serves == bits(&[0])).count()
+        };
+        assert_eq!([left(2, 240, &[]), left(2, 240, &[0])], [1, 6]);
+        assert_eq!([left(1, 128, &[]), left(1, 128, &[0])], [1, 3]);
+    }
+
+    #[test]
     fn a_trusted_peer_stays_whatever_it_serves() {
         let trusted = |subnets: &[u8]| Standing { is_trusted: true, ..peer(true, subnets) };
         let peers = [trusted(&[9]), trusted(&[1]), trusted(&[1]), peer(true, &[1])];
