@@ -31,6 +31,7 @@ pub(crate) mod outbox;
 pub(crate) mod outcomes;
 pub(crate) mod patience;
 pub(crate) mod portions;
+pub(crate) mod precedence;
 pub(crate) mod proposals;
 pub(crate) mod recombiner;
 pub(crate) mod round_times;
@@ -240,7 +241,7 @@ impl Committee {
         for event in events {
             self.handle(event).await;
         }
-        self.failed.log(self.id);
+        self.failed.log(self.id, || self.context.may_warn_of(self.id));
     }
 
     async fn hear_own(&mut self, sent: Sent) {
@@ -378,7 +379,7 @@ impl Committee {
         // Ticks come a third into the slot, and may skip slots.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
             if let Some(reason) = run.late_vote() {
-                self.context.judge_vote(run.id.slot, self.id, End::Failed(reason));
+                self.context.judge_run(run, End::Failed(reason));
             }
         }
         let is_over = |id: &&RunId| deadlines::is_over(&rules, id.role(), id.slot, slot);
@@ -417,7 +418,7 @@ impl Committee {
         let (mut inputs, mut has_news) = (VecDeque::from_iter(input), false);
         while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
             let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
-            self.interpreter.note_failures(id.slot, &input);
+            self.interpreter.note_failures(id.slot, &input, &run.riders);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
@@ -430,7 +431,8 @@ impl Committee {
                         self.failed.add(id.slot, id.role(), reason, outcome.validator);
                     }
                     if run.is_first_word(outcome.end) {
-                        self.context.judge_vote(id.slot, self.id, outcome.end);
+                        self.context.precedence.end(id.slot, self.id);
+                        self.context.judge_run(run, outcome.end);
                     }
                 }
                 has_news |= run.is_sign_only() && matches!(effect, Effect::Ended(_));

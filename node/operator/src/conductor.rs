@@ -1,5 +1,6 @@
 //! Starts the tasks of the conductor.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use registry::{ExitRequest, RecipientChange, RegistryStatus};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
 use types::rules::ForkLifecycle;
-use types::{ChainRules, Slot};
+use types::{Address, ChainRules, Slot};
 use validation::SeenState;
 use vault::Vault;
 
@@ -20,6 +21,7 @@ use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::context::{Context, sign_together, together};
 use crate::committee::direct_builders::Authorisations;
 use crate::committee::patience::patience;
+use crate::committee::precedence::Precedence;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::{Recombiner, Worker};
 use crate::committee::routes::Routes;
@@ -47,12 +49,15 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::{BegunPreferences, earlier_preferences};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
+use crate::schedule::ranking::Ranking;
 use crate::schedule::reminders::Reminders;
+use crate::state::costs::Costs;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::exits::Exits;
 use crate::state::preferences::Preferences;
+use crate::state::ranks::Ranks;
 use crate::state::registrations::Registrations;
 use crate::state::registry_view::DirectoryView;
 use crate::state::subscriptions::Subscriptions;
@@ -89,6 +94,8 @@ pub struct Parts {
     pub proposals: Proposals,
     /// Whether a round is left at once if its leader has long been silent.
     pub skips_silent_leaders: bool,
+    /// The owners whose duties go after all others, with every change of them.
+    pub serve_last: watch::Receiver<BTreeSet<Address>>,
     /// The exits that owners ask for.
     pub exits: broadcast::Receiver<ExitRequest>,
     /// Changes of fee recipients.
@@ -145,6 +152,7 @@ impl Conductor {
             safety,
             proposals,
             skips_silent_leaders,
+            serve_last,
             exits: requests,
             recipient_changes,
         } = parts;
@@ -211,6 +219,9 @@ impl Conductor {
             ledger: Arc::clone(&ledger),
             journal: JournalWriter::start(ledger, log.clone()),
             directory: Arc::clone(&directory),
+            ranks: Ranks::default(),
+            precedence: Precedence::default(),
+            costs: Costs::default(),
             recombiner,
             votes,
             drops: Drops::default(),
@@ -298,7 +309,7 @@ impl Conductor {
             freshness,
             stopped: Box::new(move || signer.stopped()),
         };
-        let follow = follow(Arc::clone(&context), routes, bell, directories);
+        let follow = follow(Arc::clone(&context), routes, bell, directories, Ranking::new(serve_last));
         let mut tasks = Tasks::default();
         tasks.start("registry follower", follow);
         tasks.start("duty fetcher", duties.run());
@@ -361,12 +372,13 @@ impl Conductor {
     }
 }
 
-/// Takes over every change of the registry's state, and what follows from the forks at each slot: topics, announcement, load, duties.
+/// Takes over every change of the registry's state, and what follows from the forks at each slot: topics, announcement, load, duties, ranks.
 async fn follow(
     context: Arc<Context>,
     routes: Arc<Routes>,
     bell: Arc<Notify>,
     mut directories: watch::Receiver<Arc<Directory>>,
+    mut ranking: Ranking,
 ) {
     let clock = &context.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
@@ -380,6 +392,7 @@ async fn follow(
             routes.keep_only(&directory).await;
             bell.notify_one();
         }
+        ranking.update(&context, clock.slot()).await;
         forks.advance(clock.slot());
         let subscriptions = Subscriptions::now(&watch);
         let is_hidden = matches!(*presence.borrow_and_update(), Presence::Hidden { .. });

@@ -11,6 +11,7 @@
 pub(crate) mod newcomer;
 pub(crate) mod probe;
 pub(crate) mod verdicts;
+pub(crate) mod voices;
 
 mod early_vote;
 mod gate;
@@ -20,7 +21,7 @@ mod tests;
 mod validate;
 
 use std::sync::{Arc, Mutex};
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use network::{InboundMessage, NetworkEvent, NetworkHandle, Verdict};
@@ -41,9 +42,11 @@ use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
 use crate::safety::second_copy::{Presence, said_from};
+use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
 use crate::state::duty_view::DutyCacheView;
+use crate::state::ranks::Rank;
 use crate::state::registry_view::DirectoryView;
 
 /// The task that takes messages in.
@@ -132,7 +135,7 @@ impl Intake {
     }
 
     /// To the committee's mailbox; its task is started by its first message if that comes before its first duty.
-    fn deliver(&self, candidate: Candidate) {
+    fn deliver(&self, candidate: Candidate, took: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
         let Some(size) = self
             .context
@@ -149,6 +152,8 @@ impl Intake {
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
+        let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(took));
+        self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
         if let Some(own) = self.context.identity.own_slots() {
             if id.role() == RunnerRole::Committee {
                 let others = candidate
@@ -176,6 +181,10 @@ impl MessageHandler for Intake {
         self.context.directory.load().has_duty_of(about)
     }
 
+    fn rank(&self, about: &MessageId) -> Rank {
+        self.context.ranks.now().of_message(&self.context.directory.load(), about)
+    }
+
     fn handle(&self, message: InboundMessage) {
         let context = &self.context;
         let is_own = |candidate: &Candidate| {
@@ -188,6 +197,7 @@ impl MessageHandler for Intake {
             }
             judged
         };
+        let began = std::time::Instant::now();
         let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
             && !self.is_second_copy(&candidate, &from)
@@ -195,7 +205,7 @@ impl MessageHandler for Intake {
             if Probe::of(&candidate.message.ssv_message).is_some() {
                 context.guards.quorums.hear_probe(candidate.committee, candidate.slot());
             } else {
-                self.deliver(candidate);
+                self.deliver(candidate, began.elapsed());
             }
         }
     }

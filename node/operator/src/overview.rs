@@ -1,14 +1,15 @@
 //! What a running node knows of its validators, their duties and gossip. Read-only.
 
 mod checkup;
+pub(crate) mod hearing;
 mod readiness;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
-use types::{PublicKeyBytes, Slot};
+use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
 use self::checkup::Findings;
 use crate::clock::SlotClock;
@@ -27,8 +28,10 @@ use crate::safety::registration_mismatch::Disagreement;
 use crate::safety::results::Results;
 use crate::safety::second_copy::Presence;
 use crate::state::condition::{self, Assigned, Condition};
+use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::duty_cache::DutyCache;
+use crate::state::duty_cache::{DutyCache, Fit};
+use crate::state::ranks::{Order, Rank};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// How the conductor stands.
@@ -46,6 +49,8 @@ pub struct Status {
     pub ready_shares: usize,
     /// Committees of ours without a quorum at work.
     pub shortages: Vec<Shortage>,
+    /// Those without a quorum while the node completes other votes, where it serves several owners. They are not among `shortages`.
+    pub shortages_elsewhere: Vec<Shortage>,
     /// Shares that stopped because their record could not be written.
     pub stopped_shares: usize,
     /// Duties of our validators are known for the current epoch.
@@ -129,22 +134,34 @@ impl Overview {
             Presence::Silent => Some(0),
             Presence::AtWork => None,
         });
-        let asked = self.statuses.own(&directory, |validator| validator.attests_in(epoch));
+        // The duties of a validator that has just come take a moment, and anybody can add one in every block.
+        let order = self.order();
+        let asked = self.statuses.own(&directory, |validator| {
+            validator.attests_in(epoch)
+                && order.of_validator(&directory, &validator.public_key) == Rank::Established
+        });
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown(&directory, epoch));
         let validators_failure = self.statuses.failure();
         // Anybody can register a validator, and the first question for it takes a moment.
         let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
+        let (shortages_elsewhere, shortages) = guards
+            .quorums
+            .shortages(&directory, slot)
+            .into_iter()
+            .partition(|one| order.has_worked_after(one.since));
         Status {
             known_validators: directory.known_validators(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
-            shortages: guards.quorums.shortages(&directory, slot),
+            shortages,
+            shortages_elsewhere,
             stopped_shares: self.stopped().len(),
-            duties_known: !is_untold && (asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked)),
+            duties_known: !is_untold
+                && (asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked, Fit::of(&directory))),
             balance: self.ledger.balance(),
             journal_writes_left_out: self.journal.left_out(),
             refusals: self.verdicts.refusals(),
@@ -166,7 +183,7 @@ impl Overview {
             unknown_duties: findings.unknown_duties,
             silent_until: findings.silent_until.filter(|until| *until >= slot),
             chain_ahead: findings.reached.filter(|reached| *reached > slot.next()),
-            committee_ahead: guards.quorums.ahead(&directory, slot),
+            committee_ahead: self.committee_ahead(&directory, slot),
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
         }
@@ -176,6 +193,30 @@ impl Overview {
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
         self.signing.as_ref().map_or(0, |context| context.signer.waiting())
+    }
+
+    fn order(&self) -> Arc<Order> {
+        self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
+    }
+
+    /// [`Status::committee_ahead`], by the word of established committees.
+    fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
+        let order = self.order();
+        self.guards
+            .quorums
+            .ahead(directory, now, |committee| order.of_committee(committee) == Rank::Established)
+    }
+
+    /// The rank of an owner's cluster in a committee; `None` in a node that signs nothing.
+    #[must_use]
+    pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
+        Some(self.signing.as_ref()?.ranks.now().of_cluster((committee, owner)))
+    }
+
+    /// What the duties of each owner have cost in the last [`Cost::SLOTS`] slots.
+    #[must_use]
+    pub fn costs(&self) -> BTreeMap<Address, Cost> {
+        self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
     }
 
     /// Whether any share can sign.

@@ -20,7 +20,14 @@ pub(crate) enum Priority {
     First,
     /// Only when nothing of that waits.
     Later,
+    /// Everything but blocks of clusters that are new or failing.
+    Unproven,
+    /// The same of owners that the operator serves last.
+    Last,
 }
+
+/// How many priorities there are.
+const PRIORITIES: usize = 4;
 
 impl Priority {
     /// Votes and blocks earn the income; an aggregate that is left out costs its validator nothing.
@@ -53,22 +60,19 @@ pub struct PoolError(#[from] std::io::Error);
 pub struct CryptoPool {
     pub(crate) duties: Arc<Threads>,
     pub(crate) relay: Arc<Threads>,
-    places: Arc<Semaphore>,
-    later_places: Arc<Semaphore>,
+    /// By priority.
+    places: [Arc<Semaphore>; PRIORITIES],
 }
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// The jobs that wait for a thread.
+/// The jobs that wait for a thread, by priority.
 #[derive(Default)]
-struct Waiting {
-    first: VecDeque<Job>,
-    later: VecDeque<Job>,
-}
+struct Waiting([VecDeque<Job>; PRIORITIES]);
 
 impl std::fmt::Debug for Waiting {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} first, {} later", self.first.len(), self.later.len())
+        f.debug_list().entries(self.0.iter().map(VecDeque::len)).finish()
     }
 }
 
@@ -101,15 +105,12 @@ impl Threads {
 
     /// Starts a job; the caller bounds their number. A panic is logged: one message of a peer must not end the node.
     pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
-        match priority {
-            Priority::First => lock(&self.waiting).first.push_back(Box::new(work)),
-            Priority::Later => lock(&self.waiting).later.push_back(Box::new(work)),
-        }
+        lock(&self.waiting).0[priority as usize].push_back(Box::new(work));
         // One turn for each job; which job gets it is chosen when a thread is free.
         let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
             let mut jobs = lock(&waiting);
-            let Some(work) = jobs.first.pop_front().or_else(|| jobs.later.pop_front()) else { return };
+            let Some(work) = jobs.0.iter_mut().find_map(VecDeque::pop_front) else { return };
             drop(jobs);
             if catch_unwind(AssertUnwindSafe(work)).is_err() {
                 tracing::error!("crypto worker failed: this is a bug, please report it with the log");
@@ -148,8 +149,7 @@ impl CryptoPool {
         Ok(Self {
             duties: Threads::start("crypto", cores)?,
             relay: Threads::start("crypto-relay", (cores / 2).max(1))?,
-            places: Arc::new(Semaphore::new(Self::QUEUE)),
-            later_places: Arc::new(Semaphore::new(Self::QUEUE)),
+            places: std::array::from_fn(|_| Arc::new(Semaphore::new(Self::QUEUE))),
         })
     }
 
@@ -170,7 +170,7 @@ impl CryptoPool {
         priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
-        let places = if priority == Priority::First { &self.places } else { &self.later_places };
+        let places = &self.places[priority as usize];
         let place = Arc::clone(places).acquire_owned().await.map_err(|_| PoolClosed)?;
         let (answer, answered) = oneshot::channel();
         self.duties.spawn(priority, move || {
@@ -202,12 +202,27 @@ mod tests {
         assert_eq!(order.iter().collect::<Vec<_>>(), expected);
     }
 
+    #[test]
+    fn lower_ranks_get_a_thread_when_nothing_else_waits() {
+        let threads = Threads::start("test", 1).unwrap();
+        let ((stall, stalled), (done, order)) =
+            (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(4));
+        threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
+        let all = [Priority::First, Priority::Later, Priority::Unproven, Priority::Last];
+        for priority in all.into_iter().rev() {
+            let done = done.clone();
+            threads.spawn(priority, move || done.send(priority).unwrap());
+        }
+        drop((stall, done));
+        assert_eq!(order.iter().collect::<Vec<_>>(), all);
+    }
+
     #[tokio::test]
     async fn work_runs_on_the_pool_and_comes_back() {
         let pool = CryptoPool::start().unwrap();
         let name = pool.run(|| std::thread::current().name().map(str::to_owned)).await.unwrap();
         assert_eq!(name.as_deref(), Some("crypto"));
-        assert_eq!(pool.places.available_permits(), CryptoPool::QUEUE);
+        assert_eq!(pool.places[0].available_permits(), CryptoPool::QUEUE);
     }
 
     #[tokio::test]
@@ -222,7 +237,7 @@ mod tests {
     async fn who_finds_the_pool_full_waits_for_a_place() {
         let pool = CryptoPool::start().unwrap();
         let all = u32::try_from(CryptoPool::QUEUE).unwrap();
-        let places = Arc::clone(&pool.places).acquire_many_owned(all).await.unwrap();
+        let places = Arc::clone(&pool.places[0]).acquire_many_owned(all).await.unwrap();
         let mut waiting = Box::pin(pool.run(|| 7));
         assert!(futures::poll!(&mut waiting).is_pending());
         drop(places);

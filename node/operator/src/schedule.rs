@@ -10,6 +10,7 @@ pub(crate) mod fee_recipient_changes;
 pub(crate) mod head_events;
 mod in_group;
 pub(crate) mod plan;
+pub(crate) mod ranking;
 pub(crate) mod reminders;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +40,7 @@ use crate::state::directory::Directory;
 use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
 use crate::state::heads::SeenHead;
+use crate::state::ranks::Rank;
 use crate::state::registrations::is_current;
 use crate::state::validator_statuses::Statuses;
 
@@ -60,6 +62,13 @@ pub(crate) struct Schedule {
 struct Snapshot {
     directory: Arc<Directory>,
     statuses: Statuses,
+}
+
+/// A vote that is prepared, and waits for the word to start.
+pub(crate) struct WaitingVote {
+    mailbox: Mailbox,
+    id: RunId,
+    rank: Rank,
 }
 
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
@@ -265,7 +274,7 @@ impl Schedule {
     /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the votes, which wait.
     /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
     /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
-    pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<(Mailbox, RunId)> {
+    pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<WaitingVote> {
         if self.is_unreal(slot) {
             return Vec::new();
         }
@@ -301,10 +310,11 @@ impl Schedule {
         slot: Slot,
         plans: BTreeMap<CommitteeId, Plan>,
         (snapshot, share_marks): (&Snapshot, &ShareMarks),
-    ) -> Vec<(Mailbox, RunId)> {
+    ) -> Vec<WaitingVote> {
         let mut votes = Vec::new();
         let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_marks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
+        self.rank(&mut assigned, &snapshot.directory);
         self.record(slot, &mut assigned).await;
         self.wait_for_peers_clocks(slot).await;
         for (id, Assigned { at_once, vote, refused }) in assigned {
@@ -313,7 +323,7 @@ impl Schedule {
             }
             let name = |assignment: &crate::committee::run::Assignment| assignment.id();
             let begin: Vec<_> = at_once.iter().map(name).collect();
-            let waits = vote.as_ref().map(name);
+            let waits = vote.as_ref().map(|vote| (vote.id(), vote.rank));
             let duties: Vec<_> = at_once.into_iter().chain(vote).collect();
             let entries: Vec<_> = duties.iter().flat_map(|duty| duty.machine.entries()).cloned().collect();
             if duties.is_empty() {
@@ -325,9 +335,18 @@ impl Schedule {
             if !begin.is_empty() {
                 portions::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis()).await;
             }
-            votes.extend(waits.map(|vote| (mailbox, vote)));
+            votes.extend(waits.map(|(id, rank)| WaitingVote { mailbox, id, rank }));
         }
         votes
+    }
+
+    /// Gives each duty its rank, and puts the committees in the order of theirs.
+    fn rank(&self, assigned: &mut [(CommitteeId, Assigned)], directory: &Directory) {
+        let order = self.context.ranks.now();
+        for (_, Assigned { at_once, vote, .. }) in assigned.iter_mut() {
+            at_once.iter_mut().chain(vote).for_each(|duty| duty.take_rank(&order, directory));
+        }
+        assigned.sort_by_key(|(id, _)| order.of_committee(*id));
     }
 
     /// What begins with a slot is sent once, and peers drop it if it comes too early by their clocks.
@@ -451,7 +470,7 @@ impl Schedule {
     }
 
     /// Gives votes the word to start, on the head of the slot or on the clock.
-    async fn begin(&mut self, slot: Slot, votes: Vec<(Mailbox, RunId)>) {
+    async fn begin(&mut self, slot: Slot, votes: Vec<WaitingVote>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
         let mut clock_says = std::pin::pin!(clock.reach(clock.start_of(slot).saturating_add(due)));
@@ -467,12 +486,25 @@ impl Schedule {
             head_event_unix_micros: Some(head.first_byte_unix_micros),
             head_source: head.head_source,
         });
-        for (mailbox, vote) in votes {
-            mailbox.send(CommitteeEvent::Begin(vec![vote], start)).await;
-        }
+        self.begin_by_rank(slot, votes, start).await;
         // The next slot must not begin before this one has run a third, whatever heads say.
         if first.is_some() {
             clock_says.await;
+        }
+    }
+
+    /// Established votes begin at once, and the others when those are through.
+    pub(crate) async fn begin_by_rank(&self, slot: Slot, mut votes: Vec<WaitingVote>, start: Start) {
+        let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
+        votes.sort_by_key(|vote| vote.rank);
+        let established = votes.iter().filter(|vote| vote.rank == Rank::Established);
+        let committees = established.map(|vote| vote.id.message_id.committee_id()).collect();
+        precedence.begin(slot, committees, network.slot_millis());
+        for WaitingVote { mailbox, id, rank } in votes {
+            if rank != Rank::Established {
+                precedence.give_way().await;
+            }
+            mailbox.send(CommitteeEvent::Begin(vec![id], start)).await;
         }
     }
 

@@ -1,6 +1,7 @@
 //! What this node knows: the registry's validators, their status on the chain, their duties and exits.
 
 pub(crate) mod condition;
+pub(crate) mod costs;
 pub(crate) mod directory;
 pub(crate) mod duty_cache;
 pub(crate) mod duty_fetcher;
@@ -10,6 +11,7 @@ pub(crate) mod heads;
 pub(crate) mod inquiry;
 pub(crate) mod moment;
 pub(crate) mod preferences;
+pub(crate) mod ranks;
 pub(crate) mod recent_heads;
 pub(crate) mod registrations;
 pub(crate) mod registry_view;

@@ -1,6 +1,7 @@
 //! Signs a committee's own messages with the operator's key, and publishes them.
 
 use std::sync::Arc;
+use std::time::Instant;
 
 use duty::Warning;
 use network::{PublishError, Topic};
@@ -12,6 +13,8 @@ use crate::committee::run::{Run, RunId, warn};
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
+use crate::state::costs::Cost;
+use crate::state::ranks::Rank;
 
 /// Messages that one job of the crypto pool signs: a vote that finds every thread busy waits some milliseconds.
 pub(crate) const JOB: usize = 8;
@@ -23,11 +26,12 @@ pub(crate) struct Outgoing {
     message: qbft::Unsigned,
     /// Whether it goes last in the outbox, and shares its writes with other committees' messages.
     pub can_wait: bool,
+    pub rank: Rank,
 }
 
 impl Outgoing {
     pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
-        Self { id: run.id, scope: run.scope, message, can_wait }
+        Self { id: run.id, scope: run.scope, message, can_wait, rank: run.rank }
     }
 
     /// Says in the record of its duty that it was given up: the duty's reason alone would blame the other operators.
@@ -76,14 +80,23 @@ impl Broadcaster {
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
+    /// At the best rank in the committee, whose other messages wait for these.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
+        let of_committee = self.context.ranks.now().of_committee(self.committee);
+        let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
+        let (_turn, priority) = (self.context.precedence.turn(rank).await, rank.priority(priority));
         let identity = self.context.identity.clone();
-        let sign = move |one: Outgoing| (one.id, one.scope, identity.sign(one.message));
+        let sign = move |one: Outgoing| {
+            let began = Instant::now();
+            (one.id, one.scope, identity.sign(one.message), began.elapsed())
+        };
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
         let answers = self.context.identity.run(&self.context.pool, priority, sign_all).await;
         let answers = answers.inspect_err(|closed| tracing::debug!(%closed, "cannot sign outgoing messages"));
         let mut signed = Vec::new();
-        for (id, scope, message) in answers.unwrap_or_default() {
+        let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
+        for (id, scope, message, took) in answers.unwrap_or_default() {
+            self.context.costs.charge_message(now, &directory, &id.message_id, Cost::of_sending(took));
             match message {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
@@ -117,7 +130,9 @@ impl Broadcaster {
                 true
             }
             Err(error) => {
-                tracing::warn!(%slot, %committee, %error, "message not published");
+                if self.context.may_warn_of(committee) {
+                    tracing::warn!(%slot, %committee, %error, "message not published");
+                }
                 false
             }
         };

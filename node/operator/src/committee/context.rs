@@ -17,6 +17,7 @@ use crate::batching::submissions::{SubmissionBatch, with_retries};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::consensus_starts::ConsensusStarts;
 use crate::committee::direct_builders::Authorisations;
+use crate::committee::precedence::Precedence;
 use crate::committee::proposals::Proposals;
 use crate::committee::recombiner::Recombiner;
 use crate::committee::signer::{Answer, SignJob, Signer};
@@ -25,14 +26,16 @@ use crate::committee::vote_batches::VoteBatches;
 use crate::drops::Drops;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::pool::CryptoPool;
+use crate::pool::{CryptoPool, Priority};
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::Guards;
 use crate::safety::identity::Identity;
 use crate::safety::used_slots::UsedSlots;
+use crate::state::costs::Costs;
 use crate::state::directory::Directory;
 use crate::state::exits::Exits;
 use crate::state::preferences::Preferences;
+use crate::state::ranks::{Rank, Ranks};
 use crate::state::registrations::Registrations;
 use crate::state::validator_statuses::ValidatorStatuses;
 
@@ -52,6 +55,9 @@ pub(crate) struct Context {
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,
     pub directory: Arc<ArcSwap<Directory>>,
+    pub ranks: Ranks,
+    pub precedence: Precedence,
+    pub costs: Costs,
     pub recombiner: Recombiner,
     pub drops: Drops,
     pub starts: ConsensusStarts,
@@ -91,9 +97,12 @@ impl Context {
         unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
 
-    /// Partial signatures for one duty, in the order of its tasks.
-    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool) -> Vec<Answer> {
-        if can_wait {
+    /// Partial signatures for one duty, in the order of its tasks. Lower ranks stay out of the shared batch, which no vote can interrupt.
+    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<Answer> {
+        if rank != Rank::Established {
+            let _turn = self.precedence.turn(rank).await;
+            self.signer.sign_all(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
+        } else if can_wait {
             self.signing.ask(job).await.unwrap_or_default()
         } else {
             self.signer.sign_objects(job).await
@@ -155,6 +164,6 @@ pub(crate) fn sign_together(signer: &Signer, pause: Duration) -> Gathered<SignJo
     let signer = signer.clone();
     Gathered::start(pause, move |requests| {
         let signer = signer.clone();
-        async move { signer.sign_all(requests).await }
+        async move { signer.sign_all(requests, Priority::Later).await }
     })
 }

@@ -83,8 +83,9 @@ impl Committee {
             };
             let (context, search, mailbox) =
                 (Arc::clone(&self.context), self.gas.search.clone(), self.gas.mailbox.clone());
+            let rank = context.ranks.now().of_committee(self.id);
             tokio::spawn(async move {
-                if let Some(gas_limit) = search.find(&context, draft, root).await {
+                if let Some(gas_limit) = search.find(&context, draft, root, rank).await {
                     tell(&mailbox, id, GasNews::Found(gas_limit)).await;
                 }
             });

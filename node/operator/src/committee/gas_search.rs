@@ -1,6 +1,6 @@
 //! Finds the gas limit behind a signing root, which is all that other operators send.
 //!
-//! **Bound**: a committee has one search at a time, of some 110,000 roots in small jobs that give way to votes. One that finds nothing, as when
+//! **Bound**: a committee has one search at a time, of some 110,000 roots in small jobs that give way to votes, and to all work of better ranks. One that finds nothing, as when
 //! the fee recipient differs, is followed by an epoch in which only the likely values are tried.
 
 use std::sync::Arc;
@@ -12,6 +12,7 @@ use crate::committee::context::Context;
 use crate::committee::gas_poll::Draft;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
+use crate::state::ranks::Rank;
 
 /// The highest gas limit that is tried.
 const HIGHEST: u64 = 1_000_000_000;
@@ -33,7 +34,7 @@ struct Past {
 
 impl GasSearch {
     /// The gas limit with which `draft` has this root.
-    pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root) -> Option<u64> {
+    pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut past = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
         let fits = move |gas_limit: &u64| draft.root_with(*gas_limit) == root;
@@ -43,7 +44,7 @@ impl GasSearch {
         let rests =
             past.failed.is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
         if found.is_none() && !rests {
-            found = among_round_numbers(context, fits).await;
+            found = among_round_numbers(context, rank.priority(Priority::Later), fits).await;
             past.failed = found.is_none().then_some(now);
         }
         past.found = found.or(past.found);
@@ -53,12 +54,13 @@ impl GasSearch {
 
 async fn among_round_numbers(
     context: &Context,
+    priority: Priority,
     fits: impl Fn(&u64) -> bool + Copy + Send + 'static,
 ) -> Option<u64> {
     for step in STEPS {
         for job in 0..HIGHEST / step / JOB {
             let work = move || (1..=JOB).map(|place| (job * JOB + place) * step).find(fits);
-            if let Some(found) = context.pool.run_at(Priority::Later, work).await.ok()? {
+            if let Some(found) = context.pool.run_at(priority, work).await.ok()? {
                 return Some(found);
             }
         }

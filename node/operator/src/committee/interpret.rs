@@ -4,7 +4,7 @@
 //! [`Outbox`]. What takes time or waits for others runs as a task of its own and answers through the mailbox, so that a committee hears its
 //! messages while its beacon node is slow.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -17,7 +17,9 @@ use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
 use tokio::time::timeout;
 use types::rules::RoundEnd;
-use types::{BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot};
+use types::{
+    BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot, ValidatorIndex,
+};
 
 use crate::batching::cohort::Expected;
 use crate::clock::{unix_micros, unix_millis};
@@ -29,13 +31,14 @@ use crate::committee::context::Context;
 use crate::committee::fetch::{Asking, fetch, observe};
 use crate::committee::outbox::Outbox;
 use crate::committee::patience::can_wait;
-use crate::committee::recombiner::{FEW_ROOTS, Parts, has_failure};
+use crate::committee::recombiner::{FEW_ROOTS, Parts};
 use crate::committee::run::{Run, RunId, warn};
 use crate::committee::signer::{Answer, SignJob};
 use crate::committee::silent_leaders::{Leaders, Skip, is_before_timeout};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
 use crate::safety::doppelganger::guarded;
+use crate::state::ranks::Rank;
 
 /// Carries out the effects of one committee's machines.
 pub(crate) struct Interpreter {
@@ -73,8 +76,10 @@ impl Interpreter {
     }
 
     /// The search for bad partial signatures delays their whole batch, so a committee that had some stays out of the others' for a while.
-    pub(crate) fn note_failures(&mut self, slot: Slot, input: &Input) {
-        if matches!(input, Input::Recombined { results, .. } if has_failure(results)) {
+    /// Riders are in no batch of others.
+    pub(crate) fn note_failures(&mut self, slot: Slot, input: &Input, riders: &BTreeSet<ValidatorIndex>) {
+        let counts = |one: &duty::Recombined| one.result.is_err() && !riders.contains(&one.slot.validator);
+        if matches!(input, Input::Recombined { results, .. } if results.iter().any(counts)) {
             let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(APART_EPOCHS);
             self.apart_until = self.apart_until.max(slot.saturating_add(slots));
         }
@@ -92,7 +97,9 @@ impl Interpreter {
             Effect::BeginConsensus => {
                 if id.role() == RunnerRole::Committee {
                     self.cast_votes.begin(id.slot);
-                    run.places = self.context.votes.expect(id.slot);
+                    if run.rank == Rank::Established {
+                        run.places = self.context.votes.expect(id.slot);
+                    }
                     run.places.recombining.take_if(|_| id.slot < self.apart_until);
                 }
                 if std::mem::take(&mut run.is_start_recorded) {
@@ -381,7 +388,7 @@ impl Interpreter {
         let (is_sign_only, can_wait) = (run.is_sign_only(), can_wait(run.id.role(), request.stage));
         let exit = (run.id.role() == RunnerRole::VoluntaryExit)
             .then(|| vault::PendingExit { slot, validator: run.id.message_id.validator_key() });
-        let mailbox = self.mailbox.clone();
+        let (mailbox, rank) = (self.mailbox.clone(), run.rank);
         self.answer_later(run.id, async move {
             let stage = request.stage;
             let duties: Vec<_> =
@@ -393,8 +400,8 @@ impl Interpreter {
             };
             let job = (signers, request);
             let signatures = match exit {
-                Some(exit) => sign_exit(&context, &mailbox, exit, job, can_wait).await,
-                None => context.sign(job, can_wait).await,
+                Some(exit) => sign_exit(&context, &mailbox, exit, job, can_wait, rank).await,
+                None => context.sign(job, can_wait, rank).await,
             };
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let (Some(warning), Some(role)) = (signature.err().and_then(Withheld::warning), role) {
@@ -412,14 +419,30 @@ impl Interpreter {
     /// Each of few roots is worked on by itself, so that the attestations (one root from Electra on) go out before the sync
     /// committee messages are whole. Many roots share one batch. What comes before consensus is one batch: which validators are
     /// selected is decided with the first whole signatures.
-    fn recombine(&self, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
+    ///
+    /// Lower ranks share no batch, as their owners can register shares that never recombine.
+    fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
+        let is_riding = |task: &mut RecombineTask| run.riders.contains(&task.slot.validator);
+        let is_vote = run.id.role() == RunnerRole::Committee;
+        let riding: Vec<_> = tasks.extract_if(.., |task| is_vote && is_riding(task)).collect();
+        if riding.is_empty() || !tasks.is_empty() {
+            self.recombine_as(run.rank, run, stage, tasks);
+        }
+        if !riding.is_empty() {
+            self.recombine_as(run.rank.max(Rank::Unproven), run, stage, riding);
+        }
+    }
+
+    fn recombine_as(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
         let batches = match stage {
             Stage::Pre => vec![tasks],
             Stage::Post => by_root(tasks),
         };
-        let (can_wait, priority) = (can_wait(run.id.role(), stage), Priority::of(run.id.role()));
-        let (id, place) = (run.id, run.places.recombining.take());
-        let is_shared = id.role() == RunnerRole::Committee && id.slot >= self.apart_until;
+        let (id, is_established) = (run.id, rank == Rank::Established);
+        let (can_wait, priority) =
+            (is_established && can_wait(id.role(), stage), rank.priority(Priority::of(id.role())));
+        let place = run.places.recombining.take_if(|_| is_established);
+        let is_shared = is_established && id.role() == RunnerRole::Committee && id.slot >= self.apart_until;
         for tasks in batches {
             let context = Arc::clone(&self.context);
             let parts = Parts { committee: self.committee, keys: Arc::clone(&run.keys), tasks };
@@ -484,11 +507,12 @@ async fn sign_exit(
     exit: vault::PendingExit,
     job: SignJob,
     can_wait: bool,
+    rank: Rank,
 ) -> Vec<Answer> {
     let network = &context.clock.rules().network;
     let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
     loop {
-        let signatures = context.sign(job.clone(), can_wait).await;
+        let signatures = context.sign(job.clone(), can_wait, rank).await;
         let is_wanted = context.exits.is_pending(exit) && mailbox.strong_count() > 0;
         if !is_wanted || signatures.iter().all(Result::is_ok) {
             return signatures;

@@ -1,7 +1,7 @@
 //! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, so that a vote never waits for
 //! them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
 //!
-//! **Bound**: [`WAITING`] messages wait in each of two queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
+//! **Bound**: [`WAITING`] messages wait in each of four queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
 //! of its duty says.
 
 use std::collections::VecDeque;
@@ -19,6 +19,7 @@ use crate::committee::early::MOST_VALIDATORS;
 use crate::committee::run::RunId;
 use crate::drops::DropReason;
 use crate::pool::Priority;
+use crate::state::ranks::Rank;
 
 /// A registration or an exit of each validator of the largest committee, and room for its aggregators.
 pub(crate) const WAITING: usize = 2 * MOST_VALIDATORS;
@@ -32,32 +33,26 @@ pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
     cast_votes: Arc<CastVotes>,
-    /// Consensus and what follows it, exits and preferences.
-    prompt: VecDeque<Outgoing>,
-    /// What can wait, and does while any of those do: an overloaded node finishes aggregates before it begins new ones.
-    patient: VecDeque<Outgoing>,
+    /// In the order in which they are emptied. First consensus and what follows it, exits and preferences. Then what can wait: an overloaded node
+    /// finishes aggregates before it begins new ones. Then the same two of lower ranks.
+    queues: [VecDeque<Outgoing>; 4],
     /// One burst at a time keeps the order.
     sending: Option<JoinHandle<Sent>>,
 }
 
 impl Outbox {
-    pub(crate) const fn new(
-        context: Arc<Context>,
-        broadcaster: Broadcaster,
-        cast_votes: Arc<CastVotes>,
-    ) -> Self {
-        Self {
-            context,
-            broadcaster,
-            cast_votes,
-            prompt: VecDeque::new(),
-            patient: VecDeque::new(),
-            sending: None,
-        }
+    pub(crate) fn new(context: Arc<Context>, broadcaster: Broadcaster, cast_votes: Arc<CastVotes>) -> Self {
+        Self { context, broadcaster, cast_votes, queues: Default::default(), sending: None }
     }
 
     pub(crate) fn push(&mut self, message: Outgoing) {
-        let queue = if message.can_wait { &mut self.patient } else { &mut self.prompt };
+        let [prompt, patient, lower_prompt, lower_patient] = &mut self.queues;
+        let queue = match (message.rank == Rank::Established, message.can_wait) {
+            (true, false) => prompt,
+            (true, true) => patient,
+            (false, false) => lower_prompt,
+            (false, true) => lower_patient,
+        };
         if queue.len() >= WAITING
             && let Some(oldest) = queue.pop_front()
         {
@@ -70,19 +65,19 @@ impl Outbox {
     /// A duty has entered `round`. These duties' rounds end by the slot's clock, so the other operators have left the earlier ones too.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
-        give_up(&mut self.prompt, &self.context, is_stale);
+        let [prompt, _, lower_prompt, _] = &mut self.queues;
+        give_up(prompt, &self.context, is_stale);
+        give_up(lower_prompt, &self.context, is_stale);
     }
 
     /// Drops the messages of a duty that was cancelled.
     pub(crate) fn drop_duty(&mut self, id: RunId) {
-        self.prompt.retain(|one| one.id != id);
-        self.patient.retain(|one| one.id != id);
+        self.queues.iter_mut().for_each(|queue| queue.retain(|one| one.id != id));
     }
 
     /// Sends nothing more of what it has.
     pub(crate) fn clear(&mut self) {
-        self.prompt.clear();
-        self.patient.clear();
+        self.queues.iter_mut().for_each(VecDeque::clear);
         if let Some(sending) = self.sending.take() {
             sending.abort();
         }
@@ -90,7 +85,7 @@ impl Outbox {
 
     /// Sends the next burst, or waits for the one that is under way; `None` if there is nothing to send. A call that is cancelled loses nothing.
     pub(crate) async fn send(&mut self) -> Option<Sent> {
-        if self.sending.is_none() && !(self.prompt.is_empty() && self.patient.is_empty()) {
+        if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
             // Each message is work for the peers too, who vote at the same moment. Until then it stays where it can still be dropped.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.cast_votes.give_way(Duration::from_millis(slot_millis / GIVING_WAY)).await;
@@ -103,15 +98,14 @@ impl Outbox {
         Some(sent.unwrap_or_default())
     }
 
-    /// Nothing is published before its whole burst is signed, so a burst of prompt messages is short.
+    /// Nothing is published before its whole burst is signed, so a burst is short unless it can wait and holds up no better rank.
     fn next_burst(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
-        for queue in [&mut self.prompt, &mut self.patient] {
+        for queue in &mut self.queues {
             give_up(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
         }
-        let (queue, most) =
-            if self.prompt.is_empty() { (&mut self.patient, BURST) } else { (&mut self.prompt, JOB) };
-        queue.drain(..queue.len().min(most)).collect()
+        let next = self.queues.iter_mut().zip([JOB, BURST, JOB, JOB]).find(|(queue, _)| !queue.is_empty());
+        next.map(|(queue, most)| queue.drain(..queue.len().min(most)).collect()).unwrap_or_default()
     }
 }
 

@@ -5,7 +5,9 @@ use journal::DutyRecord;
 use types::{CommitteeId, OperatorId, RunnerRole, Slot, Thresholds, ValidatorIndex};
 
 use crate::committee::context::Context;
+use crate::committee::run::Run;
 use crate::safety::results::Failure;
+use crate::state::ranks::Rank;
 
 /// The failures of one batch of events: how many validators, and the first of them.
 #[derive(Default)]
@@ -26,14 +28,29 @@ impl FailedDuties {
     }
 
     /// Writes the lines, and forgets them.
-    pub(crate) fn log(&mut self, committee: CommitteeId) {
-        for ((slot, role, reason), validators, validator) in self.0.drain(..) {
+    pub(crate) fn log(&mut self, committee: CommitteeId, may_warn: impl Fn() -> bool) {
+        for ((slot, role, reason), validators, validator) in self.0.drain(..).filter(|_| may_warn()) {
             tracing::warn!(%slot, %committee, ?role, validators, %validator, %reason, room = reason.phase().name(), "duty failed");
         }
     }
 }
 
 impl Context {
+    /// As [`Self::judge_vote`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
+    pub(crate) fn judge_run(&self, run: &Run, end: End) {
+        let lately =
+            run.id.slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
+        let is_behind = run.rank != Rank::Established && self.ranks.now().has_worked_after(lately);
+        if end == End::Submitted || !(is_behind || run.waits_for_riders()) {
+            self.judge_vote(run.id.slot, run.scope.committee, end);
+        }
+    }
+
+    /// Whether a warning about a committee goes into the log.
+    pub(crate) fn may_warn_of(&self, committee: CommitteeId) -> bool {
+        self.ranks.may_warn(self.ranks.now().of_committee(committee))
+    }
+
     /// Notes how a committee's vote ended, or stands when it is late.
     pub(crate) fn judge_vote(&self, slot: Slot, committee: CommitteeId, end: End) {
         let failure = match end {

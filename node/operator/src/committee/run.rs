@@ -1,6 +1,6 @@
 //! One duty while it runs: its name, its machine, its timer, and its ledger entries.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -22,6 +22,8 @@ use crate::committee::machine::Machine;
 use crate::committee::vote_batches::Places;
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
+use crate::state::directory::Directory;
+use crate::state::ranks::{Order, Rank};
 
 /// The name of a duty: its slot, and what its messages are addressed to (role, and committee or validator).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -48,15 +50,30 @@ pub(crate) struct Assignment {
     pub is_start_recorded: bool,
     /// Where its gas limit is the committee's.
     pub gas_poll: Option<Box<GasPoll>>,
+    /// The best of its validators' ranks.
+    pub rank: Rank,
+    /// Its validators of a lower rank than that. They share its consensus and its messages, and nothing else.
+    pub riders: BTreeSet<ValidatorIndex>,
 }
 
 impl Assignment {
-    pub(crate) const fn new(
+    pub(crate) fn new(
         machine: Machine,
         keys: Arc<CommitteeKeys>,
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     ) -> Self {
-        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None }
+        let (rank, riders) = (Rank::Established, BTreeSet::new());
+        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None, rank, riders }
+    }
+
+    /// Takes its rank from its validators, and keeps it until it ends.
+    pub(crate) fn take_rank(&mut self, order: &Order, directory: &Directory) {
+        let role = self.id().role();
+        let rank_of =
+            |signer: &vault::Signer| order.of_validator(directory, &signer.validator).for_role(role);
+        let best = self.signers.values().map(rank_of).min().unwrap_or_default();
+        let riders = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
+        (self.rank, self.riders) = (best, riders.map(|(index, _)| *index).collect());
     }
 
     /// The name of the duty.
@@ -79,6 +96,10 @@ pub(crate) struct Run {
     pub is_start_recorded: bool,
     /// As in its [`Assignment`].
     pub gas_poll: Option<Box<GasPoll>>,
+    /// As in its [`Assignment`].
+    pub rank: Rank,
+    /// As in its [`Assignment`].
+    pub riders: BTreeSet<ValidatorIndex>,
     /// Where the votes of other committees wait for this one.
     pub places: Places,
     /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
@@ -102,7 +123,7 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, assignment: Assignment) -> Self {
         let id = assignment.id();
-        let Assignment { machine, keys, signers, is_start_recorded, gas_poll } = assignment;
+        let Assignment { machine, keys, signers, is_start_recorded, gas_poll, rank, riders } = assignment;
         let role = id.role();
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
@@ -115,6 +136,8 @@ impl Run {
             head_source: None,
             is_start_recorded,
             gas_poll,
+            rank,
+            riders,
             places: Places::default(),
             is_signing: false,
             skipped: Round::NONE,
@@ -208,6 +231,11 @@ impl Run {
         }
         let told = if end == End::Submitted { &mut self.told.0 } else { &mut self.told.1 };
         matches!(self.machine, Machine::Vote(_)) && !std::mem::replace(told, true)
+    }
+
+    /// Whether this is a vote that was submitted, and may still fail for its riders.
+    pub(crate) fn waits_for_riders(&self) -> bool {
+        self.told.0 && !self.riders.is_empty()
     }
 
     /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first, and is told also if it

@@ -358,10 +358,10 @@ impl Signer {
     }
 
     /// As [`Self::sign_objects`], for many duties that can wait: those of one root share its hash to the curve.
-    pub(crate) async fn sign_all(&self, requests: Vec<SignJob>) -> Vec<Vec<Answer>> {
+    pub(crate) async fn sign_all(&self, requests: Vec<SignJob>, priority: Priority) -> Vec<Vec<Answer>> {
         let work = self.signing(requests);
         match &self.pool {
-            Some(pool) => pool.run_at(Priority::Later, work).await.unwrap_or_default(),
+            Some(pool) => pool.run_at(priority, work).await.unwrap_or_default(),
             None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
         }
     }

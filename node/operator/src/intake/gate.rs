@@ -1,6 +1,6 @@
 //! The gate between the network and the crypto pool. There are four lanes, each with a [`FairQueue`]: this operator's votes and blocks, its other
 //! duties, and the same two for what it only relays. Votes and blocks go before the rest. Relaying has threads of its own, so a flood of one kind never
-//! stops the other.
+//! stops the other. Two more lanes, behind all own duties, are for clusters of a lower [`Rank`].
 //!
 //! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
 //!
@@ -13,6 +13,7 @@ use validation::claimed_id;
 
 use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
 use crate::pool::{CryptoPool, Priority, Threads};
+use crate::state::ranks::Rank;
 
 /// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
 const BATCH: usize = 32;
@@ -24,6 +25,11 @@ pub trait MessageHandler: Send + Sync + 'static {
 
     /// Whether a message with this id is about a duty of this node's operator. Asked for every message, so it must be cheap.
     fn is_own(&self, about: &MessageId) -> bool;
+
+    /// The rank of a message about a duty of this node's operator. As cheap as [`Self::is_own`].
+    fn rank(&self, _about: &MessageId) -> Rank {
+        Rank::Established
+    }
 
     /// Handles a message; runs on the crypto pool.
     fn handle(&self, message: Self::Message);
@@ -37,6 +43,8 @@ pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<Lane<P>>,
     own_later: Arc<Lane<P>>,
+    unproven: Arc<Lane<P>>,
+    last: Arc<Lane<P>>,
     relayed: Arc<Lane<P>>,
     relayed_later: Arc<Lane<P>>,
 }
@@ -56,18 +64,23 @@ impl<P: MessageHandler> Gate<P> {
             })
         };
         let own = lane(Arc::clone(&pool.duties), Priority::First, BOUNDS, Vec::new());
-        let own_later = lane(pool.duties, Priority::Later, BOUNDS, Vec::new());
+        let [own_later, unproven, last] = [Priority::Later, Priority::Unproven, Priority::Last]
+            .map(|priority| lane(Arc::clone(&pool.duties), priority, BOUNDS, Vec::new()));
         let relayed = lane(Arc::clone(&pool.relay), Priority::First, RELAY_BOUNDS, vec![Arc::clone(&own)]);
         let before = vec![Arc::clone(&own), Arc::clone(&relayed)];
         let relayed_later = lane(pool.relay, Priority::Later, RELAY_BOUNDS, before);
-        Self { handler, own, own_later, relayed, relayed_later }
+        Self { handler, own, own_later, unproven, last, relayed, relayed_later }
     }
 
     /// Takes over a message that `peer` (its id) forwarded. Never waits.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let about = claimed_id(data);
         let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
-        let lane = match (is_own, about.map_or(Priority::Later, |about| Priority::of(about.role()))) {
+        let rank = about.filter(|_| is_own).map(|about| self.handler.rank(&about)).unwrap_or_default();
+        let usual = about.map_or(Priority::Later, |about| Priority::of(about.role()));
+        let lane = match (is_own, rank.priority(usual)) {
+            (_, Priority::Unproven) => &self.unproven,
+            (_, Priority::Last) => &self.last,
             (true, Priority::First) => &self.own,
             (true, Priority::Later) => &self.own_later,
             (false, Priority::First) => &self.relayed,

@@ -62,6 +62,13 @@ impl Status {
             };
             notes.push(format!("other operators hold up duties: {failed} of the last {judged} attestations failed or were late, most often for {reason}; {whom}"));
         }
+        // No obstacle: anybody can register a committee with dead operators. The one with the most validators is named.
+        if let Some(largest) = self.shortages_elsewhere.iter().max_by_key(|one| one.validators) {
+            notes.push(match self.shortages_elsewhere.len().saturating_sub(1) {
+                0 => largest.to_string(),
+                more => format!("{largest}; {more} more committees have no quorum"),
+            });
+        }
         // No obstacle: any owner can move a validator here, and another machine would wait as well.
         if let count @ 1.. = self.held_after_moves {
             notes.push(format!("{count} {}", crate::safety::handover::WAITING));

@@ -203,8 +203,14 @@ impl QuorumWatch {
     }
 
     /// A slot, more than one ahead of `now`, that more operators of a committee have reached than may lie. Only those count who said nothing in
-    /// time about the last duty: what they once signed under a fast clock can be replayed.
-    pub(crate) fn ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
+    /// time about the last duty: what they once signed under a fast clock can be replayed. And only committees that are witnesses: a
+    /// stranger's operators may all lie.
+    pub(crate) fn ahead(
+        &self,
+        directory: &Directory,
+        now: Slot,
+        is_witness: impl Fn(CommitteeId) -> bool,
+    ) -> Option<Slot> {
         let reached = |(id, heard): (&CommitteeId, &Heard)| {
             let (size, last_duty) = (directory.committee(*id)?.members.len(), heard.duties.over(now).next()?);
             let is_silent = |operator| heard.operators.get(operator).is_none_or(|slot| *slot < last_duty);
@@ -218,7 +224,20 @@ impl QuorumWatch {
         // A committee that has just decided with this node vouches for its clock.
         let has_decided =
             |heard: &Heard| heard.decisions.0.back().is_some_and(|slot| slot.saturating_add(OVER) >= now);
-        all.iter().filter_map(reached).max().filter(|_| !all.values().any(has_decided))
+        all.iter()
+            .filter(|(id, _)| is_witness(**id))
+            .filter_map(reached)
+            .max()
+            .filter(|_| !all.values().any(has_decided))
+    }
+
+    /// The committees that have had votes lately, each with the slot from which on a living operator was heard, once that can be told.
+    pub(crate) fn due(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
+        let all = self.lock();
+        all.iter()
+            .filter(|(_, heard)| heard.is_recent(now))
+            .map(|(id, heard)| (*id, heard.duties.since(now)))
+            .collect()
     }
 
     /// Our committees in which fewer operators than a quorum were heard lately, in the order of their names.
@@ -305,7 +324,7 @@ mod tests {
     #[test]
     fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_time() {
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
-        let ahead = |now| watch.ahead(&directory, Slot(now));
+        let ahead = |now| watch.ahead(&directory, Slot(now), |_| true);
         watch.has_duty(id, Slot(10));
         watch.hear_early(id, OperatorId(2), Slot(900));
         assert_eq!(ahead(12), None, "one may lie");

@@ -65,6 +65,8 @@ pub struct Directory {
     pub(crate) operator: Option<OperatorId>,
     /// The node has no operator; its own validators and committees are those that it observes.
     pub(crate) is_observer: bool,
+    /// The own validators, usable or not, are of more than one owner.
+    pub(crate) has_several_owners: bool,
     pub(crate) committees: HashMap<CommitteeId, Arc<Committee>>,
     pub(crate) own: HashMap<PublicKeyBytes, Arc<OwnValidator>>,
     /// Validators that this operator was given a share of that cannot sign.

@@ -13,10 +13,33 @@ use beacon::{
 };
 use types::{Epoch, Root, Slot, ValidatorIndex};
 
+use crate::state::directory::Directory;
+
 /// Epochs kept, the newest included.
 pub(crate) const EPOCHS: u64 = 3;
 /// Sync committee periods kept.
 const PERIODS: usize = 2;
+
+/// Whether a page serves that was asked for more validators than are wanted.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Fit {
+    Exactly,
+    /// Among several owners: one who removes a validator in every block must not have everybody's duties fetched anew each time.
+    AtLeast,
+}
+
+impl Fit {
+    pub(crate) const fn of(directory: &Directory) -> Self {
+        if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
+    }
+
+    fn holds(self, has: &BTreeSet<ValidatorIndex>, wanted: &BTreeSet<ValidatorIndex>) -> bool {
+        match self {
+            Self::Exactly => has == wanted,
+            Self::AtLeast => has.is_superset(wanted),
+        }
+    }
+}
 
 /// The duties of one kind in an epoch.
 #[derive(Debug)]
@@ -91,9 +114,9 @@ struct Pages {
 pub(crate) struct DutyCache(RwLock<Pages>);
 
 impl DutyCache {
-    /// Whether the attester duties of an epoch are here for exactly these validators, and not stale.
-    pub(crate) fn has_epoch(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>) -> bool {
-        self.read().attesters.fresh(epoch).is_some_and(|page| page.asked == *asked)
+    /// Whether the attester duties of an epoch are here for these validators, and not stale.
+    pub(crate) fn has_epoch(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+        self.read().attesters.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
     /// Whether the proposals of an epoch are here, and not stale.
@@ -101,9 +124,9 @@ impl DutyCache {
         self.read().proposers.fresh(epoch).is_some()
     }
 
-    /// Whether the sync committee duties of a period are here for exactly these validators.
-    pub(crate) fn has_period(&self, period: u64, asked: &BTreeSet<ValidatorIndex>) -> bool {
-        self.read().periods.get(&period).is_some_and(|page| page.asked == *asked)
+    /// Whether the sync committee duties of a period are here for these validators.
+    pub(crate) fn has_period(&self, period: u64, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+        self.read().periods.get(&period).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
     /// Marks the pages that depend on another chain than this head's, which is of `epoch`; returns the epochs of those that were not
@@ -185,9 +208,9 @@ impl DutyCache {
         all.filter(|(_, duty)| duty.slot > slot).collect()
     }
 
-    /// Whether the votes on payloads of an epoch are here for exactly these validators, and not stale.
-    pub(crate) fn has_payload_votes(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>) -> bool {
-        self.read().payloads.fresh(epoch).is_some_and(|page| page.asked == *asked)
+    /// Whether the votes on payloads of an epoch are here for these validators, and not stale.
+    pub(crate) fn has_payload_votes(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+        self.read().payloads.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
     /// Writes the votes on payloads of an epoch.
@@ -320,15 +343,19 @@ mod tests {
         let duty_cache = DutyCache::default();
         let asked = BTreeSet::from([ValidatorIndex(8)]);
         duty_cache.put_epoch(Epoch(1), asked.clone(), duties(1, &[8, 9]));
-        assert!(duty_cache.has_epoch(Epoch(1), &asked));
-        assert!(!duty_cache.has_epoch(Epoch(1), &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)])));
+        assert!(duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
+        assert!(!duty_cache.has_epoch(
+            Epoch(1),
+            &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
+            Fit::Exactly
+        ));
         assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
         assert_eq!(duty_cache.mark_stale(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
         assert!(duty_cache.mark_stale(Epoch(1), &head(2, 2)).is_empty(), "told once");
-        assert!(!duty_cache.has_epoch(Epoch(1), &asked));
+        assert!(!duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
         assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
         duty_cache.put_epoch(Epoch(1), asked.clone(), duties(2, &[8]));
-        assert!(duty_cache.has_epoch(Epoch(1), &asked));
+        assert!(duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
         assert!(duty_cache.attesters(Epoch(1), Slot(9)).is_empty());
     }
 
@@ -388,8 +415,9 @@ mod tests {
         for epoch in 0..6 {
             duty_cache.put_epoch(Epoch(epoch), BTreeSet::new(), duties(1, &[epoch * 8]));
         }
-        let kept: Vec<_> =
-            (0..6).filter(|epoch| duty_cache.has_epoch(Epoch(*epoch), &BTreeSet::new())).collect();
+        let kept: Vec<_> = (0..6)
+            .filter(|epoch| duty_cache.has_epoch(Epoch(*epoch), &BTreeSet::new(), Fit::Exactly))
+            .collect();
         assert_eq!(kept, [3, 4, 5]);
     }
 }

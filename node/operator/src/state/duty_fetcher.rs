@@ -18,7 +18,7 @@ use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
-use crate::state::duty_cache::DutyCache;
+use crate::state::duty_cache::{DutyCache, Fit};
 use crate::state::registry_view::DirectoryView;
 use crate::state::seats::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
@@ -192,7 +192,13 @@ impl DutyFetcher {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
-        if sent.recipients.as_ref() != Some(&now) {
+        // As with `Fit::AtLeast`, a validator that leaves is no reason to tell all others again.
+        let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
+        let is_told = sent.recipients.as_ref().is_some_and(|told| {
+            *told == now
+                || (directory.has_several_owners && (told.0, told.1) == (now.0, now.1) && has_all(&told.2))
+        });
+        if !is_told {
             unless_final(self.beacon.prepare_proposers(&now.2).await)?;
             sent.recipients = Some(now);
         }
@@ -309,7 +315,7 @@ impl DutyFetcher {
 
     async fn payload_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_payload_votes(epoch, &asked) {
+        if asked.is_empty() || self.duty_cache.has_payload_votes(epoch, &asked, self.fit()) {
             return Ok(());
         }
         let indices: Vec<_> = asked.iter().copied().collect();
@@ -327,6 +333,10 @@ impl DutyFetcher {
             }
         }
         Ok(())
+    }
+
+    fn fit(&self) -> Fit {
+        Fit::of(&self.directory.load())
     }
 
     /// Whether half of the epoch is over.
@@ -355,7 +365,7 @@ impl DutyFetcher {
     async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
-        let is_known = self.duty_cache.has_epoch(epoch, &asked);
+        let is_known = self.duty_cache.has_epoch(epoch, &asked, self.fit());
         if asked.is_empty() || (is_known && self.duty_cache.has_a_vote_for_each(epoch, &attesters)) {
             return Ok(());
         }
@@ -376,7 +386,7 @@ impl DutyFetcher {
 
     async fn period_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let (period, asked) = (self.clock.rules().network.sync_period_of(epoch), self.syncing_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_period(period, &asked) {
+        if asked.is_empty() || self.duty_cache.has_period(period, &asked, self.fit()) {
             return Ok(());
         }
         self.fetch_period(epoch, asked).await

@@ -22,6 +22,9 @@ pub(crate) struct Inquiry(HashMap<PublicKeyBytes, Epoch>);
 impl Inquiry {
     /// For whom to ask now. At once for those that are new, and in every round for those that the chain does not know, as a deposit may take
     /// days. When an epoch begins for those whose duties may begin or end with it. For the others in their turn, at a quiet moment.
+    ///
+    /// Among several owners the new ones wait for a quiet moment too. Everybody's duties are fetched anew with them, and their block comes when
+    /// the others vote; their own duties begin more than an epoch later.
     pub(crate) fn due(
         &mut self,
         directory: &Directory,
@@ -33,8 +36,11 @@ impl Inquiry {
         let has_turn = |key: &PublicKeyBytes| {
             turns <= 1 || turn_of(key, turns) < Some(now.place + u64::from(now.is_quiet))
         };
+        let can_wait = |key: &PublicKeyBytes| {
+            directory.has_several_owners && directory.own(key).is_some_and(|own| own.joined.is_some())
+        };
         let is_due = |key: &PublicKeyBytes| match (self.0.get(key), known.get(key)) {
-            (None, _) => true,
+            (None, _) => now.is_quiet || !can_wait(key),
             (Some(_), None) => !now.is_quiet,
             (Some(asked), Some(_)) if *asked == now.epoch => false,
             (Some(asked), Some(known)) => asked.next() != now.epoch || !is_settled(known) || has_turn(key),

@@ -52,6 +52,8 @@ impl Surveyor {
         directory.operators = self.usable_operators().collect();
         let (mut ours, rows): (HashSet<_>, Vec<_>) =
             (HashSet::new(), self.selected.of(&self.selection, set).cloned().collect());
+        directory.has_several_owners =
+            rows.first().is_some_and(|first| rows.iter().any(|row| row.owner != first.owner));
         for row in &rows {
             let Some(&Registered { committee, .. }) = directory.validators.get(&row.key) else { continue };
             ours.insert(committee);

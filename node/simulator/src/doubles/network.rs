@@ -1,13 +1,13 @@
 //! The current host's way into [`crate::world::gossip`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::SystemTime;
 
 pub use ::network::*;
 use bytes::Bytes;
 use tokio::sync::{mpsc, watch};
-use types::{NetworkRules, SsvFork};
+use types::{NetworkRules, SsvFork, SubnetId};
 
 use crate::executor::Host;
 use crate::world;
@@ -118,6 +118,10 @@ impl NetworkHandle {
     }
 
     pub async fn set_load(&self, _: BTreeMap<Topic, Vec<CommitteeLoad>>) -> Result<(), CommandError> {
+        Ok(())
+    }
+
+    pub async fn prefer(&self, _: BTreeSet<SubnetId>) -> Result<(), CommandError> {
         Ok(())
     }
 

@@ -168,6 +168,7 @@ fn wire() -> Option<()> {
         proposals: with(|world| world.proposals()),
         skips_silent_leaders: scenario.setup(operator).client == scenario::Client::Capstan
             && with(|world| world.settings().is_none_or(|its| !its.waits_for_leaders)),
+        serve_last: tokio::sync::watch::channel(Default::default()).1,
         exits: follower.exits.subscribe(),
         recipient_changes: follower.recipient_changes.subscribe(),
     };

@@ -20,6 +20,7 @@ mod registered;
 mod reminded;
 mod results;
 mod second_copy;
+mod strangers;
 mod submitted;
 mod together;
 mod unknown_fork;
@@ -235,6 +236,9 @@ impl World {
             journal: JournalWriter::start(Arc::clone(&ledger), log),
             ledger,
             directory,
+            ranks: Default::default(),
+            precedence: Default::default(),
+            costs: Default::default(),
             drops: Drops::default(),
             registrations: Registrations::default(),
             preferences: crate::state::preferences::Preferences::default(),

@@ -189,6 +189,20 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_messages_of_a_stranger_in_the_committee_go_last_and_few_at_a_time() {
+    let mut world = prepared().await;
+    let id = world.id();
+    world.committee.runs.get_mut(&id).unwrap().rank = crate::Rank::Unproven;
+    (0..9).for_each(|_| queue_as(&mut world, None, true));
+    queue(&mut world, Some(2));
+    world.committee.runs.get_mut(&id).unwrap().rank = crate::Rank::Established;
+    queue_as(&mut world, Some(1), true);
+    for burst in [vec![Some(1)], vec![Some(2)], vec![None; 8], vec![None]] {
+        assert_eq!(next_burst(&mut world).await, burst);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn consensus_does_not_wait_for_registrations() {
     let mut world = prepared().await;
     (0..20).for_each(|_| queue_as(&mut world, None, true));

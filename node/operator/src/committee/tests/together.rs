@@ -15,23 +15,24 @@ use crate::committee::consensus_starts::record_ahead;
 use crate::committee::recombiner::Parts;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
+use crate::state::ranks::Rank;
 
-const COUNT: u8 = 8;
+pub(super) const COUNT: u8 = 8;
 /// The validator of the committee that a test spoils.
 const BAD: ValidatorIndex = ValidatorIndex(103);
 
 /// A validator with a committee of its own. All committees have the world's operators; the first has the world's name too.
-struct Voter {
-    index: ValidatorIndex,
-    committee: CommitteeId,
+pub(super) struct Voter {
+    pub index: ValidatorIndex,
+    pub committee: CommitteeId,
     run: RunId,
     signer: vault::Signer,
-    shares: BTreeMap<OperatorId, SecretKey>,
-    keys: Arc<CommitteeKeys>,
+    pub shares: BTreeMap<OperatorId, SecretKey>,
+    pub keys: Arc<CommitteeKeys>,
 }
 
 impl Voter {
-    fn new(world: &World, number: u8) -> Self {
+    pub(super) fn new(world: &World, number: u8) -> Self {
         let (index, key) = (ValidatorIndex(100 + u64::from(number)), 60 + number);
         let committee = if number == 0 { id() } else { CommitteeId([number; 32]) };
         let shares = shamir::split(&secret(key), &members(), 3, &mut rand::rng()).unwrap();
@@ -63,7 +64,7 @@ impl Voter {
         world.vault.arm(vec![ArmShare { validator, share, secret }], floor, vault::Arming::Anew).unwrap();
     }
 
-    fn assignment(&self, world: &World) -> Assignment {
+    pub(super) fn assignment(&self, world: &World) -> Assignment {
         let setup = Setup { committee_id: self.committee, ..world.setup(Arc::clone(&self.keys)) };
         world.assignment_of(setup, self.index, self.signer)
     }
@@ -82,10 +83,10 @@ impl Voter {
     }
 }
 
-struct Slate {
-    world: World,
+pub(super) struct Slate {
+    pub world: World,
     node: FakeNode,
-    voters: Vec<Voter>,
+    pub voters: Vec<Voter>,
     mailboxes: Vec<Mailbox>,
     /// Commits of the history before the slot.
     before: u64,
@@ -94,6 +95,16 @@ struct Slate {
 impl Slate {
     /// Committees whose votes have begun. The share of `unarmed` cannot sign, and `apart` has had a bad signature before.
     async fn begun(count: u8, unarmed: Option<ValidatorIndex>, apart: Option<ValidatorIndex>) -> Self {
+        Self::ranked(count, unarmed, apart, |_| Rank::Established).await
+    }
+
+    /// The same with a rank for each.
+    pub(super) async fn ranked(
+        count: u8,
+        unarmed: Option<ValidatorIndex>,
+        apart: Option<ValidatorIndex>,
+        rank: impl Fn(&Voter) -> Rank,
+    ) -> Self {
         let node = beacon_node(public(50)).await;
         let world = World::beside(&node.url, Watch::default()).await;
         let (context, slot) = (&world.context, world.slot);
@@ -101,7 +112,8 @@ impl Slate {
         let mut voters: Vec<_> = (0..count).map(|number| Voter::new(&world, number)).collect();
         voters.iter_mut().filter(|voter| Some(voter.index) != unarmed).for_each(|voter| voter.arm(&world));
         let before = world.vault.history_mark().generation.0;
-        let mut duties: Vec<_> = voters.iter().map(|voter| voter.assignment(&world)).collect();
+        let mut duties: Vec<_> =
+            voters.iter().map(|voter| Assignment { rank: rank(voter), ..voter.assignment(&world) }).collect();
         let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
         record_ahead(&context.signer, slot, Some(0), named.collect()).await;
         // However late in the slot it is, the votes wait for each other.
@@ -116,7 +128,7 @@ impl Slate {
                 let failed = SignatureSlot { validator: voter.index, root: Root::ZERO };
                 let results = vec![duty::Recombined { slot: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
-                committee.interpreter.note_failures(slot.saturating_sub(1), &input);
+                committee.interpreter.note_failures(slot.saturating_sub(1), &input, &[].into());
             }
             let view = Input::View(Some(OwnView::whole(world.vote(), Vec::new())));
             let begin = CommitteeEvent::Begin(vec![voter.run], Start::CLOCK);
@@ -129,7 +141,7 @@ impl Slate {
     }
 
     /// One committee after the other decides, and so many other operators sign; one of them lies about the validator `lied_of`.
-    async fn decide(&self, signers: usize, lied_of: Option<ValidatorIndex>) {
+    pub(super) async fn decide(&self, signers: usize, lied_of: Option<ValidatorIndex>) {
         let world = &self.world;
         let others = || members().into_iter().filter(|operator| *operator != world.own);
         for (voter, mailbox) in self.voters.iter().zip(&self.mailboxes) {
@@ -148,7 +160,7 @@ impl Slate {
     }
 
     /// Waits until so many duties have ended; returns the validators that are not submitted.
-    async fn not_submitted(&self, ended: u8) -> Vec<(ValidatorIndex, Outcome)> {
+    pub(super) async fn not_submitted(&self, ended: u8) -> Vec<(ValidatorIndex, Outcome)> {
         let ledger = &self.world.context.ledger;
         let has_ended = async || ledger.balance().submitted + ledger.balance().failed >= u64::from(ended);
         until("the end of the votes", has_ended).await;

@@ -38,7 +38,7 @@ pub(super) async fn world_under(heze: u64) -> World {
     world
 }
 
-fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
+pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
     Schedule {
         context: Arc::clone(&world.context),
         duty_cache: Arc::new(duty_cache),

@@ -12,6 +12,7 @@ use types::{
 
 use crate::intake::{Gate, MessageHandler, ReachedBound};
 use crate::pool::CryptoPool;
+use crate::state::ranks::Rank;
 
 /// Only a broken gate makes a test wait this long.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -19,6 +20,11 @@ const PATIENCE: Duration = Duration::from_secs(30);
 fn id(is_own: bool) -> MessageId {
     let committee = CommitteeId::of(&[OperatorId(u64::from(is_own))]);
     MessageId::committee(DomainType([0; 4]), RunnerRole::Committee, &committee)
+}
+
+/// Of an own committee that is not established.
+fn unproven() -> MessageId {
+    MessageId::committee(DomainType([0; 4]), RunnerRole::Committee, &CommitteeId([7; 32]))
 }
 
 /// An unsigned message with so many bytes of data.
@@ -50,7 +56,11 @@ impl MessageHandler for Stalling {
     type Message = bool;
 
     fn is_own(&self, about: &MessageId) -> bool {
-        *about == id(true)
+        *about == id(true) || *about == unproven()
+    }
+
+    fn rank(&self, about: &MessageId) -> Rank {
+        if *about == unproven() { Rank::Unproven } else { Rank::Established }
     }
 
     fn handle(&self, is_own: bool) {
@@ -129,6 +139,20 @@ async fn a_flood_about_others_takes_no_place_from_an_own_duty() {
     while flooded.outcomes.try_recv().is_ok() {}
     flooded.admit(true, LARGE);
     assert_eq!(flooded.next().await, Outcome::Handled { is_own: true });
+}
+
+#[tokio::test]
+async fn a_flood_about_unproven_committees_takes_no_place_from_an_established_one() {
+    let mut flooded = Flooded::by(true);
+    // In one lane each of the two would be left half of the peer's share.
+    for _ in 0..1_100 {
+        flooded.gate.admit(b"peer", &message(unproven(), 0), false);
+    }
+    for _ in 0..400 {
+        flooded.admit(true, 0);
+    }
+    let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();
+    assert!(!dropped.is_empty() && !dropped.contains(&Outcome::Dropped { is_own: true }));
 }
 
 #[tokio::test]

@@ -101,7 +101,8 @@ fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clo
     watch.hear(COMMITTEE, &others, Slot(5));
     watch.has_duty(COMMITTEE, Slot(10));
     others.into_iter().for_each(|operator| watch.hear_early(COMMITTEE, operator, Slot(17)));
-    assert_eq!(watch.ahead(&directory(), Slot(12)), Some(Slot(17)));
+    assert_eq!(watch.ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
+    assert_eq!(watch.ahead(&directory(), Slot(12), |_| false), None);
 }
 
 #[test]

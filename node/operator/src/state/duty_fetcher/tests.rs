@@ -14,6 +14,7 @@ use validation::RegistryView;
 
 use crate::clock::unix_millis;
 use crate::state::directory::{Committee, Registered};
+use crate::state::ranks::tests::{OLD, STRANGER as A_STRANGER, directory as directory_of, key};
 
 const ATTESTERS: &str = "/eth/v1/validator/duties/attester/";
 const SUBSCRIPTIONS: &str = "/eth/v1/validator/beacon_committee_subscriptions";
@@ -100,6 +101,47 @@ fn fetcher_of(own: PublicKeyBytes, beacon: BeaconNodes) -> DutyFetcher {
         registry_view: Arc::default(),
         bell: Arc::default(),
     }
+}
+
+#[tokio::test]
+async fn among_several_owners_a_removal_causes_no_request() {
+    const RECIPIENTS: &str = "/eth/v1/validator/prepare_beacon_proposer";
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let mut directory = directory_of(&[(1, OLD), (2, A_STRANGER)]);
+    let node = beacon_node(key(0)).await;
+    node.on("/eth/v1/validator/duties/sync/", Answer::ok(NO_DUTIES));
+    let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(12));
+    let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
+    let fetcher = fetcher_of(secret(50).public_key().to_bytes(), beacon);
+    fetcher.statuses.add(&[0, 1].map(|place| beacon::Validator {
+        public_key: key(place),
+        index: ValidatorIndex(place.into()),
+        status: beacon::ValidatorStatus::ActiveOngoing,
+        activation_epoch: Epoch(0),
+        exit_epoch: Epoch::FAR_FUTURE,
+    }));
+    let (epoch, mut sent) = (fetcher.clock.epoch(), LastSent::default());
+    let mut round = async |directory: &Directory| {
+        fetcher.directory.store(Arc::new(directory.clone()));
+        fetcher.period_page(epoch).await.unwrap();
+        fetcher.prepare_proposers(epoch, &mut sent).await.unwrap();
+        ["/eth/v1/validator/duties/sync/", RECIPIENTS].map(|path| node.seen(path).len())
+    };
+    assert_eq!(round(&directory).await, [1, 1]);
+    directory.own.remove(&key(1));
+    assert_eq!(round(&directory).await, [1, 1]);
+    directory.has_several_owners = false;
+    assert_eq!(round(&directory).await, [2, 2]);
+}
+
+#[test]
+fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot_are_done() {
+    use crate::state::{inquiry::Inquiry, moment::Moment};
+
+    let (rules, directory) = (chain(), directory_of(&[(1, OLD), (2, A_STRANGER)]));
+    let due = |millis| Inquiry::default().due(&directory, &Statuses::default(), Moment::at(&rules, millis));
+    assert_eq!(due(rules.slot_start_millis(types::Slot(5)) + 2_000), [key(0)]);
+    assert!(due(Moment::quiet_from(&rules, types::Slot(5))).contains(&key(1)));
 }
 
 #[tokio::test]

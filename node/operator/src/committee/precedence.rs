@@ -1,0 +1,121 @@
+//! Keeps the work of lower [ranks](crate::state::ranks) out of the moment in which established committees vote. Priorities alone would not: the
+//! disk, a remote signer and the network's thread know none.
+//!
+//! **Bound**: [`AT_ONCE`] jobs of each lower rank sign at a time. The others wait in their duties.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tokio::sync::{Semaphore, SemaphorePermit, watch};
+use tokio::time::{Instant, timeout_at};
+use types::{CommitteeId, Slot};
+
+use crate::state::ranks::Rank;
+
+/// The part of a slot for which lower ranks give way: 500 ms at 12 s, a quarter of a round.
+const GIVING_WAY: u32 = 24;
+const AT_ONCE: usize = 2;
+
+/// The established committees whose votes of a slot are under way.
+struct Voting {
+    slot: Slot,
+    committees: BTreeSet<CommitteeId>,
+    /// Votes that take longer wait for something else than the processor.
+    until: Instant,
+}
+
+/// Who may go on, and when.
+pub(crate) struct Precedence {
+    voting: watch::Sender<Option<Voting>>,
+    unproven: Semaphore,
+    last: Semaphore,
+}
+
+impl Default for Precedence {
+    fn default() -> Self {
+        let (unproven, last) = (Semaphore::new(AT_ONCE), Semaphore::new(AT_ONCE));
+        Self { voting: watch::Sender::new(None), unproven, last }
+    }
+}
+
+impl Precedence {
+    /// The votes of these established committees begin.
+    pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
+        let until = Instant::now() + Duration::from_millis(slot_millis) / GIVING_WAY;
+        self.voting.send_replace(Some(Voting { slot, committees, until }));
+    }
+
+    /// A committee's vote is submitted, or has failed.
+    pub(crate) fn end(&self, slot: Slot, committee: CommitteeId) {
+        self.voting.send_if_modified(|voting| {
+            let voting = voting.as_mut().filter(|voting| voting.slot == slot);
+            voting.is_some_and(|voting| voting.committees.remove(&committee) && voting.committees.is_empty())
+        });
+    }
+
+    /// Waits while established votes are under way.
+    pub(crate) async fn give_way(&self) {
+        let end = |voting: &Option<Voting>| {
+            voting.as_ref().filter(|voting| !voting.committees.is_empty()).map(|voting| voting.until)
+        };
+        let until = end(&self.voting.borrow());
+        if let Some(until) = until {
+            let mut voting = self.voting.subscribe();
+            let _ = timeout_at(until, voting.wait_for(|voting| end(voting).is_none())).await;
+        }
+    }
+
+    /// Waits until a job of this rank may sign; it does so while it holds the answer. An established one never waits.
+    pub(crate) async fn turn(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+        let places = match rank {
+            Rank::Established => return None,
+            Rank::Unproven => &self.unproven,
+            Rank::Last => &self.last,
+        };
+        let place = places.acquire().await.ok();
+        self.give_way().await;
+        place
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+    use crate::state::ranks::tests::committee;
+
+    fn while_two_vote() -> Precedence {
+        let precedence = Precedence::default();
+        precedence.begin(Slot(5), [committee(1), committee(2)].into(), 12_000);
+        precedence
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn lower_ranks_go_on_with_the_last_established_vote() {
+        let precedence = while_two_vote();
+        let mut waiting = Box::pin(precedence.turn(Rank::Unproven));
+        assert!(precedence.turn(Rank::Established).now_or_never().is_some());
+        for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
+            assert!(futures::poll!(&mut waiting).is_pending());
+            precedence.end(Slot(slot), committee(number));
+        }
+        assert!(futures::poll!(&mut waiting).is_ready());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_vote_that_hangs_holds_them_for_half_a_second() {
+        let (precedence, began) = (while_two_vote(), Instant::now());
+        precedence.turn(Rank::Last).await;
+        precedence.turn(Rank::Last).await;
+        assert_eq!(began.elapsed(), Duration::from_millis(500));
+    }
+
+    #[tokio::test]
+    async fn those_served_last_take_no_place_from_a_newcomer() {
+        let precedence = Precedence::default();
+        let _signing = [precedence.turn(Rank::Last).await, precedence.turn(Rank::Last).await];
+        assert!(precedence.turn(Rank::Last).now_or_never().is_none());
+        assert!(precedence.turn(Rank::Unproven).now_or_never().is_some());
+    }
+}

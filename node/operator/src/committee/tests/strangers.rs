@@ -1,0 +1,228 @@
+//! Clusters of a lower rank hold up no established one, say nothing of the node, and are still served.
+
+use std::collections::BTreeSet;
+
+use duty::FailureReason;
+use futures::FutureExt;
+use types::Address;
+
+use super::registered::own_validator;
+use super::together::{COUNT, Slate, Voter};
+use super::unknown_fork::{AHEAD, schedule, world_under};
+use super::*;
+use crate::overview::Overview;
+use crate::schedule::ranking::{Ranking, preferred};
+use crate::state::directory::{Committee as Listed, OwnValidator};
+use crate::state::duty_cache::DutyCache;
+use crate::state::ranks::Rank;
+use crate::state::ranks::tests::STRANGER;
+
+/// Only the first committee is established. No wait of this world ends by time.
+async fn among_strangers() -> Slate {
+    let rank = |voter: &Voter| if voter.committee == id() { Rank::Established } else { Rank::Unproven };
+    Slate::ranked(COUNT, None, None, rank).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nobody_waits_for_the_dead_committees_of_strangers() {
+    let mut slate = among_strangers().await;
+    slate.voters.truncate(1);
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(1).await.len(), usize::from(COUNT) - 1);
+    assert_eq!(slate.world.context.ledger.balance().submitted, 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn newcomers_are_served_and_verified_apart() {
+    let slate = among_strangers().await;
+    slate.decide(2, None).await;
+    assert_eq!(slate.not_submitted(COUNT).await, []);
+    assert_eq!(*slate.world.worker.batches.lock().unwrap(), [1; COUNT as usize]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothing() {
+    let mut world = World::new().await;
+    let (host, rider) = (Voter::new(&world, 0), Voter::new(&world, 1));
+    let mut duty = host.assignment(&world);
+    let keys =
+        [&host, &rider].map(|voter| (voter.index, Arc::new(voter.keys.get(voter.index).unwrap().clone())));
+    (duty.keys, duty.riders) = (Arc::new(keys.into_iter().collect()), [rider.index].into());
+    let task = |voter: &Voter, signed| {
+        let parts =
+            voter.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
+        let slot = SignatureSlot { validator: voter.index, root: Root::ZERO };
+        duty::RecombineTask { slot, parts: parts.take(3).collect() }
+    };
+    let tasks = vec![task(&host, Root::ZERO), task(&rider, Root::repeat_byte(1))];
+    let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
+    interpreter.carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }).await;
+    for _ in 0..2 {
+        let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::WholeVotes { input, .. }) =
+            world.inbox.recv().await.unwrap()
+        else {
+            panic!("it is an answer")
+        };
+        assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
+        interpreter.note_failures(world.slot, &input, &run.riders);
+    }
+    interpreter.carry_out(&mut run, Effect::BeginConsensus).await;
+    assert!(run.places.recombining.is_some(), "it still shares its verification");
+}
+
+/// The operators of the stranger's committee.
+fn theirs(world: &World) -> Vec<OperatorId> {
+    vec![world.own, OperatorId(11), OperatorId(12), OperatorId(13)]
+}
+
+/// The world's validator, and since a moment ago a stranger's, number 51, in a committee on another subnet.
+struct Joined {
+    world: World,
+    ranking: Ranking,
+    serve_last: watch::Sender<BTreeSet<Address>>,
+    theirs: CommitteeId,
+}
+
+impl Joined {
+    async fn new() -> Self {
+        let world = world_under(AHEAD).await;
+        let (context, members) = (&world.context, theirs(&world));
+        let (mut directory, theirs) =
+            (Directory::clone(&context.directory.load()), CommitteeId::of(&members));
+        let (public_key, joined) = (public(51), Some(1));
+        let own =
+            OwnValidator { public_key, owner: STRANGER, committee: theirs, joined, ..own_validator(&world) };
+        directory.own.insert(public_key, Arc::new(own));
+        directory.committees.insert(theirs, Arc::new(Listed { id: theirs, members, ..listed(&world.rsa) }));
+        (directory.operator, directory.has_several_owners) = (Some(world.own), true);
+        context.directory.store(Arc::new(directory));
+        let known = context.statuses.get(&public(50)).unwrap();
+        context.statuses.add(&[beacon::Validator { public_key, index: ValidatorIndex(8), ..known }]);
+        let serve_last = watch::Sender::new(BTreeSet::new());
+        let mut ranking = Ranking::new(serve_last.subscribe());
+        ranking.update(context, world.slot.saturating_sub(20)).await;
+        Self { world, ranking, serve_last, theirs }
+    }
+
+    /// Both have voted so many slots ago, with success or without.
+    async fn voted(&mut self, ago: u64, are_submitted: [bool; 2]) {
+        let (context, slot) = (&self.world.context, self.world.slot.saturating_sub(ago));
+        for ((committee, key, index), is_submitted) in
+            [(id(), 50, 7), (self.theirs, 51, 8)].into_iter().zip(are_submitted)
+        {
+            let duty = ValidatorDuty::without_committee(
+                BeaconRole::Attester,
+                public(key),
+                ValidatorIndex(index),
+                slot,
+            );
+            context.ledger.schedule(context.clock.rules().network.epoch_of(slot), committee, &[duty]);
+            context.guards.quorums.has_duty(committee, slot);
+            if is_submitted {
+                context.guards.quorums.hear(committee, &members(), slot);
+                context.ledger.end(slot, ValidatorIndex(index), BeaconRole::Attester, End::Submitted);
+            }
+        }
+        self.ranking.update(context, slot.saturating_add(2)).await;
+    }
+
+    fn rank(&self) -> Rank {
+        self.world.context.ranks.now().of_committee(self.theirs)
+    }
+
+    fn overview(&self) -> Overview {
+        let context = &self.world.context;
+        Overview {
+            clock: Arc::clone(&context.clock),
+            directory: Arc::clone(&context.directory),
+            statuses: context.statuses.clone(),
+            duty_cache: Arc::default(),
+            ledger: Arc::clone(&context.ledger),
+            journal: context.journal.clone(),
+            log: DutyLog::open(tempfile::tempdir_in(&self.world._folder).unwrap().keep().as_path()).unwrap(),
+            guards: Arc::clone(&context.guards),
+            freshness: context.freshness.clone(),
+            verdicts: Default::default(),
+            drops: Drops::default(),
+            findings: Default::default(),
+            signing: Some(Arc::clone(context)),
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
+    let mut joined = Joined::new().await;
+    let (context, slot) = (Arc::clone(&joined.world.context), joined.world.slot);
+    let subnets = || preferred(&context, &context.directory.load(), slot);
+    let ours = SubnetId::of(context.clock.rules().network.fork_at(slot), &members());
+    joined.voted(9, [true, false]).await;
+    joined.voted(8, [true, true]).await;
+    assert_eq!((joined.rank(), subnets()), (Rank::Unproven, [ours].into()));
+    joined.voted(7, [true, true]).await;
+    assert_eq!((joined.rank(), subnets()), (Rank::Established, [].into()));
+    joined.serve_last.send_replace([STRANGER].into());
+    joined.voted(6, [true, true]).await;
+    assert_eq!((joined.rank(), subnets()), (Rank::Last, [ours].into()));
+    let cost = joined.overview().costs()[&STRANGER];
+    assert_eq!((cost.duties, cost.failed_votes), (4, 1));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dead_committee_is_a_note_while_other_votes_are_completed() {
+    for is_working in [true, false] {
+        let mut joined = Joined::new().await;
+        for ago in [15, 14, 13] {
+            joined.voted(ago, [is_working, false]).await;
+        }
+        let status = joined.overview().status();
+        let named = |texts: Vec<String>| texts.iter().any(|text| text.contains(&joined.theirs.to_string()));
+        assert_eq!((named(status.notes()), named(status.obstacles(3))), (is_working, !is_working));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
+    for is_working in [true, false] {
+        let mut joined = Joined::new().await;
+        joined.voted(3, [is_working, false]).await;
+        let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
+        duty.rank = Rank::Unproven;
+        world.context.judge_run(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
+        assert_eq!(world.context.guards.results.at(world.slot, 8).judged, u64::from(!is_working));
+    }
+}
+
+#[tokio::test]
+async fn a_strangers_vote_begins_when_the_established_one_is_through() {
+    let joined = Joined::new().await;
+    let (context, slot) = (&joined.world.context, joined.world.slot);
+    let duty = |(key, index)| beacon::AttesterDuty {
+        public_key: public(key),
+        validator_index: ValidatorIndex(index),
+        slot,
+        committee_index: CommitteeIndex(0),
+        committee_length: 4,
+        committees_at_slot: 1,
+        validator_committee_index: 0,
+    };
+    let (duties, duty_cache) = ([(51, 8), (50, 7)].map(duty).into(), DutyCache::default());
+    let duties = beacon::AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties };
+    duty_cache.put_epoch(context.clock.rules().network.epoch_of(slot), BTreeSet::new(), duties);
+    let mut schedule = schedule(&joined.world, duty_cache);
+    let mut inboxes = [id(), joined.theirs].map(|committee| {
+        let (sender, inbox) = mpsc::channel(MAILBOX);
+        schedule.routes.put(committee, Mailbox::new(sender));
+        inbox
+    });
+    let votes = schedule.prepare(slot).await;
+    let mut letters = || inboxes.each_mut().map(|inbox| std::iter::from_fn(|| inbox.try_recv().ok()).count());
+    letters();
+    tokio::time::pause();
+    let mut beginning = Box::pin(schedule.begin_by_rank(slot, votes, Start::CLOCK));
+    assert!((&mut beginning).now_or_never().is_none());
+    assert_eq!(letters(), [1, 0]);
+    context.precedence.end(slot, id());
+    assert!(beginning.now_or_never().is_some());
+    assert_eq!(letters(), [0, 1]);
+}

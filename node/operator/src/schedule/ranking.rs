@@ -1,0 +1,94 @@
+//! Reads from the ledger how each cluster's votes went, and tells the queues and the network who goes first.
+
+use std::collections::{BTreeSet, HashMap};
+
+use journal::{DutyRole, Outcome};
+use tokio::sync::watch;
+use types::{Address, Slot, SubnetId};
+
+use crate::committee::context::Context;
+use crate::state::costs::Cost;
+use crate::state::directory::Directory;
+use crate::state::ranks::{Cluster, Rank, Records};
+
+/// A vote is judged when the slot after its own is over.
+const OVER: u64 = 2;
+
+/// Keeps the ranks up to date.
+pub(crate) struct Ranking {
+    serve_last: watch::Receiver<BTreeSet<Address>>,
+    records: Records,
+    /// The slot of the last look.
+    looked: Option<Slot>,
+    /// The subnets that the network was told to prefer.
+    preferred: BTreeSet<SubnetId>,
+}
+
+impl Ranking {
+    pub(crate) fn new(serve_last: watch::Receiver<BTreeSet<Address>>) -> Self {
+        Self { serve_last, records: Records::default(), looked: None, preferred: BTreeSet::new() }
+    }
+
+    /// Due in each slot, and with each change of the registry.
+    pub(crate) async fn update(&mut self, context: &Context, now: Slot) {
+        let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
+        let before = self.looked.replace(now);
+        if before != Some(now) && now.get() >= OVER {
+            self.judge(context, &directory, now);
+        }
+        if before.is_some_and(|before| network.epoch_of(before) != network.epoch_of(now))
+            && let count @ 1.. = context.ranks.renew_warnings()
+        {
+            tracing::warn!(
+                count,
+                "more warnings about clusters that are not established: see `capstan status`"
+            );
+        }
+        context.ranks.set(self.records.order(&directory, &self.serve_last.borrow()));
+        let preferred = preferred(context, &directory, now);
+        // A network that has stopped ends the node.
+        if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {
+            self.preferred = preferred;
+        }
+    }
+
+    fn judge(&mut self, context: &Context, directory: &Directory, now: Slot) {
+        let (slot, mut duties) = (now.saturating_sub(OVER), Vec::new());
+        context.ledger.review(slot, |entry, _| {
+            duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
+            false
+        });
+        let mut votes = HashMap::<Cluster, bool>::new();
+        for (key, role, outcome) in duties {
+            let Some(own) = directory.own(&key) else { continue };
+            let is_vote = matches!(role, DutyRole::Attester | DutyRole::SyncCommittee);
+            let is_submitted = outcome == Outcome::Submitted;
+            if is_vote {
+                *votes.entry((own.committee, own.owner)).or_default() |= is_submitted;
+            }
+            let cost =
+                Cost { duties: 1, failed_votes: u64::from(is_vote && !is_submitted), ..Cost::default() };
+            context.costs.charge(now, (own.committee, Some(own.owner)), cost);
+        }
+        self.records.judge(slot, &votes);
+    }
+}
+
+/// The subnets on which established clusters vote; none if that leaves no other to prefer them to.
+pub(crate) fn preferred(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
+    if !directory.has_several_owners {
+        return BTreeSet::new();
+    }
+    let (network, order, statuses) =
+        (&context.clock.rules().network, context.ranks.now(), context.statuses.all());
+    let (fork, epoch) = (network.fork_at(now), network.epoch_of(now));
+    let voting = directory.own_validators().filter(|own| {
+        !own.liquidated
+            && order.of_cluster((own.committee, own.owner)) == Rank::Established
+            && statuses.get(&own.public_key).is_some_and(|known| known.attests_in(epoch))
+    });
+    let committees: BTreeSet<_> = voting.map(|own| own.committee).collect();
+    let committees = committees.into_iter().filter_map(|id| directory.committee(id));
+    let subnets: BTreeSet<_> = committees.map(|committee| SubnetId::of(fork, &committee.members)).collect();
+    if subnets == directory.subnets(fork) { BTreeSet::new() } else { subnets }
+}

@@ -1,0 +1,154 @@
+//! What the duties of each owner have cost lately.
+//!
+//! **Bound**: [`SPANS`] spans of [`SPAN`] slots, each with one entry for each cluster and committee that had work in it.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use types::{Address, CommitteeId, MessageId, Slot};
+
+use crate::state::directory::Directory;
+
+/// Slots that are counted, and forgotten, together.
+const SPAN: u64 = 8;
+const SPANS: u64 = 8;
+
+/// What duties have cost.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Cost {
+    /// Duties that were scheduled, those of aggregators that were not selected included. Each takes a signature of a share or two.
+    pub duties: u64,
+    /// Attestations and sync committee messages that were not submitted by the end of the next slot.
+    pub failed_votes: u64,
+    /// Messages that were signed with the operator's key.
+    pub sent: u64,
+    /// Messages of the other operators that were accepted.
+    pub received: u64,
+    /// The time that signing and validating those took.
+    pub micros: u64,
+}
+
+impl Cost {
+    /// Slots that costs are summed over, at most.
+    pub const SLOTS: u64 = SPAN * SPANS;
+
+    /// A message that took so long to sign.
+    pub(crate) fn of_sending(took: Duration) -> Self {
+        Self { sent: 1, micros: micros(took), ..Self::default() }
+    }
+
+    /// A message that took so long to validate.
+    pub(crate) fn of_receiving(took: Duration) -> Self {
+        Self { received: 1, micros: micros(took), ..Self::default() }
+    }
+
+    fn with(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
+        Self {
+            duties: join(self.duties, other.duties),
+            failed_votes: join(self.failed_votes, other.failed_votes),
+            sent: join(self.sent, other.sent),
+            received: join(self.received, other.received),
+            micros: join(self.micros, other.micros),
+        }
+    }
+
+    fn add(&mut self, other: Self) {
+        *self = self.with(other, u64::saturating_add);
+    }
+}
+
+fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// A cluster, or without an owner what the clusters of a committee share.
+type Payer = (CommitteeId, Option<Address>);
+type Spans = BTreeMap<u64, HashMap<Payer, Cost>>;
+
+/// The costs of the last slots.
+#[derive(Debug, Default)]
+pub(crate) struct Costs(Mutex<Spans>);
+
+impl Costs {
+    pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
+        self.until(now).entry(now.get() / SPAN).or_default().entry(payer).or_default().add(cost);
+    }
+
+    /// Charges a message about a duty of ours.
+    pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: Cost) {
+        if id.role().is_committee_role() {
+            self.charge(now, (id.committee_id(), None), cost);
+        } else if let Some(own) = directory.own(&id.validator_key()) {
+            self.charge(now, (own.committee, Some(own.owner)), cost);
+        }
+    }
+
+    /// The costs of each owner. What a committee's owners share is divided as their duties in it are.
+    pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, Cost> {
+        let (mut sums, mut duties) = (HashMap::<Payer, Cost>::new(), HashMap::<CommitteeId, u64>::new());
+        for (payer, cost) in self.until(now).values().flatten() {
+            sums.entry(*payer).or_default().add(*cost);
+        }
+        for ((committee, _), cost) in &sums {
+            let all = duties.entry(*committee).or_default();
+            *all = all.saturating_add(cost.duties);
+        }
+        let mut owners = BTreeMap::<Address, Cost>::new();
+        for ((committee, owner), own) in &sums {
+            let Some(owner) = owner else { continue };
+            let shared = sums.get(&(*committee, None)).copied().unwrap_or_default();
+            let all = duties.get(committee).copied().unwrap_or_default();
+            let part = |shared: u64| shared.saturating_mul(own.duties).checked_div(all).unwrap_or(0);
+            let cost = own.with(shared, |own, shared| own.saturating_add(part(shared)));
+            owners.entry(*owner).or_default().add(cost);
+        }
+        owners
+    }
+
+    /// The spans, without those that are too old, or of a clock that was ahead. The lock is held for plain map operations.
+    fn until(&self, now: Slot) -> MutexGuard<'_, Spans> {
+        let mut spans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        spans.retain(|span, _| (now.get() / SPAN).checked_sub(*span).is_some_and(|age| age < SPANS));
+        spans
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{DomainType, RunnerRole};
+
+    use super::*;
+    use crate::state::ranks::tests::{OLD, STRANGER, committee, directory, key};
+
+    #[test]
+    fn owners_share_their_committees_votes_and_pay_alone_for_the_rest() {
+        let (costs, now, domain) = (Costs::default(), Slot(100), DomainType([0; 4]));
+        let directory = directory(&[(1, OLD), (1, STRANGER)]);
+        for (owner, duties) in [(OLD, 3), (STRANGER, 1)] {
+            costs.charge(now, (committee(1), Some(owner)), Cost { duties, ..Cost::default() });
+        }
+        let vote = MessageId::committee(domain, RunnerRole::Committee, &committee(1));
+        let registration = MessageId::validator(domain, RunnerRole::ValidatorRegistration, &key(1));
+        for id in [vote; 4].iter().chain(&[registration; 10]) {
+            costs.charge_message(now, &directory, id, Cost::of_sending(Duration::from_micros(500)));
+        }
+        let of = |duties, sent| Cost { duties, sent, micros: 500 * sent, ..Cost::default() };
+        assert_eq!(costs.by_owner(now), [(OLD, of(3, 3)), (STRANGER, of(1, 11))].into());
+    }
+
+    #[test]
+    fn committees_that_come_and_go_are_forgotten() {
+        let costs = Costs::default();
+        for slot in 0..1_000 {
+            costs.charge(
+                Slot(slot),
+                (committee(slot), Some(STRANGER)),
+                Cost { duties: 1, ..Cost::default() },
+            );
+        }
+        assert_eq!(costs.by_owner(Slot(999))[&STRANGER].duties, Cost::SLOTS);
+        assert_eq!(costs.until(Slot(999)).values().flatten().count(), 64);
+        assert!(costs.by_owner(Slot(999 + Cost::SLOTS)).is_empty());
+    }
+}
