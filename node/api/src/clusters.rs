@@ -10,12 +10,13 @@ use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::Params;
 use crate::http::values::{AnyOf, Value};
+use crate::owners::{self, Owner};
 use crate::series::{count, gauge, gauges};
 use crate::view::NodeView;
 
 /// A cluster with less runway than this should be topped up.
 pub const LOW_RUNWAY_DAYS: u64 = 30;
-/// Clusters that the metrics name at most: those with the least runway.
+/// Clusters that the metrics name at most: those with the least runway, but established ones that run low before all others.
 const NAMED: usize = 200;
 
 /// `GET /v1/clusters`.
@@ -23,6 +24,9 @@ const NAMED: usize = 200;
 pub struct Clusters {
     /// The clusters of this node's validators, sorted by owner and operators.
     pub clusters: Vec<Cluster>,
+    /// The 100 owners that cost this node the most, the costliest first. The parameter `operators` does not narrow them.
+    #[serde(default)]
+    pub owners: Vec<Owner>,
 }
 
 /// The validators of one owner with one set of operators. Amounts are decimal strings, in wei or the token's smallest unit.
@@ -40,6 +44,8 @@ pub struct Cluster {
     pub validators: usize,
     /// Whether the cluster is liquidated.
     pub liquidated: bool,
+    /// The order in which the node serves the cluster: `established`, `unproven` (new or failing) or `last` (`operator.serve_last`); null at an observer.
+    pub rank: Option<String>,
     /// The cluster's currency, `ETH` or `SSV`; null while its funds are unknown.
     pub asset: Option<String>,
     /// The balance at `block`.
@@ -73,6 +79,12 @@ pub struct Cluster {
 }
 
 impl Cluster {
+    /// Whether the node serves it after others. Anybody can register hundreds of those, so where few clusters are named they come last.
+    #[must_use]
+    pub fn is_behind(&self) -> bool {
+        self.rank.as_ref().is_some_and(|rank| rank != "established")
+    }
+
     /// The effective balance that the oracles have still to report, in ETH.
     #[must_use]
     pub fn unreported_ether(&self) -> Option<u64> {
@@ -112,7 +124,8 @@ pub(crate) async fn answer<V: NodeView>(
 ) -> Result<Json<Clusters>, Refusal> {
     let recent = node.recent(node.view.status().await.slot).await?;
     let committees = &recent.committees.committees;
-    let mut clusters = node.read(|view| Ok(view.clusters())).await?;
+    let (mut clusters, mut owners) = node.read(|view| Ok((view.clusters(), view.owners()))).await?;
+    owners.retain(|one| params.owners.admits_with(|| Value::read(&one.owner).ok()));
     clusters.retain(|one| {
         params.owners.admits_with(|| Value::read(&one.owner).ok())
             && params.operators.admits_any(&one.operators)
@@ -121,12 +134,12 @@ pub(crate) async fn answer<V: NodeView>(
         let place = committees.binary_search_by(|one| one.committee_id.cmp(&cluster.committee_id));
         cluster.committee = place.ok().and_then(|place| committees.get(place)).cloned();
     }
-    Ok(Json(Clusters { clusters }))
+    Ok(Json(Clusters { clusters, owners: owners::costliest(owners, owners::LISTED) }))
 }
 
 pub(crate) fn register(registry: &mut Registry, all: &[Cluster]) {
     let mut paying: Vec<_> = all.iter().filter_map(|one| Some((one.runway_days?, one))).collect();
-    paying.sort_by_key(|(days, _)| *days);
+    paying.sort_by_key(|(days, one)| (*days >= LOW_RUNWAY_DAYS, one.is_behind(), *days));
     paying.truncate(NAMED);
     let labels = |one: &Cluster| {
         let operators: Vec<_> = one.operators.iter().map(u64::to_string).collect();

@@ -1,5 +1,6 @@
 //! `GET /v1/committees`: who of each committee takes part in its duties, and how soon.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use journal::{DutyRecord, Outcome};
@@ -8,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
 
+use crate::clusters::Cluster;
 use crate::series::{by, gauges, signed, signed_gauges};
 
 /// Slots that are looked at: two epochs.
@@ -78,15 +80,19 @@ struct CommitteeTally {
     by_member: BTreeMap<OperatorId, MemberTally>,
 }
 
-/// Committees and operators that the metrics name at most; those that need somebody's attention come first.
+/// Committees and operators that the metrics name at most; those that need somebody's attention come first, and of those the established and the large.
 const NAMED: usize = 200;
 
 /// How many operators each committee can still lose, and how much each operator takes part.
-pub(crate) fn register(registry: &mut Registry, all: &Committees) {
+pub(crate) fn register(registry: &mut Registry, all: &Committees, clusters: &[Cluster]) {
     let spare =
         |committee: &Committee| signed(committee.taking_part).saturating_sub_unsigned(committee.quorum);
     let mut committees: Vec<_> = all.committees.iter().filter(|one| one.has_ended_duties()).collect();
-    committees.sort_by_key(|committee| spare(committee));
+    let established: BTreeSet<_> =
+        clusters.iter().filter(|one| !one.is_behind()).map(|one| &one.committee_id).collect();
+    committees.sort_by_key(|one| {
+        (spare(one).max(0), !established.contains(&one.committee_id), Reverse(one.validators), spare(one))
+    });
     let rows = committees.iter().take(NAMED).map(|committee| {
         let members: Vec<_> = committee.operators.iter().map(|member| member.operator.to_string()).collect();
         let labels = vec![("committee", committee.committee_id.clone()), ("operators", members.join(","))];
@@ -242,6 +248,29 @@ mod tests {
         record.heard.post_signatures =
             heard.iter().map(|(operator, millis)| (OperatorId(*operator), millis * 1_000)).collect();
         record
+    }
+
+    #[test]
+    fn hundreds_of_dead_committees_do_not_push_an_established_one_out_of_the_metrics() {
+        let committee = |(number, taking_part): (u64, u64)| Committee {
+            committee_id: format!("0x{number}"),
+            validators: 1,
+            quorum: 3,
+            taking_part,
+            operators: vec![Member { duties: 1, ..Member::default() }],
+        };
+        let committees: Vec<_> =
+            (0..500).map(|number| (number, 1)).chain([(500, 3)]).map(committee).collect();
+        let cluster = |one: &Committee| Cluster {
+            committee_id: one.committee_id.clone(),
+            rank: Some(if one.taking_part == 3 { "established" } else { "unproven" }.into()),
+            ..Cluster::default()
+        };
+        let clusters: Vec<_> = committees.iter().map(cluster).collect();
+        let (mut registry, mut text) = (Registry::default(), String::new());
+        register(&mut registry, &Committees { committees, ..Committees::default() }, &clusters);
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        assert!(text.contains("\"0x500\"") && text.matches("committee=").count() == NAMED, "{text}");
     }
 
     #[test]

@@ -20,6 +20,7 @@ mod health;
 mod http;
 mod metrics;
 mod operators;
+mod owners;
 mod page;
 mod peers;
 mod probes;
@@ -41,7 +42,8 @@ pub use api_client::{
     Balance, Basis, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
     OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Relay,
     Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes, Standby,
-    StandbyMachine, Status, StoppedOwner, TrustedPeer, Validator, Validators, ValidatorsStatus, WrongBlocks,
+    StandbyMachine, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer, Validator, Validators,
+    ValidatorsStatus, WrongBlocks,
 };
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
@@ -51,6 +53,7 @@ pub use duties::{Duties, DutiesQuery, MAX_RECORDS, MAX_SLOTS};
 pub use events::{DeadLetters, Events, Resent, TestEvent, Token};
 pub use go_node::{Identity, Problems};
 pub use go_validators::{OnChain, RegisteredValidator};
+pub use owners::Owner;
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
 pub use rewards::sums::{

@@ -13,8 +13,8 @@ use crate::http::node::Node;
 use crate::series::{by, count, gauge, gauges};
 use crate::view::NodeView;
 use crate::{
-    beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, rewards,
-    safety, signer, standby, validators,
+    beacon_nodes, clusters, committees, counters, events, figures, forks, go_metrics, health, owners,
+    rewards, safety, signer, standby, validators,
 };
 
 const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
@@ -47,12 +47,15 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         recent.submissions.register(&mut all, &status);
         let registry = all.sub_registry_with_prefix("capstan");
         register_status(registry, &status);
+        crate::peers::register(registry, &status.peers, &counted.parted);
         recent.proposals.register(registry, &status, &counted);
         validators::register(registry, &view.validators());
-        clusters::register(registry, &view.clusters());
+        let clusters = view.clusters();
+        clusters::register(registry, &clusters);
+        owners::register(registry, view.owners());
         rewards::register(registry, view.newest_rewards());
         events::register(registry, view.events());
-        committees::register(registry, &recent.committees);
+        committees::register(registry, &recent.committees, &clusters);
         let mut text = String::new();
         encode(&mut text, &all).map_err(|_| Refusal::internal("cannot encode the metrics"))?;
         Ok(Metrics(text))

@@ -69,6 +69,11 @@ pub trait NodeView: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// What the owners of this node's validators cost, in any order.
+    fn owners(&self) -> Vec<crate::Owner> {
+        Vec::new()
+    }
+
     /// What the beacon chain has of these keys now, in their order, or why it cannot be asked.
     fn stakes(&self, _: &[PublicKeyBytes]) -> impl Future<Output = Result<Vec<Stake>, String>> + Send {
         async { Err("no beacon node available".to_owned()) }

@@ -8,6 +8,7 @@ mod contract;
 mod counters;
 mod exits;
 mod health;
+mod owners;
 mod remote_signer;
 pub(crate) mod standby_group;
 
@@ -33,6 +34,7 @@ use tokio_util::task::AbortOnDropHandle;
 use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
 use crate::checkpoints::{self, Checkpoints};
+use crate::deafness::{self, Deafness};
 use crate::keys::network_key::KeyLock;
 use crate::reach;
 use crate::readiness::{self, Registration};
@@ -93,6 +95,8 @@ pub struct Known {
     pub checkpoints: Checkpoints,
     /// Traces that reached no receiver.
     pub dropped_traces: crate::traces::Dropped,
+    /// The subnets on which gossip does not work.
+    pub deafness: Deafness,
     /// The text of own blocks.
     pub graffiti: String,
 }
@@ -246,6 +250,8 @@ impl NodeView for View {
         notes.extend(slashings::notes(&brake));
         notes.extend(self.key_lock.conflict());
         notes.extend(known.iter().flat_map(|known| reach::notes(&known.network.reach().borrow())));
+        let troubled = known.map(|known| known.deafness.troubled()).unwrap_or_default();
+        notes.extend(deafness::notes(&troubled));
         notes.extend(self.standby.iter().filter_map(|member| member.status().note));
         notes.extend(readiness::notes(&validators, is_at_work));
         notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
@@ -273,7 +279,7 @@ impl NodeView for View {
             },
             registry,
             beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
-            peers: known.map(|known| reach::status(&known.network)).unwrap_or_default(),
+            peers: known.map(|known| reach::status(&known.network, troubled)).unwrap_or_default(),
             validators: ValidatorsStatus {
                 known: status.known_validators,
                 mine: status.own_validators,
@@ -332,7 +338,15 @@ impl NodeView for View {
     }
 
     fn clusters(&self) -> Vec<api::Cluster> {
-        self.known.load_full().map(|known| known.clusters()).unwrap_or_default()
+        self.known
+            .load_full()
+            .map(|known| known.clusters(self.overview.load().as_deref()))
+            .unwrap_or_default()
+    }
+
+    fn owners(&self) -> Vec<api::Owner> {
+        let parts = self.known.load_full().zip(self.overview.load_full());
+        parts.map(|(known, overview)| known.owners(&overview)).unwrap_or_default()
     }
 
     fn operators(&self) -> Vec<api::Operator> {

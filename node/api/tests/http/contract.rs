@@ -53,6 +53,13 @@ impl NodeView for Busy {
         }]
     }
 
+    fn owners(&self) -> Vec<api::Owner> {
+        let owner = |byte: u8| Address::repeat_byte(byte).to_string().to_lowercase();
+        (0..=255)
+            .map(|byte| api::Owner { owner: owner(byte), message_ms: byte.into(), ..Default::default() })
+            .collect()
+    }
+
     async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
         Ok(keys.iter().map(|key| Stake::none(*key)).collect())
     }
@@ -186,6 +193,17 @@ async fn clusters_and_operators_come_with_their_part_in_the_duties() {
     let parts: Vec<_> =
         answer.operators.iter().map(|one| (one.id, one.duties, one.took_part, one.last_heard_slot)).collect();
     assert_eq!(parts, [(2, 64, 64, Some(64)), (4, 64, 0, None), (5, 0, 0, None)]);
+}
+
+#[tokio::test]
+async fn the_costliest_owners_are_listed_and_any_can_be_asked_for() {
+    let base = serve(Busy).await;
+    let costs = async |path: String| {
+        let answer: api::Clusters = serde_json::from_value(ask(&base, &path).await).unwrap();
+        answer.owners.iter().map(|one| one.message_ms).collect::<Vec<_>>()
+    };
+    assert_eq!(costs("clusters".into()).await, (156..=255).rev().collect::<Vec<_>>());
+    assert_eq!(costs(format!("clusters?owners=0x{}", "07".repeat(20))).await, [7]);
 }
 
 #[tokio::test]

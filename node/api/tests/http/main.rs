@@ -100,6 +100,10 @@ impl NodeView for Node {
         }
     }
 
+    fn owners(&self) -> Vec<api::Owner> {
+        vec![api::Owner::default()]
+    }
+
     /// Five validators, the third of which has a share that cannot be used.
     fn validators(&self) -> Vec<Validator> {
         let validator = |number: u64| Validator {

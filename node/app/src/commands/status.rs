@@ -42,7 +42,8 @@ pub async fn run(args: &StatusArgs, out: Output) -> anyhow::Result<()> {
     let status = source.status().await?;
     // A node of an older version has no such route.
     let clusters = source.ask::<Clusters>("/v1/clusters").await.unwrap_or_default();
-    out.result(&status, format!("{}{}", StatusText(&status), ClustersText(&clusters.clusters)))?;
+    let (owners, clusters) = (OwnersText(&clusters.owners), ClustersText(&clusters.clusters));
+    out.result(&status, format!("{}{clusters}{owners}", StatusText(&status)))?;
     if args.ready && !status.ready { Err(reported(Exit::Failed, "the node is not ready")) } else { Ok(()) }
 }
 
@@ -57,8 +58,9 @@ impl fmt::Display for ClustersText<'_> {
         if self.0.is_empty() {
             return Ok(());
         }
-        let troubled: Vec<_> =
+        let mut troubled: Vec<_> =
             self.0.iter().map(|one| (one, troubles(one))).filter(|(_, found)| !found.is_empty()).collect();
+        troubled.sort_by_key(|(one, _)| (one.is_behind(), std::cmp::Reverse(one.validators)));
         write!(f, "\nclusters    {}, {} in need of attention", self.0.len(), troubled.len())?;
         for (cluster, found) in troubled.iter().take(MAX_LISTED) {
             write!(
@@ -67,6 +69,38 @@ impl fmt::Display for ClustersText<'_> {
                 cluster.owner,
                 listed(&cluster.operators),
                 found.join("; ")
+            )?;
+        }
+        Ok(())
+    }
+}
+
+/// How many owners are listed.
+const MAX_OWNERS: usize = 5;
+
+/// The owners that cost the most, where there are several.
+struct OwnersText<'a>(&'a [api::Owner]);
+
+impl fmt::Display for OwnersText<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.0.len() < 2 {
+            return Ok(());
+        }
+        f.write_str("\nowners      the costliest of the last 64 slots")?;
+        for one in self.0.iter().take(MAX_OWNERS) {
+            write!(
+                f,
+                "\n            {}{}: {} in {} ({} established), {} ms for {}, {}, {}, {}",
+                one.owner,
+                if one.is_served_last { " (served last)" } else { "" },
+                plural(one.validators, "validator"),
+                plural(one.clusters, "cluster"),
+                one.established_clusters,
+                one.message_ms,
+                plural(one.messages_sent.saturating_add(one.messages_received), "message"),
+                plural(one.failed_attestations, "failed attestation"),
+                plural(one.unusable_shares, "unusable share"),
+                plural(one.contract_events, "contract event"),
             )?;
         }
         Ok(())
@@ -312,6 +346,24 @@ mod tests {
         let expected =
             "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
         assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn the_costliest_owners_are_named_where_there_are_several() {
+        let owner = api::Owner {
+            owner: "0xb2".into(),
+            is_served_last: true,
+            validators: 400,
+            clusters: 400,
+            message_ms: 900,
+            messages_sent: 1_500,
+            failed_attestations: 1,
+            ..api::Owner::default()
+        };
+        assert_eq!(OwnersText(std::slice::from_ref(&owner)).to_string(), "");
+        let text = OwnersText(&vec![owner; 100]).to_string();
+        let line = "0xb2 (served last): 400 validators in 400 clusters (0 established), 900 ms for 1500 messages, 1 failed attestation, ";
+        assert_eq!(text.matches(line).count(), MAX_OWNERS, "{text}");
     }
 
     #[test]

@@ -27,7 +27,7 @@ pub enum Kind {
     Peers,
     /// A list of host names; in variables separated by commas.
     Hosts,
-    /// A list of what an observer follows; in variables separated by commas.
+    /// A list of owners, operators or clusters; in variables separated by commas.
     Observed(Observed),
     /// A list of builders, each an address or a table; in variables addresses separated by commas.
     Builders,
@@ -140,6 +140,7 @@ pub const KEYS: &[Key] = &[
     Key::new("operator.key_file", Kind::Path).required().flag("operator-key-file"),
     Key::new("operator.password_file", Kind::Path).flag("operator-password-file"),
     Key::new("operator.public_key", Kind::Text),
+    Key::new("operator.serve_last", Kind::Observed(Observed::Owners)).or(""),
     Key::new("observer.owners", Kind::Observed(Observed::Owners)).or("").flag("observe-owner"),
     Key::new("observer.operators", Kind::Observed(Observed::Operators)).or("").flag("observe-operator"),
     Key::new("observer.clusters", Kind::Observed(Observed::Clusters)).or("").flag("observe-cluster"),

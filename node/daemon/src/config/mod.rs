@@ -19,11 +19,13 @@ mod signer;
 mod spelling;
 mod standby;
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
 use network::{Host, TrustedPeer};
 use serde::Deserialize;
+use types::Address;
 
 pub use self::builders::BuilderSection;
 pub use self::checkpoint::CheckpointSection;
@@ -127,6 +129,17 @@ pub struct OperatorSection {
     pub password_file: Option<PathBuf>,
     /// The operator's public key, if `capstan signer` holds the secret one.
     pub public_key: Option<String>,
+    /// Owners whose duties go after all others.
+    #[serde(default)]
+    pub serve_last: Vec<String>,
+}
+
+impl OperatorSection {
+    /// The owners that are served last. The entries were checked when the configuration was loaded.
+    #[must_use]
+    pub fn served_last(&self) -> BTreeSet<Address> {
+        self.serve_last.iter().flat_map(|text| observer::owner(text)).collect()
+    }
 }
 
 /// `[proposals]`

@@ -68,7 +68,7 @@ pub(super) fn key_file(data_dir: &Path, usual: &Path) -> PathBuf {
     if is_its_key && !own.exists() { usual.to_owned() } else { own }
 }
 
-fn owner(text: &str) -> Result<Address, String> {
+pub(super) fn owner(text: &str) -> Result<Address, String> {
     common::address::parse(text.trim())
 }
 

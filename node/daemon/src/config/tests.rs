@@ -416,6 +416,19 @@ fn an_observer_needs_no_operator_key_and_takes_none() {
 }
 
 #[test]
+fn owners_are_served_last_however_their_addresses_are_written() {
+    let (folder, owner) = (tempfile::tempdir().unwrap(), types::Address::repeat_byte(0xab));
+    let served_last = |text: String| {
+        let environment = [("CAPSTAN__OPERATOR__SERVE_LAST".to_owned(), text)].into();
+        let loaded = load(&Layers { environment, ..layers(folder.path(), FILE) });
+        loaded.map(|loaded| loaded.config.operator.served_last()).map_err(|error| error.to_string())
+    };
+    let lower = owner.to_string().to_lowercase();
+    assert_eq!(served_last(format!("{owner}, {lower}")), Ok([owner].into()));
+    assert!(served_last(lower[..40].to_owned()).unwrap_err().contains("operator.serve_last"));
+}
+
+#[test]
 fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already() {
     let (operator, _) = FILE.split_once("[operator]").unwrap();
     let observer = format!("{operator}[observer]\noperators = ['7']\n");

@@ -1,5 +1,6 @@
 //! Takes over a changed configuration while duties go on. Everything is tested before anything is changed.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use registry::{Probe, ProbeError, Timing};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
-use types::NetworkRules;
+use types::{Address, NetworkRules};
 use url::Url;
 
 use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
@@ -21,8 +22,14 @@ use crate::setup::{beacon_settings, execution_urls, watches_relays};
 use crate::view::View;
 
 /// The settings that need no restart.
-pub const RELOADABLE: [&str; 5] =
-    ["execution.urls", "beacon.urls", "beacon.agreement", "log.level", "events.subscribers_file"];
+pub const RELOADABLE: [&str; 6] = [
+    "execution.urls",
+    "beacon.urls",
+    "beacon.agreement",
+    "log.level",
+    "events.subscribers_file",
+    "operator.serve_last",
+];
 /// How long a new client has to answer.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -38,6 +45,7 @@ pub struct Reloader {
     rules: Arc<NetworkRules>,
     filter: LogFilter,
     execution: watch::Sender<Vec<Url>>,
+    serve_last: watch::Sender<BTreeSet<Address>>,
 }
 
 /// What a reload did.
@@ -72,6 +80,7 @@ impl Reloader {
             addresses_at_start,
             at_start: loaded.rows,
             watches_relays: watches_relays(&loaded.config),
+            serve_last: watch::Sender::new(loaded.config.operator.served_last()),
             config: loaded.config,
             rules,
             filter,
@@ -82,6 +91,11 @@ impl Reloader {
     /// The execution clients in force, and their changes.
     pub fn execution_urls(&self) -> watch::Receiver<Vec<Url>> {
         self.execution.subscribe()
+    }
+
+    /// The owners that are served last, and their changes.
+    pub fn serve_last(&self) -> watch::Receiver<BTreeSet<Address>> {
+        self.serve_last.subscribe()
     }
 
     /// Reloads and logs the outcome.
@@ -121,6 +135,7 @@ impl Reloader {
         if new.execution.urls != old.execution.urls {
             self.execution.send_replace(urls);
         }
+        self.serve_last.send_replace(new.operator.served_last());
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [
@@ -129,6 +144,7 @@ impl Reloader {
             new.beacon.agreement != old.beacon.agreement,
             new.log.level != old.log.level,
             new.events.subscribers_file != old.events.subscribers_file,
+            new.operator.served_last() != old.operator.served_last(),
         ];
         self.config = new;
         let value =

@@ -88,7 +88,7 @@ pub struct Accounting {
 
 impl Accounting {
     /// A node's validators, found without a look at all the others.
-    fn rows(&self, set: &ValidatorSet, selection: &Selection) -> Vec<Arc<ValidatorRow>> {
+    pub(crate) fn rows(&self, set: &ValidatorSet, selection: &Selection) -> Vec<Arc<ValidatorRow>> {
         self.selected.lock().unwrap_or_else(PoisonError::into_inner).of(selection, set).cloned().collect()
     }
 

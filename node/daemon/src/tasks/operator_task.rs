@@ -1,6 +1,7 @@
 //! The task of the operator: it waits until the contract was read to its head and this operator is registered, and hands on every change
 //! of the registry.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::anyhow;
@@ -16,7 +17,7 @@ use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
-use types::{ChainRules, OperatorId};
+use types::{Address, ChainRules, OperatorId};
 use vault::Vault;
 
 use crate::errors::decide;
@@ -41,6 +42,7 @@ pub(crate) struct OperatorParts {
     pub safety: Safety,
     pub proposals: Proposals,
     pub skips_silent_leaders: bool,
+    pub serve_last: watch::Receiver<BTreeSet<Address>>,
 }
 
 /// Starts the conductor when this operator is registered, and tells it of every change of the registry until the node stops. While
@@ -114,6 +116,7 @@ async fn follow_registry(
         safety: parts.safety,
         proposals: parts.proposals,
         skips_silent_leaders: parts.skips_silent_leaders,
+        serve_last: parts.serve_last,
         exits,
         recipient_changes,
     };

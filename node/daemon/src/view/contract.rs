@@ -56,7 +56,7 @@ impl Known {
         }
     }
 
-    pub(super) fn clusters(&self) -> Vec<Cluster> {
+    pub(super) fn clusters(&self, overview: Option<&Overview>) -> Vec<Cluster> {
         let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
         let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
         let stake_problem = self.accounting.stake_problem();
@@ -79,11 +79,14 @@ impl Known {
                     until: declared.until,
                 });
             let members: Vec<_> = operators.iter().copied().map(OperatorId).collect();
+            let committee = CommitteeId::of(&members);
+            let rank = overview.and_then(|overview| overview.rank(committee, owner));
             clusters.push(Cluster {
                 cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),
                 owner: hex(owner.as_slice()),
                 operators,
-                committee_id: CommitteeId::of(&members).to_string(),
+                committee_id: committee.to_string(),
+                rank: rank.map(|rank| rank.name().to_owned()),
                 validators: membership.validators,
                 liquidated: membership.liquidated,
                 asset: funds.map(|funds| funds.asset.name().to_owned()),

@@ -52,6 +52,10 @@ fn a_reload_changes_all_or_nothing() {
     assert!(said.ends_with("changed: beacon.urls\nneeds a restart: api.port\n"), "{said}");
     assert_eq!(node.status()["beacon"]["node"], second);
 
+    let serve_last = format!("[operator]\nserve_last = [\"0x{}\"]", "ab".repeat(20));
+    place.write("capstan.toml", &config.replace("[operator]", &serve_last), 0o600);
+    assert!(command(&place, &["reload"]).stdout.ends_with("changed: operator.serve_last\n"));
+
     place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,app=debug\""), 0o600);
     signal("-HUP", node.process.0.id());
     node.until("log.level");

@@ -1,0 +1,86 @@
+//! What each owner has with this operator and costs it, in the API's form.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use api::Owner;
+use operator::{Cost, Overview, Rank};
+use registry::{Action, Activity};
+use types::{Address, CommitteeId, OperatorId, SubnetId};
+
+use super::{Known, hex};
+
+impl Known {
+    /// An observer serves nobody, and has none.
+    pub(super) fn owners(&self, overview: &Overview) -> Vec<Owner> {
+        let (set, now) = (self.registry.set(), self.clock.slot());
+        let Some(own) = self.selection.operator(&set) else { return Vec::new() };
+        let fork = self.clock.rules().network.fork_at(now);
+        let mut owners = BTreeMap::<Address, (Owner, BTreeSet<SubnetId>)>::new();
+        let mut clusters = BTreeSet::new();
+        for row in self.accounting.rows(&set, &self.selection) {
+            let ((owner, subnets), members) = (owners.entry(row.owner).or_default(), row.operators());
+            count(&mut owner.validators, true);
+            count(&mut owner.unusable_shares, set.share_fault(&row.key).is_some());
+            let committee = CommitteeId::of(&members);
+            if clusters.insert((row.owner, committee)) {
+                let rank = overview.rank(committee, row.owner);
+                count(&mut owner.clusters, true);
+                count(&mut owner.established_clusters, rank == Some(Rank::Established));
+                count(&mut owner.subnets, subnets.insert(SubnetId::of(fork, &members)));
+                owner.is_served_last |= rank == Some(Rank::Last);
+            }
+        }
+        let since = self.clock.start_of(now.saturating_sub(Cost::SLOTS)) / 1_000;
+        let activity = self.registry.activity().borrow().clone().unwrap_or_default();
+        for (owner, events) in contract_events(&activity, since, own, |owner| owners.contains_key(owner)) {
+            owners.entry(owner).or_default().0.contract_events = events;
+        }
+        let costs = overview.costs();
+        let with_cost = |(address, (owner, _)): (Address, (Owner, _))| {
+            let cost = costs.get(&address).copied().unwrap_or_default();
+            Owner {
+                owner: hex(address.as_slice()),
+                duties: cost.duties,
+                failed_attestations: cost.failed_votes,
+                messages_sent: cost.sent,
+                messages_received: cost.received,
+                message_ms: cost.micros / 1_000,
+                ..owner
+            }
+        };
+        owners.into_iter().map(with_cost).collect()
+    }
+}
+
+fn count(count: &mut u64, is_one: bool) {
+    *count = count.saturating_add(u64::from(is_one));
+}
+
+/// The events since a Unix second that concern this operator, by owner. Who registers and removes in a loop may have no validator just now.
+fn contract_events(
+    activity: &Activity,
+    since: u64,
+    own: OperatorId,
+    has_validators: impl Fn(&Address) -> bool,
+) -> BTreeMap<Address, u64> {
+    let mut events = BTreeMap::new();
+    for entry in activity.entries.values().rev().take_while(|entry| entry.time >= since) {
+        let (owner, is_ours) = match &entry.action {
+            Action::ValidatorAdded { owner, operators, .. }
+            | Action::ValidatorRemoved { owner, operators, .. }
+            | Action::ValidatorExited { owner, operators, .. }
+            | Action::ClusterLiquidated { owner, operators }
+            | Action::ClusterReactivated { owner, operators } => (owner, operators.contains(&own)),
+            Action::ValidatorRefused(refused) => (&refused.owner, refused.operators.contains(&own)),
+            Action::FeeRecipientUpdated { owner, .. } => (owner, has_validators(owner)),
+            Action::OperatorAdded { .. }
+            | Action::OperatorRemoved { .. }
+            | Action::OperatorFeeDeclared { .. }
+            | Action::OperatorFeeExecuted { .. } => continue,
+        };
+        if is_ours {
+            count(events.entry(*owner).or_default(), true);
+        }
+    }
+    events
+}
