@@ -141,7 +141,7 @@ fn dead_committees_on_every_subnet_cost_few_searches_and_notes_and_a_deaf_one_co
         })
     };
     (0..24).for_each(|now| {
-        sought.extend(watch.look(Slot(now), all(now)).seek.iter().map(|topic| topic.subnet.get()))
+        sought.extend(watch.look(Slot(now), all(now)).seek.iter().map(|topic| topic.subnet.get()));
     });
     assert_eq!(sought, [99, 0, 1, 2, 99, 3, 4, 5]);
     let deafness = Deafness::default();
