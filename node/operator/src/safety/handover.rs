@@ -23,7 +23,7 @@ use crate::clock::SlotClock;
 
 /// A chain that is whole has at most one empty slot in so many. Mainnet has one in a hundred.
 const ONE_IN: u64 = 16;
-/// So many empty slots are no sign of anything, however short the stretch.
+/// So many empty slots do not prolong the wait, however short the stretch.
 const FEW_EMPTY: u64 = 4;
 /// Slots over which blocks are counted. Over fewer, a branch with four fifths of the stake would now and then look whole.
 const COUNTED_SLOTS: u64 = 128;
@@ -68,21 +68,25 @@ impl Handover {
         newest: BlockAt,
     ) -> bool {
         let epoch = network.epoch_of(slot);
-        let is_only_branch = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
-            self.is_whole(network, slot, newest)
-                && source.is_none_or(|source| source.saturating_add(2) >= epoch)
+        let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
+            let (slots, empty) = self.count(network, slot, newest);
+            let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
+            // In epochs of a test network's length, the first count would forgive no empty slot at all.
+            let is_in_doubt = empty > slots / ONE_IN && network.slots_per_epoch() > ONE_IN;
+            (empty <= FEW_EMPTY.max(slots / ONE_IN) && is_recent, is_in_doubt)
         } else {
-            source.is_none_or(|source| source > self.removed)
+            (source.is_none_or(|source| source > self.removed), false)
         };
         if !is_only_branch {
             // A clock that is ahead must not prolong the wait.
             let now = epoch.min(network.epoch_of(newest.slot).next());
             self.from = self.from.max(now.saturating_add(2));
         }
-        is_only_branch && epoch >= self.from
+        is_only_branch && !is_in_doubt && epoch >= self.from
     }
 
-    fn is_whole(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> bool {
+    /// The slots that are counted, and how many of them are empty.
+    fn count(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
         let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
             self.starts.push_back(newest);
@@ -90,12 +94,11 @@ impl Handover {
         while self.starts.get(1).is_some_and(|second| lies_back(second, COUNTED_SLOTS)) {
             self.starts.pop_front();
         }
-        let Some(start) = self.starts.front() else { return false };
+        let start = self.starts.front().unwrap_or(&newest);
         // The slots after the newest block are empty too, but for those whose blocks may not be read yet.
         let end = newest.slot.max(slot.saturating_sub(network.follow_distance.saturating_add(1)));
         let slots = end.get().saturating_sub(start.slot.get());
-        let empty = slots.saturating_sub(newest.number.saturating_sub(start.number));
-        empty <= FEW_EMPTY.max(slots / ONE_IN)
+        (slots, slots.saturating_sub(newest.number.saturating_sub(start.number)))
     }
 }
 

@@ -64,3 +64,21 @@ fn a_clock_that_was_ahead_prolongs_nothing() {
     assert!(!handover.allows(&network, Slot(6_400), Some(Epoch(99)), at(3_210)));
     assert!(handover.allows(&network, Slot(103 * 32), Some(Epoch(102)), at(103 * 32)));
 }
+
+/// Whether a validator attests in each of these slots, with so many empty ones since it was moved in the last slot of an epoch.
+fn attests<const N: usize>(network: &NetworkRules, empty: u64, slots: [u64; N]) -> [bool; N] {
+    let removed = (REMOVED + 1) * network.slots_per_epoch() - 1;
+    let mut handover = Handover::new(network, BlockAt { number: 0, slot: Slot(removed) }, Slot(removed));
+    slots.map(|since| {
+        let newest = BlockAt { number: since - empty, slot: Slot(removed + since) };
+        handover.allows(network, newest.slot, Some(network.epoch_of(newest.slot).saturating_sub(1)), newest)
+    })
+}
+
+#[test]
+fn a_short_count_is_held_to_the_same_share_but_prolongs_nothing() {
+    assert_eq!(attests(&network(), 2, [33]), [true]);
+    assert_eq!(attests(&network(), 3, [33, 47, 48]), [false, false, true]);
+    assert_eq!(attests(&network(), 4, [33, 63, 64]), [false, false, true]);
+    assert_eq!(attests(&network(), 5, [33, 96, 97]), [false, false, true]);
+}
