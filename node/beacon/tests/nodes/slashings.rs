@@ -113,6 +113,8 @@ async fn a_node_that_refuses_the_topics_keeps_its_heads_and_shows_slashings_in_i
     nodes.block_votes(Slot(700)).await.unwrap();
     assert_eq!([offenders(&mut slashings).await, offenders(&mut slashings).await], [[5], [2]]);
     assert!(nodes.status().is_ready());
+    // Ten times the pause after a stream that merely broke.
+    tokio::time::sleep(Duration::from_millis(100)).await;
     assert_eq!(node.seen(PATH_EVENTS).len(), 2, "it is not asked again and again");
 }
 

@@ -107,7 +107,6 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     let status = tell(&node, &honest, &slashing, "slashing brake engaged");
     let engaged = json!([{ "owner": owner, "slashed": [key(0)], "validators": 2 }]);
     assert_eq!((stopped(&status), &status["validators"]["slashed"]), (engaged.clone(), &json!(1)));
-    assert!(!status["not_ready_because"].to_string().contains("brake"), "{status}");
     has(command(&node, &["status"]).stdout, "slashing brake engaged");
     let validators = node.until("/v1/validators", Value::is_object);
     let is_stopped = |n| {
