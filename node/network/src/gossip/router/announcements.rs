@@ -4,8 +4,10 @@
 //! was cut, or one side was suspended) old announcements arrive, of messages that the peer no longer has. So it is held to its word only
 //! after a recent, timely pong, which shows that what follows it on the connection is recent.
 //!
-//! An id is easy to forge. If we refused what came under one, each peer that announces it is still asked, once, and does
-//! not pay if it is the same again.
+//! An id is easy to forge. If we refused what came under one, each peer that announces it is still asked, once.
+//!
+//! An answer costs nothing if we have rejected the message by the time it comes: it may be the peer's second copy, since an announcement
+//! overtakes the messages that wait for us.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::time::Instant;
@@ -28,8 +30,8 @@ const MAX_RPCS: usize = 10;
 const MAX_LOOKED_AT: usize = 50_000;
 /// Peers that are asked for one message at first. They may be lying: from the next heartbeat on, all who announce it are asked.
 const ASKED_OF: u8 = 2;
-/// Heartbeats for which it is remembered that a peer was asked for a refused id: longer than it announces one, or takes to answer.
-const DOUBT_HEARTBEATS: u64 = 8;
+/// Heartbeats for which it is remembered that a peer was asked for an id: longer than it announces one, or takes to answer.
+const ANSWER_HEARTBEATS: u64 = 8;
 
 /// What passed between us and a peer, in this heartbeat.
 #[derive(Default)]
@@ -40,14 +42,14 @@ pub(super) struct Requests {
     asked: HashSet<Key>,
     /// It is not held to them.
     is_forgiven: bool,
-    /// The refused ids that we asked it for of late, each with the heartbeat.
-    doubted: HashMap<Key, u64>,
+    /// The same over the last [`ANSWER_HEARTBEATS`], each with the heartbeat.
+    asked_of_late: HashMap<Key, u64>,
 }
 
 impl Requests {
-    /// Whether it was asked for this id although we had refused something under it.
-    pub(super) fn has_doubted(&self, key: Key) -> bool {
-        self.doubted.contains_key(&key)
+    /// Whether a message with this id may be its answer to a request of ours.
+    pub(super) fn was_asked(&self, key: Key) -> bool {
+        self.asked_of_late.contains_key(&key)
     }
 
     pub(super) const fn forgive(&mut self) {
@@ -118,18 +120,15 @@ impl Router {
         for id in ids.iter().take(MAX_LOOKED_AT - requests.announced) {
             requests.announced += 1;
             let key = id.on(topic);
-            let is_new = !self.seen.contains(key);
-            let is_wanted = is_new
-                || (self.seen.is_rejected(key)
-                    && !requests.has_doubted(key)
-                    && self.cache.by_id(id).is_none());
+            let is_wanted = !self.seen.contains(key)
+                || (self.seen.is_rejected(key) && !requests.was_asked(key) && self.cache.by_id(id).is_none());
             if is_wanted
                 && requests.asked.len() < MAX_IDS
                 && !requests.asked.contains(&key)
                 && self.asking.takes_one_more(key)
             {
                 requests.asked.insert(key);
-                requests.doubted.extend((!is_new).then_some((key, self.heartbeats)));
+                requests.asked_of_late.insert(key, self.heartbeats);
                 wanted.push(id);
             }
         }
@@ -172,9 +171,9 @@ impl Router {
         }
         let are_forgiven = std::mem::take(&mut self.asking.is_forgiven);
         for (id, peer) in &mut self.peers {
-            let Requests { asked, is_forgiven, mut doubted, .. } = std::mem::take(&mut peer.requests);
-            doubted.retain(|_, since| *since + DOUBT_HEARTBEATS > self.heartbeats);
-            peer.requests.doubted = doubted;
+            let Requests { asked, is_forgiven, mut asked_of_late, .. } = std::mem::take(&mut peer.requests);
+            asked_of_late.retain(|_, since| *since + ANSWER_HEARTBEATS > self.heartbeats);
+            peer.requests.asked_of_late = asked_of_late;
             let drawn = asked.iter().choose(&mut rand::rng()).filter(|_| !is_forgiven && !are_forgiven);
             self.asking.promises.extend(drawn.map(|key| (now + FOLLOW_UP, *id, *key)));
         }

@@ -77,7 +77,7 @@ impl Router {
             self.hand_up(from, topic, key, message);
         } else if self.seen.is_rejected(key) {
             let id = Id::of(message.data).on(topic);
-            if !self.peers.get(from).is_some_and(|peer| peer.requests.has_doubted(id)) {
+            if !self.peers.get(from).is_some_and(|peer| peer.requests.was_asked(id)) {
                 self.penalise(from, topic, now);
             }
         }

@@ -89,6 +89,21 @@ fn a_rejected_message_that_we_ask_for_again_costs_nothing() {
 }
 
 #[test]
+fn a_rejected_message_whose_announcement_overtook_it_costs_once() {
+    let mut world = World::new();
+    let peer = world.mesh()[0];
+    assert_eq!(world.asked_for(&[peer], b"m"), [0]);
+    let receipt = world.brings(&peer, b"m").unwrap();
+    world.judge(&receipt, Verdict::Reject("rule"), Urgency::Now);
+    world.heartbeat();
+    assert!(world.brings(&peer, b"m").is_none());
+    assert_eq!(world.score(&peer).round(), -40.0, "the second copy is the answer");
+    (0..8).for_each(|_| world.heartbeat());
+    assert!(world.brings(&peer, b"m").is_none());
+    assert_eq!(world.score(&peer).round(), -160.0, "nobody asked for the third");
+}
+
+#[test]
 fn peers_that_announce_first_and_never_deliver_delay_a_message_by_one_heartbeat() {
     let mut world = World::new();
     let peers = world.mesh();
