@@ -7,6 +7,7 @@ use types::{CommitteeId, OperatorId, Slot, SsvFork, SubnetId};
 use super::Overview;
 use crate::intake::voices::Spoken;
 use crate::state::directory::{Committee, Directory};
+use crate::state::ranks::Rank;
 
 /// Operators of its own that another committee needs for its silence to be a second fact: a quorum of the smallest.
 const INDEPENDENT: usize = 3;
@@ -62,8 +63,20 @@ impl Overview {
             }
             active
         };
-        hearing(&directory, fork, &self.guards.quorums.due(now), &spoken, active_among)
+        let order = self.order();
+        let due = watched(self.guards.quorums.due(now), |id| order.of_committee(id));
+        hearing(&directory, fork, &due, &spoken, active_among)
     }
+}
+
+/// Without the committees that are served last: an owner whose operators fall silent at will could raise the alert again and again.
+/// An unproven one stays, since deafness makes an honest committee that too.
+fn watched(
+    mut due: HashMap<CommitteeId, Option<Slot>>,
+    rank: impl Fn(CommitteeId) -> Rank,
+) -> HashMap<CommitteeId, Option<Slot>> {
+    due.retain(|id, _| rank(*id) != Rank::Last);
+    due
 }
 
 fn hearing(
@@ -211,6 +224,15 @@ mod tests {
         world.says(dead, 6, 20);
         assert!(world.unheard().is_some());
         world.says(world.ours, 2, 70);
+        assert_eq!(world.unheard(), None);
+    }
+
+    #[test]
+    fn nothing_is_due_of_a_committee_that_is_served_last() {
+        let mut world = World::new();
+        world.due = watched(world.due, |_| Rank::Unproven);
+        assert!(world.unheard().is_some());
+        world.due = watched(world.due, |_| Rank::Last);
         assert_eq!(world.unheard(), None);
     }
 
