@@ -51,6 +51,8 @@ pub struct Status {
     pub shortages: Vec<Shortage>,
     /// Those without a quorum while the node completes other votes, where it serves several owners. They are not among `shortages`.
     pub shortages_elsewhere: Vec<Shortage>,
+    /// Of the validators in the doppelganger check, those that are new or of a lower rank while others sign, where the node serves several owners.
+    pub watched_newcomers: usize,
     /// Shares that stopped because their record could not be written.
     pub stopped_shares: usize,
     /// Duties of our validators are known for the current epoch.
@@ -159,6 +161,7 @@ impl Overview {
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
             shortages,
             shortages_elsewhere,
+            watched_newcomers: self.watched_newcomers(&directory, &order),
             stopped_shares: self.stopped().len(),
             duties_known: !is_untold
                 && (asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked, Fit::of(&directory))),
@@ -193,6 +196,26 @@ impl Overview {
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
         self.signing.as_ref().map_or(0, |context| context.signer.waiting())
+    }
+
+    /// [`Status::watched_newcomers`].
+    fn watched_newcomers(&self, directory: &Directory, order: &Order) -> usize {
+        let watch = &self.guards.watch;
+        if !directory.has_several_owners || watch.observation().is_none_or(|open| open.watched == 0) {
+            return 0;
+        }
+        let (known, mut count, mut signs) = (self.statuses.all(), 0_usize, false);
+        for own in directory.own_validators() {
+            let Some(validator) = known.get(&own.public_key) else { continue };
+            if watch.observed(validator.index).is_none() {
+                signs = signs || watch.is_safe(validator.index);
+            } else if own.joined.is_some()
+                || order.of_cluster((own.committee, own.owner)) != Rank::Established
+            {
+                count = count.saturating_add(1);
+            }
+        }
+        if signs { count } else { 0 }
     }
 
     fn order(&self) -> Arc<Order> {

@@ -84,7 +84,13 @@ impl Broadcaster {
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.now().of_committee(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
-        let (_turn, priority) = (self.context.precedence.turn(rank).await, rank.priority(priority));
+        let precedence = &self.context.precedence;
+        let _turn = if priority == Priority::First {
+            precedence.turn_of_vote(rank).await
+        } else {
+            precedence.turn(rank).await
+        };
+        let priority = rank.priority(priority);
         let identity = self.context.identity.clone();
         let sign = move |one: Outgoing| {
             let began = Instant::now();

@@ -361,7 +361,7 @@ impl Interpreter {
 
     fn sign_vote(&self, run: &mut Run, request: SignRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
-        let (committee, mut place) = (self.committee, run.places.signing.take());
+        let (committee, rank, mut place) = (self.committee, run.rank, run.places.signing.take());
         run.is_signing = true;
         self.answer_later(run.id, async move {
             if context.signer.has_unverified(&request) {
@@ -371,7 +371,9 @@ impl Interpreter {
             let signed = context.votes.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
             // The others may complete the vote, but then they have no operator to spare.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
-            if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake) {
+            if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
+                && context.failure_counts(rank, slot)
+            {
                 context.judge_vote(slot, committee, End::Failed(withheld.reason()));
             }
             for one in &signed {

@@ -38,12 +38,15 @@ impl FailedDuties {
 impl Context {
     /// As [`Self::judge_vote`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
     pub(crate) fn judge_run(&self, run: &Run, end: End) {
-        let lately =
-            run.id.slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
-        let is_behind = run.rank != Rank::Established && self.ranks.now().has_worked_after(lately);
-        if end == End::Submitted || !(is_behind || run.waits_for_riders()) {
+        if end == End::Submitted || (self.failure_counts(run.rank, run.id.slot) && !run.waits_for_riders()) {
             self.judge_vote(run.id.slot, run.scope.committee, end);
         }
+    }
+
+    /// Whether a failed vote of this rank says something of the node.
+    pub(crate) fn failure_counts(&self, rank: Rank, slot: Slot) -> bool {
+        let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
+        rank == Rank::Established || !self.ranks.now().has_worked_after(lately)
     }
 
     /// Whether a warning about a committee goes into the log.

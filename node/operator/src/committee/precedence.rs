@@ -1,7 +1,7 @@
 //! Keeps the work of lower [ranks](crate::state::ranks) out of the moment in which established committees vote. Priorities alone would not: the
 //! disk, a remote signer and the network's thread know none.
 //!
-//! **Bound**: [`AT_ONCE`] jobs of each lower rank sign at a time. The others wait in their duties.
+//! **Bound**: [`AT_ONCE`] jobs of each lower rank sign at a time, and as many messages of its votes. The others wait in their duties.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use types::{CommitteeId, Slot};
 
 use crate::state::ranks::Rank;
 
-/// The part of a slot for which lower ranks give way: 500 ms at 12 s, a quarter of a round.
-const GIVING_WAY: u32 = 24;
+/// The part of a slot for which lower ranks give way: 1 s at 12 s. A vote that begins by the clock then has half of its first round left.
+const GIVING_WAY: u32 = 12;
 const AT_ONCE: usize = 2;
 
 /// The established committees whose votes of a slot are under way.
@@ -27,14 +27,25 @@ struct Voting {
 /// Who may go on, and when.
 pub(crate) struct Precedence {
     voting: watch::Sender<Option<Voting>>,
+    for_votes: Places,
+    for_the_rest: Places,
+}
+
+/// The jobs of lower ranks that may sign now.
+struct Places {
     unproven: Semaphore,
     last: Semaphore,
 }
 
+impl Places {
+    fn new() -> Self {
+        Self { unproven: Semaphore::new(AT_ONCE), last: Semaphore::new(AT_ONCE) }
+    }
+}
+
 impl Default for Precedence {
     fn default() -> Self {
-        let (unproven, last) = (Semaphore::new(AT_ONCE), Semaphore::new(AT_ONCE));
-        Self { voting: watch::Sender::new(None), unproven, last }
+        Self { voting: watch::Sender::new(None), for_votes: Places::new(), for_the_rest: Places::new() }
     }
 }
 
@@ -67,10 +78,20 @@ impl Precedence {
 
     /// Waits until a job of this rank may sign; it does so while it holds the answer. An established one never waits.
     pub(crate) async fn turn(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+        self.turn_at(&self.for_the_rest, rank).await
+    }
+
+    /// The same for a message of a vote. Its round would be over before a remote signer is through with hundreds of selection proofs or exits,
+    /// and its committee's task, which may have a block too, waits with it.
+    pub(crate) async fn turn_of_vote(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+        self.turn_at(&self.for_votes, rank).await
+    }
+
+    async fn turn_at<'a>(&self, places: &'a Places, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let places = match rank {
             Rank::Established => return None,
-            Rank::Unproven => &self.unproven,
-            Rank::Last => &self.last,
+            Rank::Unproven => &places.unproven,
+            Rank::Last => &places.last,
         };
         let place = places.acquire().await.ok();
         self.give_way().await;
@@ -104,11 +125,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_vote_that_hangs_holds_them_for_half_a_second() {
+    async fn a_vote_that_hangs_holds_them_for_a_second() {
         let (precedence, began) = (while_two_vote(), Instant::now());
         precedence.turn(Rank::Last).await;
         precedence.turn(Rank::Last).await;
-        assert_eq!(began.elapsed(), Duration::from_millis(500));
+        assert_eq!(began.elapsed(), Duration::from_secs(1));
     }
 
     #[tokio::test]

@@ -1,6 +1,7 @@
 //! Whether the conductor can do its duties, and if not, why: the nearest cause first. `deploy/TROUBLESHOOTING.md` has the same for operators.
 
 use super::Status;
+use crate::safety::doppelganger::Observation;
 use crate::safety::guards::LIVENESS_FLAGS;
 use crate::safety::quorum_watch::Shortage;
 
@@ -10,22 +11,30 @@ const NAMED: usize = 3;
 /// Why a connected node still does no duties after its search.
 const IN_VAIN: &str = "duplicate instance check is inconclusive, so duties are paused: no connected peer relays messages from this operator's committees";
 
+/// Who is in the doppelganger check, in words.
+fn observed(open: Observation) -> impl Iterator<Item = String> {
+    let watched = format!(
+        "{} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {} of them are live, \
+         elsewhere or through their committee",
+        open.watched, open.alive
+    );
+    let unanswered =
+        open.is_unanswered.then(|| format!("no beacon node reports validator liveness: {LIVENESS_FLAGS}"));
+    std::iter::once(watched).chain(unanswered)
+}
+
 impl Status {
     /// What keeps the node from its duties, with so many peers connected. Empty if nothing does.
     #[must_use]
     pub fn obstacles(&self, peers: usize) -> Vec<String> {
         let mut why = self.obstacles_of_shares();
         why.extend(self.unknown());
-        if let Some(open) = self.observation.filter(|open| open.watched > 0) {
-            why.push(format!(
-                "{} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {} of them are live, \
-                 elsewhere or through their committee",
-                open.watched, open.alive
-            ));
-            if open.is_unanswered {
-                why.push(format!("no beacon node reports validator liveness: {LIVENESS_FLAGS}"));
-            }
-        }
+        why.extend(
+            self.observation
+                .filter(|open| open.watched > self.watched_newcomers)
+                .into_iter()
+                .flat_map(observed),
+        );
         why.extend(
             self.clock.obstacle().or_else(|| self.behind_the_chain()).or_else(|| self.behind_the_committee()),
         );
@@ -69,6 +78,10 @@ impl Status {
                 more => format!("{largest}; {more} more committees have no quorum"),
             });
         }
+        // No obstacle: anybody can register a validator that never passes, because it runs elsewhere.
+        let of_newcomers =
+            self.observation.filter(|open| (1..=self.watched_newcomers).contains(&open.watched));
+        notes.extend(of_newcomers.into_iter().flat_map(observed));
         // No obstacle: any owner can move a validator here, and another machine would wait as well.
         if let count @ 1.. = self.held_after_moves {
             notes.push(format!("{count} {}", crate::safety::handover::WAITING));

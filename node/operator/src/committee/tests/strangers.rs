@@ -10,7 +10,10 @@ use super::registered::own_validator;
 use super::together::{COUNT, Slate, Voter};
 use super::unknown_fork::{AHEAD, schedule, world_under};
 use super::*;
+use crate::committee::broadcast::Broadcaster;
 use crate::overview::Overview;
+use crate::pool::Priority;
+use crate::safety::doppelganger::Tick;
 use crate::schedule::ranking::{Ranking, preferred};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
@@ -225,4 +228,63 @@ async fn a_strangers_vote_begins_when_the_established_one_is_through() {
     context.precedence.end(slot, id());
     assert!(beginning.now_or_never().is_some());
     assert_eq!(letters(), [0, 1]);
+}
+
+/// A remote signer is slow, and a new owner has hundreds of selection proofs, registrations or exits to sign.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newcomers_vote_does_not_queue_behind_other_duties() {
+    let joined = Joined::new().await;
+    let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
+    let precedence = &world.context.precedence;
+    let _signing = [precedence.turn(Rank::Unproven).await, precedence.turn(Rank::Unproven).await];
+    duty.rank = Rank::Unproven;
+    let run = Run::new(joined.theirs, duty);
+    let said = world.said_in(run.id, QbftMessageType::Prepare, [world.own], Vec::new());
+    let CommitteeEvent::Message { message, .. } = said else { panic!("it is a message") };
+    let message = qbft::Unsigned { message: message.ssv_message, full_data: qbft::Value::empty() };
+    let broadcaster = Broadcaster::new(joined.theirs, Arc::clone(&world.context));
+    let sending = broadcaster.broadcast(vec![Outgoing::of(&run, message, false)], Priority::First);
+    let sent = tokio::time::timeout(Duration::from_secs(20), sending).await;
+    assert_eq!(sent.ok().map(|sent| sent.len()), Some(1));
+}
+
+/// A stranger's operators can decide on what this node does not sign.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_works() {
+    for rank in [Rank::Established, Rank::Unproven] {
+        let mut joined = Joined::new().await;
+        joined.voted(3, [true, false]).await;
+        let (world, unarmed) = (&mut joined.world, ValidatorIndex(100));
+        let mut run = Run::new(id(), Assignment { rank, ..Voter::new(world, 0).assignment(world) });
+        let data = types::beacon::AttestationData::of_vote(&world.vote(), world.slot, CommitteeIndex(0));
+        let object = duty::SigningObject::Attestation(data);
+        let tasks = vec![duty::SigningTask { public_key: public(60), validator: unarmed, object }];
+        let request = duty::SignRequest { slot: world.slot, tasks };
+        world.committee.interpreter.carry_out(&mut run, Effect::SignVotes(request)).await;
+        world.inbox.recv().await.unwrap();
+        let failed = world.context.guards.results.at(world.slot, 8).failed_here;
+        assert_eq!(failed, u64::from(rank == Rank::Established), "{rank:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
+    let mut joined = Joined::new().await;
+    for rank in [Rank::Unproven, Rank::Established] {
+        assert_eq!(joined.rank(), rank);
+        for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
+            let watch = Watch::new(true);
+            watch.tick(Tick { epoch: Epoch(100), is_last_slot: false }, &[7, 8].map(ValidatorIndex).into());
+            cleared.into_iter().for_each(|index| watch.saw_quorum(ValidatorIndex(index)));
+            let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
+            let named = |texts: Vec<String>| texts.iter().any(|text| text.contains("doppelganger check"));
+            assert_eq!(
+                (named(status.notes()), named(status.obstacles(3))),
+                (is_note, !is_note),
+                "{cleared:?}"
+            );
+        }
+        joined.voted(8, [true, true]).await;
+        joined.voted(7, [true, true]).await;
+    }
 }
