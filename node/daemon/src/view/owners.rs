@@ -84,3 +84,39 @@ fn contract_events(
     }
     events
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use registry::{Entry, LogPlace};
+    use types::{PublicKeyBytes, Root};
+
+    use super::*;
+
+    #[test]
+    fn recent_events_count_where_they_concern_this_operator() {
+        let [looper, customer, other] = [1, 2, 3].map(Address::repeat_byte);
+        let removal = |owner, operator| Action::ValidatorRemoved {
+            validator: PublicKeyBytes([0; 48]),
+            owner,
+            operators: vec![OperatorId(operator)],
+        };
+        let recipient = |owner| Action::FeeRecipientUpdated { owner, recipient: owner };
+        let actions = [
+            removal(looper, 7),
+            removal(looper, 7),
+            removal(looper, 7),
+            removal(other, 8),
+            recipient(customer),
+            recipient(other),
+        ];
+        let entry = |(block, action)| {
+            (LogPlace { block, index: 0 }, Arc::new(Entry { block_hash: Root::ZERO, time: block, action }))
+        };
+        let activity =
+            Activity { entries: Arc::new((0..).zip(actions).map(entry).collect()), ..Activity::default() };
+        let events = contract_events(&activity, 1, OperatorId(7), |owner| *owner == customer);
+        assert_eq!(events, [(looper, 2), (customer, 1)].into());
+    }
+}
