@@ -199,7 +199,9 @@ async fn start_tasks(
     };
     let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
     let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
-    let follower = follower.with_changing_urls(execution_urls.clone());
+    // At 12 s, until a second after votes are due.
+    let busy = Duration::from_millis(setup.rules.slot_millis()).saturating_mul(5) / 12;
+    let follower = follower.with_changing_urls(execution_urls.clone()).giving_way_for(busy);
     let (checkpoints, follower) = Checkpoints::equip(&setup.config, &setup.rules, &registry, follower)?;
     let (log, dropped_traces) = (events::duty_log(&view, &registry), traces::Dropped::default());
     let (log, exporter) = match receivers {

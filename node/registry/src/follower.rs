@@ -7,6 +7,7 @@ mod branches;
 pub(crate) mod checkpoints;
 mod choice;
 mod confirm;
+mod crowded;
 mod finality;
 pub(crate) mod handle;
 pub(crate) mod probe;
@@ -83,6 +84,8 @@ pub struct Follower {
     has_connected: bool,
     /// The history was read to its end in this process.
     live: bool,
+    /// The part of a slot in which crowded blocks wait.
+    busy: Duration,
     /// The state changed since the last set was published.
     unpublished: bool,
     /// Clients in whose chain none of our blocks was found, since the first of them.
@@ -131,6 +134,7 @@ impl Follower {
             backoff: Backoff::new(timing.backoff_least, timing.backoff_most),
             has_connected: false,
             live: false,
+            busy: Duration::ZERO,
             unpublished: false,
             diverged: BTreeSet::new(),
             lost_since: None,
@@ -324,8 +328,11 @@ impl Follower {
         let (contract, threads, cursor) = (self.setup.rules.contract, self.setup.threads, self.cursor());
         let nonces = self.keeper.as_ref().ok_or(Trouble::Fatal(RegistryError::Worker))?.next_nonces();
         let unproven = self.read_unproven(target);
+        let is_at_head = self.live && target.saturating_sub(from) < crowded::BEHIND;
+        let busy = if is_at_head { self.busy } else { Duration::ZERO };
         let read = async |after: Option<BlockRef>, from: u64, nonces: NextNonces| {
             let range = fetch::range(client, contract, after, from..=target, unproven, head).await?;
+            crowded::give_way(&range, head, busy).await;
             Ok(verify(range, nonces, threads).await)
         };
         let found = match self.ahead.take().filter(|ahead| Some(ahead.after) == cursor) {
