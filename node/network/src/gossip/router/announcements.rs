@@ -180,20 +180,21 @@ impl Router {
         self.asking.before = std::mem::take(&mut self.asking.times);
     }
 
-    /// Tells some subscribers outside each mesh of the last heartbeats' messages. All topics of a peer share RPCs, as the Go node
-    /// reads only 32 of them in a heartbeat.
+    /// Tells some subscribers outside each mesh, and its newcomers, of the last heartbeats' messages. All topics of a peer share RPCs,
+    /// as the Go node reads only 32 of them in a heartbeat.
     pub(super) fn announce(&mut self) {
         let mut topics: Vec<_> = self.cache.recent().into_iter().collect();
         topics.shuffle(&mut rand::rng());
         let mut rpcs = HashMap::<PeerId, Vec<Control>>::new();
         for (topic, ids) in topics {
             let others = self.outside_mesh(topic, |_, peer| peer.score >= GOSSIP);
-            if others.is_empty() {
+            let newcomers = self.meshes.get(&topic).map_or(&[][..], |mesh| &mesh.newcomers);
+            if others.is_empty() && newcomers.is_empty() {
                 continue;
             }
             let newest: &[Id] = ids.get(..MAX_IDS).unwrap_or(&ids);
             let control = Control::ihave(self.names.name(topic), newest);
-            for id in others.choose_multiple(&mut rand::rng(), LAZY.max(others.len() / 4)) {
+            for id in others.choose_multiple(&mut rand::rng(), LAZY.max(others.len() / 4)).chain(newcomers) {
                 let rpcs = rpcs.entry(*id).or_default();
                 match rpcs.last_mut() {
                     Some(last) if last.len() + control.len() <= RPC_BYTES => last.append(&control),
@@ -201,6 +202,7 @@ impl Router {
                 }
             }
         }
+        self.meshes.values_mut().for_each(|mesh| mesh.newcomers.clear());
         for (id, rpcs) in rpcs {
             if let Some(peer) = self.peers.get_mut(&id) {
                 for rpc in rpcs.iter().take(MAX_RPCS) {

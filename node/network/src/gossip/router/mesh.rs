@@ -25,12 +25,18 @@ const FIRST_PEERS: usize = 2;
 /// A topic that we are on.
 pub(super) struct Mesh {
     pub peers: Vec<PeerId>,
+    /// Those of them that came since the last announcement. What we accepted before they came was neither relayed nor announced to them.
+    pub newcomers: Vec<PeerId>,
     pub first_deliveries_cap: f64,
 }
 
 impl Router {
     pub(crate) fn join(&mut self, topic: Topic, now: Instant) {
-        self.meshes.entry(topic).or_insert(Mesh { peers: Vec::new(), first_deliveries_cap: 1.0 });
+        self.meshes.entry(topic).or_insert(Mesh {
+            peers: Vec::new(),
+            newcomers: Vec::new(),
+            first_deliveries_cap: 1.0,
+        });
         self.tell_all(topic, true);
         self.graft(topic, TARGET, now, |_| true);
     }
@@ -115,8 +121,10 @@ impl Router {
         if mesh.peers.contains(id) == since.is_some() {
             return false;
         }
-        mesh.peers.retain(|other| other != id);
-        mesh.peers.extend(since.map(|_| *id));
+        for peers in [&mut mesh.peers, &mut mesh.newcomers] {
+            peers.retain(|other| other != id);
+            peers.extend(since.map(|_| *id));
+        }
         peer.conduct.meshed(topic, since);
         true
     }

@@ -328,6 +328,8 @@ fn leaving_a_topic_prunes_for_ten_seconds() {
 fn peers_outside_the_mesh_hear_of_a_message_four_times_and_get_it_three_times() {
     let mut world = World::new();
     let (mesh, outside) = (world.mesh(), world.peers(1, false, false)[0]);
+    // The mesh is no longer new.
+    world.heartbeat();
     world.router.publish(topic(1), b"m", world.now).unwrap();
     (0..5).for_each(|_| world.heartbeat());
     assert_eq!((world.got(&outside), world.got(&mesh[0])), (vec![Got::IHave(1); 4], vec![message(b"m")]));

@@ -197,3 +197,19 @@ fn a_peer_that_may_have_restarted_is_refused_within_its_backoffs_but_not_penalis
     }
     assert!(world.score(&peer) >= 0.0 && world.router.mesh(topic(1)).is_empty());
 }
+
+#[test]
+fn a_peer_that_enters_the_mesh_is_told_once_of_what_it_missed() {
+    let mut world = World::new();
+    let mesh = world.mesh();
+    world.heartbeat();
+    let late = world.peers(1, true, false)[0];
+    let receipt = world.brings(&mesh[0], b"before").unwrap();
+    world.judge(&receipt, Verdict::Accept, Urgency::Now);
+    world.says(&late, &Control::graft(NAME).frame());
+    world.heartbeat();
+    assert_eq!(world.got(&late), [Got::IHave(1)]);
+    assert_eq!(world.got(&mesh[1]), [Got::Message(b"before".to_vec())]);
+    world.heartbeat();
+    assert_eq!(world.got(&late), []);
+}
