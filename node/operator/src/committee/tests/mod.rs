@@ -186,10 +186,11 @@ impl World {
         identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> Identity,
     ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+        // Before the slot is read: on a busy machine the search for primes can outlast its duties.
+        let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let slot = clock.slot();
         let own = types::leader(SsvFork::Alan, &members(), slot, Round(1)).unwrap();
-        let rsa: Vec<_> = MEMBERS.map(|_| Arc::new(OperatorPrivateKey::generate().unwrap())).into();
         let (vault, broken) = Vault::on_faulty_disk(Arc::clone(&rules)).unwrap();
         let epoch = rules.network.epoch_of(slot);
         let floor = Floor::known(Epoch(epoch.get() - 3), Epoch(epoch.get() - 1), Slot(slot.get() - 1));
