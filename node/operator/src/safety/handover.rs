@@ -6,7 +6,7 @@
 //!
 //! * *Ours has nearly every block* since the removal. The proposers of another branch leave empty slots on this one.
 //! * *Ours justifies.* Two branches cannot both do so in one epoch. A recent source also keeps our attestation from surrounding one of theirs.
-//! * *Neither was lacking in this epoch or the last,* so that one lucky count does not end a wait that has begun.
+//! * *Neither was lacking in this epoch or the last,* so that one lucky count does not end a wait that has begun. Up to four empty slots are no lack.
 //!
 //! The first recorded attestation ends the wait for good. Decision 0044 has the argument and its premises, and `node/models` checks it.
 
