@@ -1,5 +1,6 @@
 // JSON over HTTP, as the scripts need it, and their own servers.
 import { once } from "node:events";
+/** @import { Server as HttpServer } from "node:http" */
 /** @import { AddressInfo, Server } from "node:net" */
 
 export class HttpError extends Error {
@@ -61,6 +62,18 @@ export async function bodyOf(incoming) {
 export async function listen(server, port = 0) {
   await once(server.listen(port, "127.0.0.1"), "listening");
   return `http://127.0.0.1:${/** @type {AddressInfo} */ (server.address()).port}`;
+}
+
+/**
+ * Closes a server's port and connections, as the end of its program would, or opens the port again.
+ * @param {HttpServer} server
+ * @param {string} url what `listen` returned
+ * @param {boolean} isListening
+ */
+export function setListening(server, url, isListening) {
+  if (isListening) return void server.listen(Number(new URL(url).port), "127.0.0.1");
+  server.close();
+  server.closeAllConnections();
 }
 
 /**

@@ -1,6 +1,7 @@
 // A registration with a share that one operator cannot decrypt.
 import { readFileSync, writeFileSync } from "node:fs";
 import { bytesOf } from "../lib/hex.mjs";
+import { clustersOf } from "../lib/plans.mjs";
 import { assignValidators } from "./setup/validators.mjs";
 /** @import { Network } from "./network.mjs" */
 
@@ -30,16 +31,16 @@ export function garbleShare(sharesData, { place, operators }) {
 /**
  * Registers a validator whose encrypted share of one operator was altered before it was sent.
  * @param {Network} net
+ * @param {{ operator?: number, account?: number, validator?: number }} [whose] the committee is the first that the operator is in
  */
-export async function registerGarbled({ capstan, layout, state, plan }) {
-  const [{ operators }] = plan.clusters;
+export async function registerGarbled({ capstan, layout, state, plan }, { operator = GARBLED, account = GARBLED_OWNER, validator = GARBLED_VALIDATOR } = {}) {
+  const [{ operators }] = clustersOf(plan, operator);
   /** @param {string} file */
   const alter = (file) => {
     /** @type {{ shares: { payload: { sharesData: string } }[] }} */
     const keyshares = JSON.parse(readFileSync(file, "utf8"));
-    for (const { payload } of keyshares.shares) payload.sharesData = garbleShare(payload.sharesData, { place: operators.indexOf(GARBLED), operators: operators.length });
+    for (const { payload } of keyshares.shares) payload.sharesData = garbleShare(payload.sharesData, { place: operators.indexOf(operator), operators: operators.length });
     writeFileSync(file, JSON.stringify(keyshares));
   };
-  const owner = { account: GARBLED_OWNER, address: state.accounts[GARBLED_OWNER] };
-  await assignValidators(layout, capstan, { ...owner, indices: [GARBLED_VALIDATOR], operators, alter });
+  await assignValidators(layout, capstan, { account, address: state.accounts[account], indices: [validator], operators, alter });
 }

@@ -2,7 +2,8 @@
 import http from "node:http";
 import { unixMicros } from "../lib/clock.mjs";
 import { EventReader } from "../lib/events.mjs";
-import { bodyOf, listen, request } from "../lib/http.mjs";
+import { bodyOf, listen, request, setListening } from "../lib/http.mjs";
+import { sleep } from "../lib/wait.mjs";
 /** @import { IncomingMessage, ServerResponse } from "node:http" */
 /** @import { AttestationData } from "../lib/types.mjs" */
 
@@ -10,6 +11,14 @@ import { bodyOf, listen, request } from "../lib/http.mjs";
  * @typedef {"down" | "cannot-start" | "thin" | "unjustified" | "rebuilt" | "finality-refused" | "spare-optimistic" | "optimistic" | "clock-ahead" | "forgotten-fallback"
  *   | "wrong-date" | "registration" | "failed-writes" | "full-disk" | "registry-unwritten" | "post-refused" | "validators-refused" | "starved"} Kind
  */
+
+/**
+ * With those that no bad day has. `slow` delays attestations by `amount` milliseconds, `unknown-fork` announces one for the epoch `amount`, `swallows`
+ * passes no attestation and no block on, `publishing-refused` refuses blocks, aggregates and contributions, and `old-source` has justified one epoch fewer.
+ * @typedef {Kind | "gone" | "spare-gone" | "syncing" | "slow" | "duties-refused" | "unknown-fork" | "relay-dead" | "recipients-refused" | "swallows" | "publishing-refused" | "old-source"} AnyKind
+ */
+
+/** @typedef {Omit<Fault, "kind"> & { kind: AnyKind }} AnyFault */
 
 /**
  * Something that is wrong with `operators`, or with the chain, in the slots `from` to `to`. One that `isLasting` goes on to the end of its day, and
@@ -32,6 +41,8 @@ const NEVER = "18446744073709551615";
 const VALIDATORS = /^\/eth\/v1\/beacon\/states\/[^/]+\/validators/;
 /** What an optimistic node refuses, as Lodestar does. It gives attestation data all the same. */
 const NEEDS_VERIFIED_HEAD = /^\/eth\/v\d\/validator\/(blocks|sync_committee_contribution)/;
+const VOTE_DATA = "/eth/v1/validator/attestation_data";
+const SUBMISSIONS = /\/beacon\/(pool\/|(blinded_)?blocks)/;
 
 /** @typedef {{ status: number, json: object }} Answer */
 
@@ -49,11 +60,11 @@ export class StandIn {
   #head = {};
   #slot = 0;
   url = "";
-  /** @type {Fault[]} */
+  /** @type {AnyFault[]} */
   #faults = [];
   /**
    * How often each fault has changed an answer.
-   * @type {Map<Fault, number>}
+   * @type {Map<AnyFault, number>}
    */
   struck = new Map();
   /**
@@ -72,19 +83,26 @@ export class StandIn {
     return this;
   }
 
+  /** It does not keep the program running. */
+  unref() {
+    this.#server.unref();
+    return this;
+  }
+
   close() {
-    this.#server.close();
-    this.#server.closeAllConnections();
+    setListening(this.#server, this.url, false);
   }
 
   /**
    * A slot begins, with these faults. An optimistic node has a new invalid head in each.
    * @param {number} slot
-   * @param {Fault[]} faults
+   * @param {AnyFault[]} faults
    */
   enter(slot, faults) {
     this.#slot = slot;
+    const wasGone = this.#isGone();
     this.#faults = faults;
+    if (this.#isGone() !== wasGone) setListening(this.#server, this.url, wasGone);
     if (!this.#isOptimistic() || this.#isStuck()) return;
     const head = { ...this.#head, slot: String(slot), block: invalidRoot(slot), epoch_transition: false, execution_optimistic: true };
     for (const stream of this.#streams) stream.write(`event: head\ndata: ${JSON.stringify(head)}\n\n`);
@@ -92,7 +110,7 @@ export class StandIn {
 
   /**
    * The present fault of one of these kinds, which counts as having struck.
-   * @param {...Kind} kinds
+   * @param {...AnyKind} kinds
    */
   #strike(...kinds) {
     const fault = this.#faults.find(({ kind }) => kinds.includes(kind));
@@ -100,17 +118,21 @@ export class StandIn {
     return fault;
   }
 
+  #isGone() {
+    return this.#faults.some(({ kind }) => kind === "gone" || kind === "spare-gone");
+  }
+
   #isOptimistic() {
     return this.#faults.some(({ kind }) => kind === "optimistic" || kind === "spare-optimistic");
   }
 
-  /** The first slot of a fork that this node does not know, once that has come. */
-  #missedFork() {
-    return this.#faults.find(({ kind, amount = 0 }) => kind === "forgotten-fallback" && this.#slot >= amount)?.amount;
+  /** The first slot that this node lacks: that of a fork which it does not know, once that has come, or the one up to which it has synced. */
+  #firstMissed() {
+    return this.#faults.find(({ kind, amount = 0 }) => (kind === "forgotten-fallback" || kind === "syncing") && this.#slot >= amount)?.amount;
   }
 
   #isStuck() {
-    return this.#missedFork() !== undefined;
+    return this.#firstMissed() !== undefined;
   }
 
   /**
@@ -121,6 +143,8 @@ export class StandIn {
     const { url: path = "", method = "GET", headers } = asked;
     const body = await bodyOf(asked);
     if (namesInvalidBlock(body)) this.unverified.push({ slot: this.#slot, path });
+    const slow = path.startsWith(VOTE_DATA) || path.includes("/beacon/pool/") ? this.#strike("slow") : undefined;
+    if (slow) await sleep(slow.amount ?? 0);
     const own = await this.#answer(method, path);
     if (own) return void answer.writeHead(own.status, { "content-type": "application/json", ...this.#date() }).end(JSON.stringify(own.json));
     const passed = http.request(this.#real, { path, method, headers }, (given) => {
@@ -174,9 +198,21 @@ export class StandIn {
     if (VALIDATORS.test(path) && (this.#strike("validators-refused") || (method === "POST" && this.#strike("post-refused")))) return refusal(405, "method not allowed");
     if (path.endsWith("/finality_checkpoints") && this.#strike("finality-refused")) return refusal(503, "busy");
     if (path === "/eth/v1/config/spec" && this.#strike("forgotten-fallback")) return answerOf({ ...(await this.#ask(path)), FULU_FORK_EPOCH: NEVER });
-    const fork = this.#missedFork();
-    if (fork !== undefined) {
-      if (path === "/eth/v1/node/syncing") return answerOf({ ...(await this.#ask(path)), head_slot: String(fork - 1), sync_distance: String(this.#slot - fork + 1), is_syncing: true });
+    if (path.includes("/duties/") && this.#strike("duties-refused")) return refusal(400, "bad request");
+    if (path === "/eth/v1/validator/register_validator" && this.#strike("relay-dead")) return refusal(500, "no successful relay response");
+    if (path === "/eth/v1/validator/prepare_beacon_proposer" && this.#strike("recipients-refused")) return refusal(403, "forbidden");
+    if (method === "POST" && SUBMISSIONS.test(path) && this.#strike("swallows")) return { status: 200, json: {} };
+    if (method === "POST" && /_and_proofs$|\/beacon\/(blinded_)?blocks/.test(path) && this.#strike("publishing-refused")) return refusal(400, "bad request");
+    const unknown = path === "/eth/v1/config/spec" ? this.#strike("unknown-fork") : undefined;
+    if (unknown) return answerOf({ ...(await this.#ask(path)), UNHEARD_FORK_EPOCH: String(unknown.amount), UNHEARD_FORK_VERSION: "0x7f000001" });
+    if (path.startsWith(VOTE_DATA) && this.#strike("old-source")) {
+      /** @type {AttestationData} */
+      const data = await this.#ask(path);
+      return answerOf({ ...data, source: { ...data.source, epoch: String(Math.max(0, Number(data.source.epoch) - 1)) } });
+    }
+    const missed = this.#firstMissed();
+    if (missed !== undefined) {
+      if (path === "/eth/v1/node/syncing") return answerOf({ ...(await this.#ask(path)), head_slot: String(missed - 1), sync_distance: String(this.#slot - missed + 1), is_syncing: true });
       return /\/(validator|pool|blocks|states)\b/.test(path) ? refusal(503, "the node is syncing") : null;
     }
     return method === "GET" && this.#isOptimistic() ? this.#answerOptimistically(path) : null;
@@ -189,7 +225,7 @@ export class StandIn {
     if (NEEDS_VERIFIED_HEAD.test(path)) return refusal(503, "the head is optimistic");
     if (path === "/eth/v1/node/syncing") return answerOf({ ...(await this.#ask(path)), head_slot: String(slot), sync_distance: "0", is_optimistic: true });
     if (path === "/eth/v1/beacon/blocks/head/root") return answerOf({ root: invalidRoot(slot) }, optimistic);
-    if (path.startsWith("/eth/v1/validator/attestation_data")) {
+    if (path.startsWith(VOTE_DATA)) {
       /** @type {AttestationData} */
       const data = await this.#ask(path);
       return answerOf({ ...data, beacon_block_root: invalidRoot(Math.min(slot, Number(data.slot))) });

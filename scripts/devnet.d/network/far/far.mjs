@@ -28,14 +28,21 @@ export async function startFar(net, { operator, millis }) {
 }
 
 /**
+ * The environment of an operator behind the forwarders. Without them, no connection between it and a peer comes about.
+ * @param {Network} net
+ */
+export async function farEnvironment({ layout, plan }) {
+  const library = await buildFarLibrary(layout);
+  const ports = plan.operators.map((each) => layout.ports(each).tcp);
+  const env = { LD_PRELOAD: library, FAR_FIRST: Math.min(...ports), FAR_LAST: Math.max(...ports), FAR_OUT: SHIFT.out, FAR_IN: SHIFT.in };
+  return Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)]));
+}
+
+/**
  * Starts `operator` behind the forwarders.
  * @param {Network} net
  * @param {number} operator
  */
 export async function startFromFar(net, operator) {
-  const { layout, plan } = net;
-  const library = await buildFarLibrary(layout);
-  const ports = plan.operators.map((each) => layout.ports(each).tcp);
-  const env = { LD_PRELOAD: library, FAR_FIRST: Math.min(...ports), FAR_LAST: Math.max(...ports), FAR_OUT: SHIFT.out, FAR_IN: SHIFT.in };
-  net.startOperator(operator, { env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])) });
+  net.startOperator(operator, { env: await farEnvironment(net) });
 }

@@ -5,17 +5,17 @@ import { dutyKey } from "../../lib/keys.mjs";
 import { valueOrNew } from "../../lib/maps.mjs";
 import { examples, inPercent, percent, span } from "../../lib/report.mjs";
 import { inWindow, slotsOf } from "../../lib/window.mjs";
-import { isOfTheDisk } from "./days.mjs";
+import { isOfTheDisk } from "../../network/host.mjs";
 import { LEAST_SHARE, accountPossible, judgeReadiness } from "./judge.mjs";
 import { OWN_VALIDATORS, joinersOf, lostSlots } from "./schedule.mjs";
 /** @import { DutyRow, Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 /** @import { Sample } from "./judge.mjs" */
-/** @import { Machine } from "./machine.mjs" */
+/** @import { Host } from "../../network/host.mjs" */
 /** @import { Day } from "./schedule.mjs" */
 
-/** @typedef {{ net: Network, faults: Fault[], machines: Machine[], samples: Sample[] }} Seen */
+/** @typedef {{ net: Network, faults: Fault[], machines: Host[], samples: Sample[] }} Seen */
 
 /** A vote counts if it was handed in by the end of the next slot. */
 export const VOTE_SLOTS = 2;

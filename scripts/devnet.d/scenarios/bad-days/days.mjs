@@ -1,6 +1,7 @@
 // The bad days: which faults each is made of, whom they strike and when.
 import { range } from "../../lib/plans.mjs";
 import { inWindow } from "../../lib/window.mjs";
+import { isOfTheDisk } from "../../network/host.mjs";
 /** @import { Fault, Kind } from "../../network/stand-in.mjs" */
 
 /** Of the mainnet preset, whatever the preset of the program that reads this. */
@@ -92,9 +93,6 @@ export const DAYS = {
   "validators-refused": ({ from, first, numbers }) => [restart([first], from), passing("validators-refused", [first], from, numbers.unknown_slots)],
   starved: ({ from, first, numbers }) => [passing("starved", [first], from, numbers.starved_slots)],
 };
-
-/** @param {Fault} fault */
-export const isOfTheDisk = ({ kind }) => kind === "failed-writes" || kind === "full-disk";
 
 /**
  * What days at once add to each other: a node that is started on a disk that takes no writes cannot open its registry, and ends with code 1 until it can.

@@ -9,7 +9,7 @@ import { startScript } from "../../network/setup/consensus.mjs";
 import { assignValidators } from "../../network/setup/validators.mjs";
 import { VOTE_SLOTS, claimDay, claimJournals, claimWindow } from "./claims.mjs";
 import { DELAYS } from "./expected.mjs";
-import { Machine } from "./machine.mjs";
+import { Host } from "../../network/host.mjs";
 import { takeSample } from "./sample.mjs";
 import { joinersOf, readSchedule } from "./schedule.mjs";
 /** @import { Network } from "../../network/network.mjs" */
@@ -39,7 +39,7 @@ async function live(seen, schedule) {
   const { net, machines, samples } = seen;
   /** @param {number} slot with its part */
   const until = (slot) => sleep(net.genesisMillis + slot * net.slotMillis - Date.now());
-  /** @type {(machine: Machine, slot: number) => Promise<void>} */
+  /** @type {(machine: Host, slot: number) => Promise<void>} */
   const ask = async (machine, slot) => {
     const sample = await takeSample(net, machine, slot);
     samples.push(sample);
@@ -71,7 +71,7 @@ export async function runBadDays(net) {
   report.note(`${days.map(({ name }) => name).join(", ")}: ${span(schedule)}, ${Math.round((schedule.to * net.slotMillis) / 60_000)} min`);
   report.note(`delays in slots: ${DELAYS.notice} to be not ready, ${DELAYS.recovery} to attest and be ready again, ${DELAYS.search} more after a start or a step of the clock`);
   const diskLibrary = await buildDiskLibrary(layout);
-  const machines = net.plan.operators.map((operator) => new Machine(net, { operator, faults, diskLibrary }));
+  const machines = net.plan.operators.map((operator) => new Host(net, { operator, faults, diskLibrary }));
   /** @type {Seen} */
   const seen = { net, faults, machines, samples: [] };
   try {

@@ -6,7 +6,7 @@ import { DELAYS } from "./expected.mjs";
 /** @import { IncomingMessage } from "node:http" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Sample } from "./judge.mjs" */
-/** @import { Machine } from "./machine.mjs" */
+/** @import { Host } from "../../network/host.mjs" */
 
 /** A starved process answers late. */
 const PATIENCE_SLOTS = 4;
@@ -28,7 +28,7 @@ async function get(url, timeoutMillis) {
 
 /**
  * @param {Network} net
- * @param {Machine} machine
+ * @param {Host} machine
  * @param {number} slot
  * @returns {Promise<Sample>}
  */

@@ -10,7 +10,7 @@ import { countBy } from "../../lib/maps.mjs";
 import { span } from "../../lib/report.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { windowOf } from "../../lib/window.mjs";
-import { SignerMachine } from "./machine.mjs";
+import { SignerMachine } from "../../network/signer-machine.mjs";
 import { claimNoSecrets } from "./secrets.mjs";
 import { GLOAS_REQUESTS, REQUESTS, startWeb3Signer } from "./web3signer.mjs";
 /** @import { Plan, Window } from "../../lib/types.mjs" */

@@ -4,7 +4,7 @@ import { readFileSync, readdirSync, statSync } from "node:fs";
 import path from "node:path";
 import { bytesOf } from "../../lib/hex.mjs";
 import { rpc } from "../../lib/http.mjs";
-/** @import { SignerMachine } from "./machine.mjs" */
+/** @import { SignerMachine } from "../../network/signer-machine.mjs" */
 
 /** Of a registration with four operators: a signature, four public keys, four ciphertexts. */
 const CIPHERTEXTS_AT = 96 + 4 * 48;

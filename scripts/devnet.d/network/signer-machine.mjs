@@ -1,10 +1,10 @@
 // The machine of an operator's signer. It is set up by the commands of deploy/SIGNER.md, as they are printed there.
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { capture } from "../../lib/command.mjs";
-import { repository } from "../../lib/layout.mjs";
-import { waitFor } from "../../lib/wait.mjs";
-/** @import { Network } from "../../network/network.mjs" */
+import { capture } from "../lib/command.mjs";
+import { repository } from "../lib/layout.mjs";
+import { waitFor } from "../lib/wait.mjs";
+/** @import { Network } from "./network.mjs" */
 
 const KEY_FILES = ["operator.json", "operator.pass"];
 

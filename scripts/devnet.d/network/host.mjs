@@ -1,25 +1,27 @@
 // One operator's machine: its service manager, beacon nodes, clock, disk and processor, each as good as the faults of the slot allow.
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import path from "node:path";
-import { sleep, waitFor } from "../../lib/wait.mjs";
-import { inWindow } from "../../lib/window.mjs";
-import { clockFromFile } from "../../network/faketime.mjs";
-import { operatorName } from "../../network/setup/operators.mjs";
-import { StandIn } from "../../network/stand-in.mjs";
-import { isOfTheDisk } from "./days.mjs";
-/** @import { Network } from "../../network/network.mjs" */
-/** @import { Fault, Kind } from "../../network/stand-in.mjs" */
+import { sleep, waitFor } from "../lib/wait.mjs";
+import { inWindow } from "../lib/window.mjs";
+import { clockFromFile } from "./faketime.mjs";
+import { operatorName } from "./setup/operators.mjs";
+import { StandIn } from "./stand-in.mjs";
+/** @import { Network } from "./network.mjs" */
+/** @import { AnyFault as Fault, AnyKind as Kind } from "./stand-in.mjs" */
 
 /** Faults that are a further beacon node. The others strike the first one. @type {Kind[]} */
-const FURTHER_NODES = ["spare-optimistic", "forgotten-fallback"];
+const FURTHER_NODES = ["spare-optimistic", "forgotten-fallback", "spare-gone"];
 /** `RestartSec` of the service unit, in slots of the public networks. */
 const RESTART_SLOTS = 5 / 12;
-/** A starved process stands still for longer than a slot, and then runs for a moment; in slots. */
+/** A starved process stands still for longer than a slot, or for the `amount` of its fault, and then runs for a moment; in slots. */
 const STARVED = { stands: 1.3, runs: 0.2 };
 /** For a node that has just been started to take a reload. */
 const RELOAD_SLOTS = 8;
 
-export class Machine {
+/** @param {Fault} fault */
+export const isOfTheDisk = ({ kind }) => kind === "failed-writes" || kind === "full-disk";
+
+export class Host {
   #net;
   #faults;
   #diskLibrary;
@@ -65,6 +67,15 @@ export class Machine {
   }
 
   /**
+   * Stops and starts the operator.
+   * @param {Record<string, string>} [env] for this start alone
+   */
+  async restart(env) {
+    this.#queue("restart", () => this.#stop().then(() => this.#start(env)));
+    await this.#work;
+  }
+
+  /**
    * Begins and ends faults, a moment before `slot` does.
    * @param {number} slot
    */
@@ -96,6 +107,11 @@ export class Machine {
    */
   strikesOf(fault) {
     return [this.#struck, ...[...this.#nodes.values()].map(({ struck }) => struck)].reduce((sum, struck) => sum + (struck.get(fault) ?? 0), 0);
+  }
+
+  /** The environment of another program on this machine, which has the same clock. */
+  get clock() {
+    return this.#faults.some(({ kind }) => kind === "clock-ahead") ? clockFromFile(this.#path("clock")) : {};
   }
 
   /** What the operator published for invalid blocks. */
@@ -146,12 +162,13 @@ export class Machine {
 
   /** @param {Fault} fault */
   async #starve(fault) {
+    const { amount: stands = STARVED.stands } = fault;
     while (this.#present.includes(fault)) {
       this.#signal("SIGSTOP");
       this.#struck.set(fault, (this.#struck.get(fault) ?? 0) + 1);
-      await sleep(STARVED.stands * this.#net.slotMillis);
+      await sleep(stands * this.#net.slotMillis);
       this.#signal("SIGCONT");
-      await sleep(STARVED.runs * this.#net.slotMillis);
+      await sleep(stands * (STARVED.runs / STARVED.stands) * this.#net.slotMillis);
     }
   }
 
@@ -176,12 +193,12 @@ export class Machine {
     return { ...clock, ...disk, LD_PRELOAD: [...new Set(libraries)].join(" ") };
   }
 
-  /** As under the service unit, a process that ends with code 1 is started again. Nothing else helps it. */
-  #start() {
+  /** As under the service unit, a process that ends with code 1 is started again. Nothing else helps it. @param {Record<string, string>} [env] */
+  #start(env) {
     this.#isWanted = true;
     const net = this.#net;
     const again = () => this.#isWanted && !net.isRunning(this.operator) && this.#start();
-    net.startOperator(this.operator, { env: this.#environment() }).on("exit", (code, signal) => {
+    net.startOperator(this.operator, { env: { ...this.#environment(), ...env } }).on("exit", (code, signal) => {
       if (!this.#isWanted) return;
       this.endings.push({ slot: net.slot, code: code ?? signal });
       if (code === 1) setTimeout(() => this.#queue("restart", again), RESTART_SLOTS * net.slotMillis);
