@@ -106,7 +106,8 @@ spec:
             - --plain-blst
             {{- end }}
           {{- else }}
-          args: [run, --config, capstan.toml]
+          # A StatefulSet restarts after every exit code. /tmp lasts as long as the pod, so after code 3 only a new pod runs the node.
+          args: [run, --config, capstan.toml, --halt-file=/tmp/halted]
           {{- end }}
           # `kubectl describe` then says why it ended.
           terminationMessagePolicy: FallbackToLogsOnError

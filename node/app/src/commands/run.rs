@@ -15,6 +15,7 @@ use daemon::wire;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::check;
+use crate::exit::{Exit, decide};
 use crate::output::Output;
 
 const HELP: &str = "\
@@ -64,6 +65,9 @@ pub struct RunArgs {
     /// Exit with 0 instead of 2 or 3, so that a container is not restarted when a restart cannot help
     #[arg(long, conflicts_with = "check")]
     pub stay_down: bool,
+    /// Record exit code 3 in this file, and do not start while it exists; for Kubernetes
+    #[arg(long, value_name = "FILE", conflicts_with = "check")]
+    pub halt_file: Option<PathBuf>,
     /// Data directory
     #[arg(long, value_name = "DIR", help_heading = "Settings")]
     pub data_dir: Option<String>,
@@ -166,6 +170,27 @@ impl RunArgs {
 /// # Errors
 /// The configuration cannot be used, something it points to cannot be opened, or the node stopped for a reason.
 pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
+    // Kubernetes restarts a container after every code, and each start of a duplicate instance can cost the other one attestations.
+    let Some(file) = &args.halt_file else { return run_node(args, out) };
+    let shown = file.display();
+    if file.exists() {
+        let why = std::fs::read_to_string(file).unwrap_or_else(|error| format!("not known ({error})"));
+        return Err(decide(format!(
+            "not starting after exit code 3: fix its cause, then remove {shown} (under Kubernetes, delete the pod). The cause: {why}"
+        )));
+    }
+    run_node(args, out).inspect_err(|error| {
+        if Exit::of(error) == Exit::Decide
+            && let Err(failure) = std::fs::write(file, format!("{error:#}"))
+        {
+            out.note(format_args!(
+                "warning: cannot write {shown} ({failure}), so a restart runs the node again"
+            ));
+        }
+    })
+}
+
+fn run_node(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let layers = Layers::of_process(args.config.clone(), args.flags());
     let loaded = load(&layers)?;
     layers.warnings(&loaded).iter().for_each(|warning| out.note(format_args!("warning: {warning}")));
@@ -181,8 +206,7 @@ pub fn run(args: &RunArgs, out: Output) -> anyhow::Result<()> {
     let starting = runtime.block_on(wire::begin(&loaded.config, stop.clone()));
     let setup = Setup::open(loaded.config.clone(), stop, out)?;
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
-    runtime
-        .block_on(wire::run(starting, setup, reloader, hangups, |error| crate::exit::Exit::of(error).code()))
+    runtime.block_on(wire::run(starting, setup, reloader, hangups, |error| Exit::of(error).code()))
 }
 
 #[cfg(test)]

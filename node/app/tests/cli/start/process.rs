@@ -63,6 +63,30 @@ fn with_stay_down_only_what_a_restart_may_mend_is_a_failure() {
 }
 
 #[test]
+fn with_a_halt_file_a_node_that_needs_a_person_starts_only_after_its_removal() {
+    let place = place(nowhere());
+    let start = || Node::with(&place, &["run", "--config", "capstan.toml", "--halt-file", "halted"]);
+    let taken = std::net::TcpListener::bind((place.address, 26000)).unwrap();
+    assert_eq!(start().end().0, 1);
+    drop(taken);
+
+    let mut first = start();
+    first.until("beacon node is not ready");
+    assert_eq!(start().end().0, 3);
+    first.stop();
+
+    let cause = std::fs::read_to_string(place.path("halted")).unwrap();
+    let (code, said) = start().end();
+    assert!(code == 3 && said.contains("not starting after exit code 3"), "{said}");
+    assert!(!cause.is_empty() && said.contains(&cause), "{said}");
+
+    std::fs::remove_file(place.path("halted")).unwrap();
+    let mut again = start();
+    again.until("beacon node is not ready");
+    again.stop();
+}
+
+#[test]
 fn the_port_answers_before_a_database_is_open() {
     let place = place(nowhere());
     let held = store::HistoryDb::open(&place.path("data")).unwrap();
