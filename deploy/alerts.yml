@@ -1,47 +1,297 @@
-# Alert rules for Prometheus. Every description says what to do. Load it with `rule_files` and scrape the node's /metrics every 15 s.
+# Alert rules for Prometheus 2.42 or later. Load them with `rule_files` and scrape the node's /metrics every 15 s. ALERTS.md explains them.
 # severity: page = money is being lost or soon will be; ticket = look at it within a day.
+# Rules read the results of those above them, so keep them in one group and in this order: causes, their symptoms, tickets.
 groups:
   - name: capstan
     rules:
+      # The root causes that are worth a page, each with the `part` to mend: the party at fault, unless the code is named here.
+      # A rule waits for a part and not for a code, so a code that changes neither restarts the wait nor pages again.
+      - record: capstan:paging_cause
+        expr: >-
+          label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(label_replace(
+            capstan_cause{urgency="page", is_root="true"},
+            "part", "$1", "fault", "(.*)"),
+            "part", "$1", "code", "(disk_full|history_failed|journal_failed|subnet_deaf|validator_slashed|slashing_brake)"),
+            "part", "registry", "code", "registry_too_old|chain_halted|no_new_blocks"),
+            "part", "clock", "code", "clock_.*|silent_until"),
+            "part", "peers", "code", "no_peers|duplicate_check_inconclusive"),
+            "part", "committee", "code", "committee_no_quorum|committee_never_decides"),
+            "part", "standby", "code", "etcd_unavailable|standby_.*")
+
       - alert: CapstanDown
         expr: up{job=~".*capstan.*"} == 0
         for: 2m
-        labels: { severity: page }
+        labels: { severity: page, stops: duties }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           description: >-
             The node or its machine is down, or /metrics is not reachable. Look at the service's last log lines. After exit code 3,
             somebody must decide first: never start a duplicate instance of the operator.
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandown'
 
-      - alert: CapstanNotReady
-        expr: capstan_ready == 0
-        for: 5m
+      - alert: CapstanDiskFull
+        expr: group by (instance, job, part) (capstan:paging_cause{part="disk_full"})
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: "Free space or enlarge the disk; the node resumes by itself. Never delete the slashing protection database."
+          code: disk_full
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandiskfull'
+
+      - alert: CapstanHistoryFailed
+        expr: >-
+          group by (instance, job, part) (capstan:paging_cause{part="history_failed"})
+          unless on (instance, job) ALERTS{part="disk_full"}
+        for: 1m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} signs no attestations or blocks: its slashing protection database cannot be written"
+          description: "Fix the disk; `capstan status` has the error. The node tries again in each slot. Never delete the database."
+          code: history_failed
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanhistoryfailed'
+
+      - alert: CapstanJournalFailed
+        expr: >-
+          group by (instance, job, part) (capstan:paging_cause{part="journal_failed"})
+          unless on (instance, job) ALERTS{part=~"disk_full|history_failed"}
+        for: 1m
+        keep_firing_for: 5m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot do its duties"
-          description: "/v1/status says why under not_ready_because, with the part that is at fault."
+          summary: "The journal of {{ $labels.instance }} cannot be written: no event goes out"
+          description: "Duties continue, but slashing protection is on the same disk. Fix the disk; the journal resumes by itself."
+          code: journal_failed
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanjournalfailed'
 
-      # The next five wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
+      - alert: CapstanClockOff
+        expr: group by (instance, job, part) (capstan:paging_cause{part="clock"})
+        for: 2m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is off"
+          description: "See that chrony or systemd-timesyncd runs, here and at the beacon nodes."
+          code: &codes >-
+            {{ range $at, $cause := printf "capstan:paging_cause{instance=%q, job=%q, part=%q}" $labels.instance $labels.job $labels.part | query | sortByLabel "code" -}}
+            {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
+          runbook_url: &remedy >-
+            {{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/TROUBLESHOOTING.md#
+            {{- with printf "capstan:paging_cause{instance=%q, job=%q, part=%q}" $labels.instance $labels.job $labels.part | query | sortByLabel "code" -}}
+            {{ first . | label "code" }}{{ else }}the-node-is-not-ready{{ end }}
+
+      - alert: CapstanExecutionClientFailing
+        expr: group by (instance, job, part) (capstan:paging_cause{part="execution_client"})
+        for: 3m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} has no working execution client"
+          description: "`capstan status` names the client and its answer. Fix it, or add another one to execution.urls."
+          code: *codes
+          runbook_url: *remedy
+
+      - alert: CapstanBeaconNodeFailing
+        expr: group by (instance, job, part) (capstan:paging_cause{part="beacon_node"})
+        for: 2m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has no working beacon node:
+            {{- $nodes := printf "capstan_beacon_node_ready{instance=%q, job=%q}" $labels.instance $labels.job }}
+            {{- range or (query (print $nodes " == 0")) (query $nodes) | sortByLabel "node" }} {{ .Labels.node }}{{ end }}
+          description: "`capstan status` has its answer. Fix it, or add another one to beacon.urls."
+          code: *codes
+          runbook_url: *remedy
+
+      - alert: CapstanRegistryTooOld
+        expr: >-
+          group by (instance, job, part) (capstan:paging_cause{part="registry"})
+          unless on (instance, job) ALERTS{part=~"disk_full|execution_client"}
+        for: 1m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} signs no attestations or blocks: it cannot read the contract"
+          description: "`capstan status` tells whether the execution client or the chain lacks blocks. Signing resumes by itself."
+          code: *codes
+          runbook_url: *remedy
+
+      - alert: CapstanSignerDown
+        expr: group by (instance, job, part) (capstan:paging_cause{part="signer"})
+        for: 1m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its remote signer"
+          description: "This node's signatures are missing or late. `capstan status` gives the cause."
+          code: *codes
+          runbook_url: *remedy
+
+      - alert: CapstanNoPeers
+        expr: group by (instance, job, part) (capstan:paging_cause{part="peers"})
+        for: 3m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from the other operators"
+          description: "Check this machine's network, and that its TCP and UDP port are open. /v1/peers shows who left and why."
+          code: *codes
+          runbook_url: *remedy
+
+      - alert: CapstanSubnetDeaf
+        expr: capstan_subnets_troubled{problem="deaf"} > 0 unless on (instance, job) capstan_cause{code="subnet_deaf", is_root="false"}
+        # The node has searched for other peers twice by then.
+        for: 5m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} has peers on {{ $value }} of its subnets, and hears none of the messages that others send there"
+          description: "`capstan status` names the subnets. Add the committees' other operators to p2p.trusted_peers, and restart."
+          code: subnet_deaf
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansubnetdeaf'
+
+      # Unless this machine may not take the lease for a cause that has its own page.
+      - alert: CapstanStandbyNobodyActive
+        expr: >-
+          capstan_standby_lease_held == 0
+          unless on (instance, job) (ALERTS{part="clock"} unless on (instance, job) capstan:paging_cause{part="standby"})
+        for: 2m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} sees no active machine in its standby group"
+          description: "If every machine says so, the operator signs nothing. Look at etcd first."
+          code: >-
+            {{ range $at, $cause := printf "capstan:paging_cause{instance=%q, job=%q, part='standby'}" $labels.instance $labels.job | query | sortByLabel "code" -}}
+            {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstandbynobodyactive'
+
+      # Every part that has no rule of its own, and nodes of a version without causes.
+      - alert: CapstanNotReady
+        expr: >-
+          group by (instance, job, part) (
+            capstan:paging_cause{
+              part!~"disk_full|history_failed|journal_failed|clock|execution_client|beacon_node|registry|signer|peers|subnet_deaf",
+              part!~"standby|committee|validator_slashed|slashing_brake"
+            }
+            or capstan:paging_cause{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
+            or capstan_ready == 0 unless on (instance, job) capstan_cause
+          )
+        for: 5m
+        keep_firing_for: 5m
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot do its duties
+            {{- range printf "capstan:paging_cause{instance=%q, job=%q, part=%q}" $labels.instance $labels.job $labels.part | query | sortByLabel "code" }}: {{ .Labels.code }}{{ end }}
+          description: "`capstan status` says why, and what to do. A restart does not help."
+          code: *codes
+          runbook_url: *remedy
+
+      # Causes that come and go, or take turns, outlast none of the waits above: this pages when they fill ten minutes of thirty.
+      - alert: CapstanKeepsFailing
+        expr: >-
+          count_over_time(group by (instance, job) (capstan:paging_cause{is_obstacle="true"})[30m:15s]) > 40
+          unless on (instance, job) max_over_time(ALERTS{alertstate="firing", alertname!="CapstanKeepsFailing", stops="duties"}[30m])
+          unless on (instance, job) max_over_time(ALERTS{alertstate="firing", part="journal_failed"}[30m])
+        labels: { severity: page, stops: duties }
+        annotations:
+          summary: "{{ $labels.instance }} is not ready again and again"
+          description: "`capstan events --type node.not_ready` has each time with its cause."
+          code: >-
+            {{ range $at, $cause := printf "group by (code) (max_over_time(capstan:paging_cause{instance=%q, job=%q, is_obstacle='true'}[1800s]))" $labels.instance $labels.job | query | sortByLabel "code" -}}
+            {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstankeepsfailing'
+
+      # The dead committees that nobody has acknowledged and that no trouble of this node explains.
+      - record: capstan:dead_committee
+        expr: >-
+          capstan_committee_validators{state=~"no_quorum|never_decides", acknowledged="false"}
+          and on (instance, job) capstan:paging_cause{part="committee"}
+
+      - alert: CapstanCommitteeWithoutQuorum
+        expr: >-
+          max by (instance, job, committee, operators, owner) (capstan:dead_committee{common_operator=""})
+          and on (instance, job) count by (instance, job) (capstan:dead_committee{common_operator=""}) <= 3
+        for: 10m
+        keep_firing_for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "The committee of operators {{ $labels.operators }} decides nothing: {{ $value }} validators, mainly of {{ $labels.owner }}, miss their duties"
+          description: "`capstan status` says who is missing. Contact them and the owner. If it stays dead, add it to committees.acknowledged."
+          code: >-
+            {{ range printf "capstan:dead_committee{instance=%q, job=%q, committee=%q}" $labels.instance $labels.job $labels.committee | query -}}
+            committee_{{ .Labels.state }}{{ end }}
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstancommitteewithoutquorum'
+
+      # One page for all the committees that lack the same operator, and one for more than three others.
+      - alert: CapstanCommitteesDown
+        expr: >-
+          count by (instance, job, common_operator) (capstan:dead_committee{common_operator!=""})
+          or count by (instance, job) (capstan:dead_committee{common_operator=""}) > 3
+        for: 10m
+        keep_firing_for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} committees of {{ $labels.instance }} decide nothing{{ with $labels.common_operator }}: all lack operator {{ . }}{{ end }}"
+          description: >-
+            `capstan status` says who is missing. The largest:
+            {{- range printf "sort_desc(topk(3, capstan:dead_committee{instance=%q, job=%q, common_operator=%q}))" $labels.instance $labels.job $labels.common_operator | query }}
+            operators {{ .Labels.operators }} with {{ .Value }} validators, mainly of {{ .Labels.owner }}.{{ end }}
+          code: >-
+            {{ range $at, $one := printf "group by (state) (capstan:dead_committee{instance=%q, job=%q, common_operator=%q})" $labels.instance $labels.job $labels.common_operator | query | sortByLabel "state" -}}
+            {{ if $at }} {{ end }}committee_{{ $one.Labels.state }}{{ end }}
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstancommitteesdown'
+
+      # The next four wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
       - alert: CapstanValidatorSlashed
         expr: capstan_validator_slashed == 1
         labels: { severity: page }
         annotations:
           summary: "The validator {{ $labels.validator }} of {{ $labels.instance }} was slashed"
-          description: "Its key may sign elsewhere too, and so may the owner's other keys. Tell the owner and the other operators now."
+          description: "Its key may sign elsewhere too, and so may the owner's other keys. Tell the owner and the other operators now. `capstan status` says whether the brake has stopped those keys."
+          code: validator_slashed
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanvalidatorslashed'
 
+      # For its first hour a slashing has paged already.
       - alert: CapstanSlashingBrakeEngaged
-        expr: capstan_slashing_brake_engaged == 1
+        expr: >-
+          capstan_slashing_brake_engaged == 1
+          unless on (instance, job) (capstan_validator_slashed unless last_over_time(capstan_validator_slashed[1d] offset 1h))
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has stopped the validators of the owner {{ $labels.owner }} after a slashing"
           description: "Have the owner stop whatever else signs with its keys. Then run `capstan release-brake {{ $labels.owner }}`."
+          code: slashing_brake
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanslashingbrakeengaged'
 
+      # The nodes whose failures have had their page, until these have left the windows of the rules below.
+      - record: capstan:failures_explained
+        expr: group by (instance, job) (max_over_time(ALERTS{alertstate="firing", stops="duties"}[15m]))
+
+      # Not `increase`, which misses a counter's first count.
+      - record: capstan:failed_proposals:15m
+        expr: >-
+          sum by (instance, job, dead_committee) (
+            capstan_duties_ended_total{role="proposer", outcome="failed"} - capstan_duties_ended_total offset 15m >= 0
+            or capstan_duties_ended_total{role="proposer", outcome="failed"}
+          )
+
+      # Unless a cause has paged or is about to, or only dead committees have failed.
       - alert: CapstanProposalFailed
-        expr: capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0
+        expr: >-
+          (capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0)
+          unless on (instance, job) (capstan:failures_explained or ALERTS{stops="duties"})
+          unless on (instance, job) (
+            capstan:failed_proposals:15m{dead_committee="true"} > 0 unless on (instance, job) capstan:failed_proposals:15m{dead_committee=""} > 0
+          )
         labels: { severity: page }
         annotations:
           summary: "A proposal failed at {{ $labels.instance }}"
           description: "`capstan duties --failed --role proposer` names the reason and what to do before the next one."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposalfailed'
 
       - alert: CapstanProposalLost
         expr: capstan_recent_proposals_lost > 0 or increase(capstan_proposals_lost_at_finality_total[10m]) > 0
@@ -49,205 +299,72 @@ groups:
         annotations:
           summary: "A block of {{ $labels.instance }} was submitted and is not in the chain"
           description: "Search the log for `proposal lost`; `capstan duty SLOT` shows when it was submitted. Look at the relay and the beacon node."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposallost'
 
-      - alert: CapstanJournalFailed
-        expr: capstan_journal_failed > 0
-        labels: { severity: page }
-        annotations:
-          summary: "The journal of {{ $labels.instance }} cannot be written: no event goes out"
-          description: "Duties continue, but slashing protection is on the same disk. Free space or fix the disk; the journal resumes by itself."
-
-      - alert: CapstanHistoryFailed
-        expr: capstan_history_failed > 0
-        for: 1m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $labels.instance }} signs no attestations or blocks: its slashing protection database cannot be written"
-          description: "Free space or fix the disk; `capstan status` has the error. The node tries again in each slot. Never delete the database."
-
-      - alert: CapstanStarved
-        expr: avg_over_time(capstan_starved[30m]) > 0.1
-        for: 10m
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} keeps waiting for the CPU"
-          description: "Move other work off the machine, or raise the CPU limit of its container. `capstan doctor` shows which."
-
-      - alert: CapstanBeaconNodeOptimistic
-        expr: capstan_beacon_node_optimistic > 0
-        for: 15m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is optimistic, or its execution client is offline"
-          description: "Its execution client is offline or syncing: fix that."
-
-      - alert: CapstanBeaconNodeWrongDate
-        expr: capstan_beacon_node_wrong_date > 0
-        for: 15m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The answers of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
-          description: "Set the clock of its machine, or of the proxy in front of it."
-
-      - alert: CapstanBeaconNodeLeftOut
-        expr: capstan_beacon_node_left_out > 0
-        for: 5m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks a fork and is left out"
-          description: "Upgrade it, or take it out of beacon.urls: from the fork on it is no spare."
-
-      - alert: CapstanRelayFailing
-        expr: capstan_beacon_node_relay{state="failing"} == 1
-        for: 15m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The relay of the beacon node {{ $labels.node }} of {{ $labels.instance }} is failing: its blocks earn no MEV"
-          description: "Check that mev-boost runs and reaches its relays. `capstan status` has the beacon node's answer."
-
-      - alert: CapstanFeeRecipientsRefused
-        expr: capstan_beacon_node_fee_recipients_refused > 0
-        # One missed request shows for two epochs.
-        for: 15m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} does not take the fee recipients"
-          description: "Its blocks may pay another address than the owner's. `capstan status` has its answer: check it and any proxy in front of it."
-
-      # Registrations and preferences are sent again, and have alerts of their own.
+      # Registrations and preferences are sent again, and have alerts of their own. So do the brake and dead committees,
+      # whose first failures come before the node knows that they are dead.
       - alert: CapstanDutiesFail
         expr: >-
-          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", role!~"validator_registration|proposer_preferences"}[15m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", role!~"validator_registration|proposer_preferences"}[15m])) > 0.05
-        for: 5m
+          sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m])) > 0.05
+          unless on (instance, job) capstan:failures_explained
+          unless on (instance, job) (
+            capstan_committee_validators{state=~"no_quorum|never_decides"}
+            unless on (instance, job, committee) capstan_committee_validators{state=~"no_quorum|never_decides"} offset 15m
+          )
+        for: 10m
         labels: { severity: page }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the duties of {{ $labels.instance }} fail"
           description: "`capstan duties --failed` names the reasons and what to do about each."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandutiesfail'
 
       - alert: CapstanNoDuties
         expr: >-
           capstan_validators{state="ready"} > 0
           unless on (instance, job) sum by (instance, job) (increase(capstan_duties_ended_total[10m])) > 0
+          unless on (instance, job) capstan_validators{state="ready"} <= on (instance, job) capstan_validators_in_dead_committees
+          unless on (instance, job) capstan:failures_explained
         for: 30m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has validators and did nothing for them in half an hour"
           description: "Look at the beacon nodes and the registry in /v1/status, and at the log."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstannoduties'
 
-      - alert: CapstanSharesNotReady
-        expr: capstan_shares_ready < capstan_validators_mine unless on (instance, job) capstan_observer == 1
+      - alert: CapstanNotIncluded
+        expr: >-
+          sum by (instance, job) (increase(capstan_duty_warnings_total{warning=~"not_included|not_canonical"}[30m]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome="submitted", role=~"attester|sync_committee|proposer"}[30m])) > 0.1
+          unless on (instance, job) capstan:failures_explained
         for: 30m
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} cannot sign for some of its validators"
-          description: >-
-            New validators wait for one to two epochs. After that, a cluster is liquidated or a share cannot be used: `capstan validators` names
-            each with its cause.
-
-      - alert: CapstanShareUnusable
-        expr: capstan_validators{state="share_unusable"} > 0
-        for: 10m
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} has {{ $value }} validators with a share that cannot sign"
-          description: "`capstan validators --state share_unusable` names them with the cause. The owner has to register them again."
-
-      - alert: CapstanRunwayLow
-        expr: capstan_cluster_runway_days < 30
-        for: 1h
-        labels: { severity: ticket }
-        annotations:
-          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} can be liquidated in {{ $value }} days"
-          description: "Its owner has to deposit into it. /v1/clusters has its balance and what it pays."
-
-      - alert: CapstanFundsUnread
-        expr: capstan_clusters_unread > 0
-        for: 2h
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
-          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to serve its queues."
-
-      - alert: CapstanCommitteeWithoutQuorum
-        expr: capstan_committee_spare_operators < 0
-        for: 10m
         labels: { severity: page }
         annotations:
-          summary: "The committee of operators {{ $labels.operators }} has no quorum: its validators do nothing"
-          description: "/v1/committees shows who is missing. Contact those operators."
-
-      - alert: CapstanCommitteeNeedsEveryone
-        expr: capstan_committee_spare_operators == 0
-        for: 30m
-        labels: { severity: ticket }
-        annotations:
-          summary: "The committee of operators {{ $labels.operators }} loses its quorum with the next operator that fails"
-          description: "/v1/committees shows who is missing. Contact those operators, and do not restart this node before they are back."
-
-      - alert: CapstanOperatorMissing
-        expr: capstan_operator_participation_percent < 50
-        for: 2h
-        labels: { severity: ticket }
-        annotations:
-          summary: "Operator {{ $labels.operator }} takes part in {{ $value }} % of the duties that {{ $labels.instance }} shares with it"
-          description: "If it is one operator, contact it. If it is many, this node is badly connected: look at its peers and ports."
+          summary: "{{ $value | humanizePercentage }} of the submitted duties of {{ $labels.instance }} reach no block"
+          description: "Look at the beacon nodes' peers. At an observer it may also mean that an operator sends bad signatures."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstannotincluded'
 
       - alert: CapstanFewPeers
-        expr: capstan_peers_connected < 4 and on (instance, job) capstan_validators_mine > 0
+        expr: >-
+          capstan_peers_connected < 4 and on (instance, job) capstan_validators_mine > 0
+          unless on (instance, job) ALERTS{part="peers", alertstate="firing"}
         for: 10m
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.instance }} has only {{ $value }} peers"
           description: "Open the TCP and UDP port of the node to the outside, and check p2p.external_address. /v1/peers shows who left and why."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfewpeers'
 
-      - alert: CapstanSubnetDeaf
-        expr: capstan_subnets_troubled{problem="deaf"} > 0
-        # The node has searched for other peers twice by then.
-        for: 5m
+      - alert: CapstanSignerFailing
+        expr: >-
+          sum without (outcome) (increase(capstan_signer_requests_total{outcome!="signed"}[10m])) > 0 and capstan_signer_up == 1
+          unless on (instance, job) ALERTS{part="signer", alertstate="firing"}
+        for: 20m
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.instance }} has peers on {{ $value }} of its subnets, and hears none of the messages that others send there"
-          description: "`capstan status` names the subnets. Add the committees' other operators to p2p.trusted_peers, and restart."
-
-      - alert: CapstanSubnetSilent
-        expr: capstan_subnets_troubled{problem="silent"} > 0
-        for: 30m
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} hears nobody on {{ $value }} of its subnets: it is deaf there, or the other operators are down"
-          description: "`capstan status` names the operators. Ask them whether they serve the committee; if so, add them to p2p.trusted_peers."
-
-      - alert: CapstanSubnetWithoutMesh
-        expr: capstan_subnets_troubled{problem="no_mesh"} > 0
-        for: 15m
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} has peers but no mesh on {{ $value }} of its subnets, so messages come late"
-          description: "`capstan status` names the subnets. Look at their peers' scores in /v1/peers, and open the TCP and UDP port."
-
-      - alert: CapstanClockOff
-        expr: capstan_clock_off == 1
-        for: 2m
-        labels: { severity: page }
-        annotations:
-          summary: "The clock of {{ $labels.instance }} is off"
-          description: "See that chrony or systemd-timesyncd runs, here and at the beacon nodes."
-
-      - alert: CapstanRegistryTooOld
-        expr: capstan_registry_too_old == 1
-        for: 1m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $labels.instance }} signs no attestations or blocks: it cannot read the contract"
-          description: "`capstan status` tells whether the execution client or the chain lacks blocks. Fix the client, or add another one to execution.urls. Signing resumes by itself."
-
-      - alert: CapstanForkAhead
-        expr: capstan_fork_problem_begins_seconds - time() < 30 * 86400
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} cannot follow the fork {{ $labels.fork }} in {{ $value | humanizeDuration }}"
-          description: "Upgrade this node, or the beacon node that differs, before the fork: from its first epoch on nothing is signed. /v1/status has the details under forks."
+          summary: "The signer of {{ $labels.instance }} keeps refusing or missing requests"
+          description: "The node's log says why. If it says slashable, look for another node on this signer."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansignerfailing'
 
       - alert: CapstanFeesGoElsewhere
         expr: increase(capstan_blocks_with_other_fee_recipient[1h]) > 0
@@ -255,8 +372,9 @@ groups:
         annotations:
           summary: "A beacon node of {{ $labels.instance }} built a block for another address than the owner's"
           description: "The beacon node ignores the fee recipients that it is told: check its fee recipient settings."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfeesgoelsewhere'
 
-      # In the next three a counter appears with its first count, which `increase` does not see; `unless ... offset` does.
+      # Here, in CapstanWrongBlock and in CapstanPreferencesFail a counter appears with its first count, which `increase` does not see; `unless ... offset` does.
       - alert: CapstanOwnerNotPaid
         expr: >-
           max by (instance, job, leader, flaw) (
@@ -269,6 +387,211 @@ groups:
         annotations:
           summary: "A committee of {{ $labels.instance }} signed a block of operator {{ $labels.leader }} that does not pay the owner"
           description: "Tell that operator before it leads again, and the owner. `capstan events --type proposal.wrong` has the slot and the addresses."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanownernotpaid'
+
+      - alert: CapstanLiquidationAhead
+        expr: capstan_cluster_unreported_ether > 0 and capstan_cluster_runway_days < 7 and on (instance, job) capstan_observer == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} cannot pay for {{ $value }} more ETH"
+          description: "The oracles' next report may liquidate it. Its owner has to deposit into it now."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanliquidationahead'
+
+      - alert: CapstanClusterLiquidated
+        expr: capstan_clusters_liquidated > 0 and on (instance, job) capstan_observer == 1
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} clusters that {{ $labels.instance }} observes are liquidated"
+          description: "Their validators do nothing until the owner reactivates them. `capstan status` names them."
+          code: cluster_liquidated
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanclusterliquidated'
+
+      - alert: CapstanDiskLow
+        expr: group by (instance, job) (capstan_cause{code="disk_low", is_root="true"})
+        for: 10m
+        keep_firing_for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }} is nearly full
+            {{- range printf "min(capstan_disk_free_bytes{instance=%q, job=%q})" $labels.instance $labels.job | query }}: {{ humanize1024 .Value }}B are free{{ end }}
+          description: "Free space or enlarge the disk: on a full one the node stops signing."
+          code: disk_low
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandisklow'
+
+      - alert: CapstanSpareBeaconNodeDown
+        expr: >-
+          capstan_beacon_node_ready == 0 and on (instance, job) capstan_cause{code="spare_beacon_node_down", is_root="true"}
+          unless capstan_beacon_node_optimistic > 0
+          unless capstan_beacon_node_left_out > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is down or behind"
+          description: "Duties continue on the others, with one spare less. `capstan status` has its answer."
+          code: spare_beacon_node_down
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansparebeaconnodedown'
+
+      - alert: CapstanBeaconNodeOptimistic
+        expr: >-
+          capstan_beacon_node_optimistic > 0
+          unless on (instance, job) capstan_cause{code="beacon_node_optimistic", is_root="false"}
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} is optimistic, or its execution client is offline"
+          description: "Its execution client is offline or syncing: fix that."
+          code: beacon_node_optimistic
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeoptimistic'
+
+      - alert: CapstanBeaconNodeWrongDate
+        expr: capstan_beacon_node_wrong_date > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The answers of the beacon node {{ $labels.node }} of {{ $labels.instance }} carry a wrong date"
+          description: "Set the clock of its machine, or of the proxy in front of it."
+          code: beacon_node_wrong_date
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodewrongdate'
+
+      - alert: CapstanBeaconNodeLeftOut
+        expr: capstan_beacon_node_left_out > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} lacks a fork and is left out"
+          description: "Upgrade it, or take it out of beacon.urls: from the fork on it is no spare."
+          code: beacon_node_outdated
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanbeaconnodeleftout'
+
+      - alert: CapstanRelayFailing
+        expr: >-
+          capstan_beacon_node_relay{state="failing"} == 1
+          unless on (instance, job) capstan_cause{code="relay_failing", is_root="false"}
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The relay of the beacon node {{ $labels.node }} of {{ $labels.instance }} is failing: its blocks earn no MEV"
+          description: "Check that mev-boost runs and reaches its relays. `capstan status` has the beacon node's answer."
+          code: relay_failing
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanrelayfailing'
+
+      - alert: CapstanFeeRecipientsRefused
+        expr: >-
+          capstan_beacon_node_fee_recipients_refused > 0
+          unless on (instance, job) capstan_cause{code="fee_recipients_refused", is_root="false"}
+        # One missed request shows for two epochs.
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The beacon node {{ $labels.node }} of {{ $labels.instance }} does not take the fee recipients"
+          description: "Its blocks may pay another address than the owner's. `capstan status` has its answer: check it and any proxy in front of it."
+          code: fee_recipients_refused
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfeerecipientsrefused'
+
+      - alert: CapstanForkAhead
+        expr: capstan_fork_problem_begins_seconds - time() < 30 * 86400
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot follow the fork {{ $labels.fork }} in {{ $value | humanizeDuration }}"
+          description: "Upgrade this node, or the beacon node that differs, before the fork: from its first epoch on nothing is signed. /v1/status has the details under forks."
+          code: fork_ahead
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanforkahead'
+
+      - alert: CapstanStarved
+        expr: avg_over_time(capstan_starved[30m]) > 0.1
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} keeps waiting for the CPU"
+          description: "Move other work off the machine, or raise the CPU limit of its container. `capstan doctor` shows which."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstarved'
+
+      - alert: CapstanSharesNotReady
+        expr: capstan_shares_ready < capstan_validators_mine unless on (instance, job) capstan_observer == 1
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot sign for some of its validators"
+          description: >-
+            New validators wait for one to two epochs. After that, a cluster is liquidated or a share cannot be used: `capstan validators` names
+            each with its cause.
+          code: >-
+            {{ range printf "capstan_cause{instance=%q, job=%q, code='cluster_liquidated'}" $labels.instance $labels.job | query }}{{ .Labels.code }}{{ end }}
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansharesnotready'
+
+      - alert: CapstanShareUnusable
+        expr: capstan_validators{state="share_unusable"} > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has {{ $value }} validators with a share that cannot sign"
+          description: "`capstan validators --state share_unusable` names them with the cause. The owner has to register them again."
+          code: share_unusable
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanshareunusable'
+
+      - alert: CapstanRunwayLow
+        expr: capstan_cluster_runway_days < 30
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} can be liquidated in {{ $value }} days"
+          description: "Its owner has to deposit into it. /v1/clusters has its balance and what it pays."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanrunwaylow'
+
+      - alert: CapstanFundsUnread
+        expr: capstan_clusters_unread > 0
+        for: 2h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot read the funds of {{ $value }} clusters, so it cannot warn of their liquidation"
+          description: "`capstan status` says why. The execution client has to answer eth_call, and have the logs of the cluster's last change; the beacon node has to serve its queues."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfundsunread'
+
+      - alert: CapstanCommitteeNeedsEveryone
+        expr: >-
+          capstan_committee_spare_operators == 0
+          unless on (instance, job, committee) capstan_committee_validators{state=~"no_quorum|never_decides"}
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The committee of operators {{ $labels.operators }} loses its quorum with the next operator that fails"
+          description: "/v1/committees shows who is missing. Contact those operators, and do not restart this node before they are back."
+          code: committee_needs_everyone
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstancommitteeneedseveryone'
+
+      - alert: CapstanOperatorMissing
+        expr: capstan_operator_participation_percent < 50 unless on (instance, job) ALERTS{part="peers"}
+        for: 2h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Operator {{ $labels.operator }} takes part in {{ $value }} % of the duties that {{ $labels.instance }} shares with it"
+          description: "If it is one operator, contact it. If it is many, this node is badly connected: look at its peers and ports."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanoperatormissing'
+
+      - alert: CapstanSubnetSilent
+        expr: >-
+          capstan_subnets_troubled{problem="silent"} > 0
+          unless on (instance, job) capstan_cause{code="subnet_silent", is_root="false"}
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} hears nobody on {{ $value }} of its subnets: it is deaf there, or the other operators are down"
+          description: "`capstan status` names the operators. Ask them whether they serve the committee; if so, add them to p2p.trusted_peers."
+          code: subnet_silent
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansubnetsilent'
+
+      - alert: CapstanSubnetWithoutMesh
+        expr: capstan_subnets_troubled{problem="no_mesh"} > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} has peers but no mesh on {{ $value }} of its subnets, so messages come late"
+          description: "`capstan status` names the subnets. Look at their peers' scores in /v1/peers, and open the TCP and UDP port."
+          code: subnet_no_mesh
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansubnetwithoutmesh'
 
       - alert: CapstanWrongBlock
         expr: >-
@@ -281,28 +604,31 @@ groups:
         annotations:
           summary: "Operator {{ $labels.leader }} proposed a wrong block to a committee of {{ $labels.instance }}: {{ $labels.flaw }}"
           description: "Ask that operator to check its beacon nodes and relays. `capstan events --type proposal.wrong` has the slot, and `capstan duty SLOT` the details."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanwrongblock'
 
       - alert: CapstanPreferencesFail
         expr: >-
           max by (instance, job, reason) (
-            increase(capstan_duties_ended_total{role="proposer_preferences", outcome="failed", reason!~"node_stopped|committee_left"}[1h]) > 0
-            or capstan_duties_ended_total{role="proposer_preferences", outcome="failed", reason!~"node_stopped|committee_left"}
+            increase(capstan_duties_ended_total{role="proposer_preferences", outcome="failed", dead_committee="", reason!~"node_stopped|committee_left"}[1h]) > 0
+            or capstan_duties_ended_total{role="proposer_preferences", outcome="failed", dead_committee="", reason!~"node_stopped|committee_left"}
             unless last_over_time(capstan_duties_ended_total{role="proposer_preferences", outcome="failed"}[1d] offset 1h)
           )
         labels: { severity: ticket }
         annotations:
           summary: "Proposer preferences failed at {{ $labels.instance }}: {{ $labels.reason }}"
           description: "Without them a block has no bids, and may pay another address. `capstan duties --failed --role proposer_preferences` says what to do."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanpreferencesfail'
 
       - alert: CapstanRegistrationsFail
         expr: >-
-          sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", outcome="failed"}[3h]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", outcome=~"submitted|failed"}[3h])) > 0.5
+          sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", dead_committee="", outcome="failed"}[3h]))
+          / sum by (instance, job) (increase(capstan_duties_ended_total{role="validator_registration", dead_committee="", outcome=~"submitted|failed"}[3h])) > 0.5
         for: 2h
         labels: { severity: ticket }
         annotations:
           summary: "Most builder registrations of {{ $labels.instance }} fail"
           description: "Relays learn of no new validator or fee recipient. `capstan duties --failed --role validator_registration` says what to do."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanregistrationsfail'
 
       - alert: CapstanRegistrationsDiffer
         expr: increase(capstan_registrations_differ[1d]) > 0
@@ -311,22 +637,7 @@ groups:
         annotations:
           summary: "Operator {{ $labels.operator }} signs different builder registrations: {{ $labels.differs }}"
           description: "Registrations need a quorum for the same values. Agree on proposals.gas_limit with that operator."
-
-      - alert: CapstanLiquidationAhead
-        expr: capstan_cluster_unreported_ether > 0 and capstan_cluster_runway_days < 7 and on (instance, job) capstan_observer == 1
-        for: 2m
-        labels: { severity: page }
-        annotations:
-          summary: "The cluster of {{ $labels.owner }} with operators {{ $labels.operators }} cannot pay for {{ $value }} more ETH"
-          description: "The oracles' next report may liquidate it. Its owner has to deposit into it now."
-
-      - alert: CapstanClusterLiquidated
-        expr: capstan_clusters_liquidated > 0 and on (instance, job) capstan_observer == 1
-        for: 2m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $value }} clusters that {{ $labels.instance }} observes are liquidated"
-          description: "Their validators do nothing until the owner reactivates them. `capstan status` names them."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanregistrationsdiffer'
 
       - alert: CapstanNothingObserved
         expr: capstan_validators_mine == 0 and on (instance, job) capstan_observer == 1
@@ -335,16 +646,8 @@ groups:
         annotations:
           summary: "The observer {{ $labels.instance }} follows no validator"
           description: "Check the addresses and ids under [observer]."
-
-      - alert: CapstanNotIncluded
-        expr: >-
-          sum by (instance, job) (increase(capstan_duty_warnings_total{warning=~"not_included|not_canonical"}[30m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome="submitted", role=~"attester|sync_committee|proposer"}[30m])) > 0.1
-        for: 30m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $value | humanizePercentage }} of the submitted duties of {{ $labels.instance }} reach no block"
-          description: "Look at the beacon nodes' peers. At an observer it may also mean that an operator sends bad signatures."
+          code: nothing_observed
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstannothingobserved'
 
       - alert: CapstanEventsBacklog
         expr: >-
@@ -355,6 +658,7 @@ groups:
         annotations:
           summary: "{{ $value }} events of {{ $labels.instance }} wait for the subscriber {{ $labels.subscriber }}"
           description: "It is down or too slow. `capstan events subscribers` shows the last problem."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstaneventsbacklog'
 
       - alert: CapstanEventsDeadLetters
         expr: capstan_events_dead_letters > 0
@@ -363,14 +667,7 @@ groups:
         annotations:
           summary: "The subscriber {{ $labels.subscriber }} refused {{ $value }} events of {{ $labels.instance }}"
           description: "`capstan events dead-letters` shows its answers. Fix it, then run `capstan events resend`."
-
-      - alert: CapstanStandbyNobodyActive
-        expr: capstan_standby_lease_held == 0
-        for: 2m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $labels.instance }} sees no active machine in its standby group"
-          description: "If every machine says so, the operator signs nothing. Look at etcd first."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstaneventsdeadletters'
 
       - alert: CapstanStandbyNoSpare
         expr: capstan_standby_spare_machines == 0 and capstan_standby_active == 1
@@ -379,6 +676,7 @@ groups:
         annotations:
           summary: "No standby machine is eligible to replace {{ $labels.instance }}"
           description: "`capstan status` lists the machines and their obstacles."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstandbynospare'
 
       - alert: CapstanStandbyFlapping
         expr: increase(capstan_standby_takeovers_total[1h]) > 3
@@ -386,14 +684,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps losing and taking the lease"
           description: "Its log says why each time."
-
-      - alert: CapstanSignerDown
-        expr: capstan_signer_up == 0
-        for: 1m
-        labels: { severity: page }
-        annotations:
-          summary: "{{ $labels.instance }} cannot use its remote signer"
-          description: "This node signs nothing. `capstan status` gives the cause."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstandbyflapping'
 
       - alert: CapstanSignerSharesMissing
         expr: capstan_signer_shares{state="missing"} > 0 and ignoring (state) capstan_signer_up == 1
@@ -402,14 +693,7 @@ groups:
         annotations:
           summary: "The signer of {{ $labels.instance }} lacks {{ $value }} shares"
           description: "The node's log names the validators and the cause."
-
-      - alert: CapstanSignerFailing
-        expr: sum without (outcome) (increase(capstan_signer_requests_total{outcome!="signed"}[10m])) > 0 and capstan_signer_up == 1
-        for: 20m
-        labels: { severity: page }
-        annotations:
-          summary: "The signer of {{ $labels.instance }} keeps refusing or missing requests"
-          description: "The node's log says why. If it says slashable, look for another node on this signer."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansignersharesmissing'
 
       - alert: CapstanSignerForkUnsupported
         expr: capstan_signer_fork_unsupported == 1
@@ -418,3 +702,21 @@ groups:
         annotations:
           summary: "The signer of {{ $labels.instance }} cannot sign the duties of a scheduled fork"
           description: "`capstan status` names the epoch and what to do before it."
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansignerforkunsupported'
+
+      # Every other cause that is worth a ticket, once it has filled 25 minutes of an hour, at a stretch or not.
+      - alert: CapstanNeedsAttention
+        expr: >-
+          count_over_time(group by (instance, job, code) (capstan_cause{
+            urgency="ticket", is_root="true",
+            code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|wrong_date|outdated)|relay_failing|fee_recipients_refused|fork_ahead",
+            code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"
+          })[1h:1m]) > 25
+          and on (instance, job, code) capstan_cause
+        keep_firing_for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} needs attention: {{ $labels.code }}"
+          description: "`capstan status` has the details, and what to do."
+          code: "{{ $labels.code }}"
+          runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/TROUBLESHOOTING.md#{{ $labels.code }}'

@@ -81,6 +81,8 @@ monitoring:
   # These two need the Prometheus Operator. The rules cover every Capstan that a Prometheus scrapes: turn them on in one release.
   podMonitor: false
   rules: false
+  # Where you serve the manual, for the alerts' links; file:///usr/share/doc/capstan when empty.
+  manualUrl: ""
   # Those that your Prometheus selects monitors and rules by.
   labels: {}
   # A ConfigMap for Grafana's sidecar; also in one release.

@@ -1,6 +1,8 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  # Alerts link to the manual in /usr/share/doc/capstan. If you serve a copy of it:
+  # external_labels: { manual: "https://wiki.example.org/capstan" }
 rule_files: [alerts.yml]
 alerting:
   alertmanagers:

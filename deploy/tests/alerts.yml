@@ -45,7 +45,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="capstan", instance="b"}', values: '0x120' }
-      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '0x120' }
+      - { series: 'capstan_ready{job="capstan", instance="old version"}', values: '0x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted", reason=""}', values: '0+9x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="not_decided"}', values: '0+1x120' }
       - { series: 'capstan_duties_ended_total{job="capstan", instance="c", role="attester", outcome="submitted", reason=""}', values: '7x120' }
@@ -57,29 +57,30 @@ tests:
       - { series: 'capstan_shares_ready{job="capstan", instance="a"}', values: '9x120' }
       - { series: 'capstan_validators_mine{job="capstan", instance="a"}', values: '10x120' }
       - { series: 'capstan_peers_connected{job="capstan", instance="a"}', values: '2x120' }
-      - { series: 'capstan_clock_off{job="capstan", instance="a"}', values: '1x120' }
-      - { series: 'capstan_registry_too_old{job="capstan", instance="a"}', values: '1x120' }
+      - { series: 'capstan_cause{job="capstan", instance="e", code="clock_off", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1x120' }
+      - { series: 'capstan_cause{job="capstan", instance="e", code="registry_too_old", fault="not_known", urgency="page", is_obstacle="true", is_root="true"}', values: '1x120' }
       - { series: 'capstan_fork_problem_begins_seconds{job="capstan", instance="a", fork="heze", problem="unknown"}', values: '86400x120' }
       - { series: 'capstan_blocks_with_other_fee_recipient{job="capstan", instance="a"}', values: '0x80 1x40' }
       - { series: 'capstan_registrations_differ{job="capstan", instance="a", operator="3", differs="gas_limit"}', values: '0+1x120' }
       - { series: 'capstan_validators{job="capstan", instance="a", state="share_unusable"}', values: '1x150' }
       - { series: 'capstan_committee_spare_operators{job="capstan", instance="a", committee="0x01", operators="1,2,3,4"}', values: '0x150' }
-      - { series: 'capstan_committee_spare_operators{job="capstan", instance="a", committee="0x02", operators="1,5,6,7"}', values: '-1x150' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x02", operators="1,5,6,7", state="no_quorum", acknowledged="false"}', values: '2x150' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x150' }
       - { series: 'capstan_operator_participation_percent{job="capstan", instance="a", operator="3"}', values: '12x150' }
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 100m
         exp_samples:
           - { labels: '{alertname="CapstanDown", instance="b"}', value: 1 }
-          - { labels: '{alertname="CapstanNotReady", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", instance="old version"}', value: 1 }
           - { labels: '{alertname="CapstanDutiesFail", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanSharesNotReady", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanShareUnusable", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanCommitteeNeedsEveryone", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanFewPeers", instance="a"}', value: 1 }
-          - { labels: '{alertname="CapstanClockOff", instance="a"}', value: 1 }
-          - { labels: '{alertname="CapstanRegistryTooOld", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanClockOff", instance="e"}', value: 1 }
+          - { labels: '{alertname="CapstanRegistryTooOld", instance="e"}', value: 1 }
           - { labels: '{alertname="CapstanForkAhead", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanFeesGoElsewhere", instance="a"}', value: 1 }
           - { labels: '{alertname="CapstanRegistrationsDiffer", instance="a"}', value: 1 }
@@ -96,11 +97,11 @@ tests:
     interval: 1m
     input_series:
       - { series: 'capstan_validator_slashed{job="capstan", instance="new", validator="0x01"}', values: '_x20 1' }
-      - { series: 'capstan_slashing_brake_engaged{job="capstan", instance="new", owner="0x0a"}', values: '_x20 1' }
+      - { series: 'capstan_slashing_brake_engaged{job="capstan", instance="old", owner="0x0a"}', values: '_x20 1' }
       - { series: 'capstan_recent_proposals_failed{job="capstan", instance="new"}', values: '_x20 1' }
       - { series: 'capstan_proposals_failed_total{job="capstan", instance="new"}', values: '_x20 1' }
       - { series: 'capstan_recent_proposals_lost{job="capstan", instance="new"}', values: '_x20 1' }
-      - { series: 'capstan_journal_failed{job="capstan", instance="new"}', values: '_x20 1' }
+      - { series: 'capstan_cause{job="capstan", instance="full", code="disk_full", fault="this_machine", urgency="page", is_obstacle="false", is_root="true"}', values: '_x20 1' }
       # The records do not tell: the journal is not readable, or the block is older than they are.
       - { series: 'capstan_recent_proposals_failed{job="capstan", instance="old"}', values: '0x20' }
       - { series: 'capstan_proposals_failed_total{job="capstan", instance="old"}', values: '0x19 1' }
@@ -112,17 +113,17 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="CapstanValidatorSlashed", instance="new"}', value: 1 }
-          - { labels: '{alertname="CapstanSlashingBrakeEngaged", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanSlashingBrakeEngaged", instance="old"}', value: 1 }
           - { labels: '{alertname="CapstanProposalFailed", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanProposalLost", instance="new"}', value: 1 }
-          - { labels: '{alertname="CapstanJournalFailed", instance="new"}', value: 1 }
+          - { labels: '{alertname="CapstanDiskFull", instance="full"}', value: 1 }
           - { labels: '{alertname="CapstanProposalFailed", instance="old"}', value: 1 }
           - { labels: '{alertname="CapstanProposalLost", instance="old"}', value: 1 }
 
   - name: trouble that CapstanNotReady is too slow for, or does not see
     interval: 1m
     input_series:
-      - { series: 'capstan_history_failed{job="capstan", instance="a"}', values: '0x38 1x1' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="history_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x39 1x1' }
       - { series: 'capstan_starved{job="capstan", instance="a"}', values: '0x9 1x2 0x6 1x2 0x6 1x2 0x7' }
       - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="one"}', values: '1x40' }
       - { series: 'capstan_beacon_node_optimistic{job="capstan", instance="a", node="upgraded"}', values: '0x34 1x5' }
@@ -324,6 +325,7 @@ tests:
       - { series: 'capstan_signer_up{job="capstan", instance="new"}', values: '1x90' }
       - { series: 'capstan_signer_requests_total{job="capstan", instance="new", outcome="refused"}', values: '0x69 0+5x7 35x12' }
       - { series: 'capstan_signer_up{job="capstan", instance="down"}', values: '0x90' }
+      - { series: 'capstan_cause{job="capstan", instance="down", code="signer_down", fault="signer", urgency="page", is_obstacle="true", is_root="true"}', values: '1x90' }
       - { series: 'capstan_signer_shares{job="capstan", instance="down", state="missing"}', values: '9x90' }
       - { series: 'capstan_signer_requests_total{job="capstan", instance="down", outcome="unanswered"}', values: '0+9x90' }
       - { series: 'capstan_signer_up{job="capstan", instance="poor"}', values: '1x90' }
@@ -366,3 +368,355 @@ tests:
           - { labels: '{instance="deaf", severity="ticket"}', value: 1 }
           - { labels: '{instance="dead", severity="ticket"}', value: 1 }
           - { labels: '{instance="refused", severity="ticket"}', value: 1 }
+
+  # From here on the tests count every page that ever fires. node/app/tests/project/alerts.rs does so for each code alone.
+  - name: a full disk is one page, which advises no execution client, also while its consequences outlast it
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="disk_full", fault="this_machine", urgency="page", is_obstacle="false", is_root="true"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="history_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="false"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="journal_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="false"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="registry_too_old", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="duties_failing", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="history_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x40 1x2 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="journal_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x40 1x2 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="registry_too_old", fault="not_known", urgency="page", is_obstacle="true", is_root="true"}', values: '_x40 1x2 stale' }
+      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '1x9 0x32 1x37' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted"}', values: '0+10x10 100x29 110+10x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed"}', values: '0x10 10+10x29 300x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="proposer", outcome="failed"}', values: '_x11 1x70' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x10 1x12 0x57' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanDiskFull", instance="a"}', value: 1 }
+
+  - name: a broken disk is one page; so is a journal that fails alone
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="history_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="journal_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="journal_failed", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '_x10 1x29 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanHistoryFailed", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanJournalFailed", instance="b"}', value: 1 }
+
+  - name: a dead beacon node is one page that names it, its code and its remedy
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="beacon_unavailable", fault="beacon_node", urgency="page", is_obstacle="true", is_root="true"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="duties_unknown", fault="beacon_node", urgency="page", is_obstacle="true", is_root="false"}', values: '_x10 1x29 stale' }
+      - { series: 'capstan_beacon_node_ready{job="capstan", instance="a", node="lighthouse:5052"}', values: '1x9 0x29 1x40' }
+      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '1x9 0x29 1x40' }
+      - { series: 'capstan_validators{job="capstan", instance="a", state="ready"}', values: '9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted"}', values: '0+10x10 100x29 110+10x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed"}', values: '0x10 10+10x29 300x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="proposer", outcome="failed"}', values: '_x11 1x70' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x10 1x12 0x57' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanBeaconNodeFailing", instance="a"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: CapstanBeaconNodeFailing
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: a, part: beacon_node, severity: page, stops: duties }
+            exp_annotations:
+              summary: "a has no working beacon node: lighthouse:5052"
+              description: "`capstan status` has its answer. Fix it, or add another one to beacon.urls."
+              code: "beacon_unavailable"
+              runbook_url: "file:///usr/share/doc/capstan/TROUBLESHOOTING.md#beacon_unavailable"
+
+  - name: without a cause the same failures page by themselves
+    interval: 1m
+    input_series:
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted"}', values: '0+10x10 100x29 110+10x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed"}', values: '0x10 10+10x29 300x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="proposer", outcome="failed"}', values: '_x11 1x70' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x10 1x12 0x57' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanProposalFailed", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanDutiesFail", instance="a"}', value: 1 }
+
+  - name: two independent causes are both told, also if one comes later; the base of the links can be set
+    interval: 1m
+    external_labels: { manual: "https://wiki.example.org/capstan" }
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="beacon_unavailable", fault="beacon_node", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="disk_full", fault="this_machine", urgency="page", is_obstacle="false", is_root="true"}', values: '_x30 1x50' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="execution_unavailable", fault="execution_client", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="signer_down", fault="signer", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="c", code="overloaded", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="c", code="watermarks_ahead", fault="not_known", urgency="page", is_obstacle="true", is_root="true"}', values: '_x30 1x50' }
+      - { series: 'capstan_cause{job="capstan", instance="d", code="clock_off", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="d", code="clock_behind_chain", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="d", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="d", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false"}', values: '2x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, part) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanBeaconNodeFailing", instance="a", part="beacon_node"}', value: 1 }
+          - { labels: '{alertname="CapstanDiskFull", instance="a", part="disk_full"}', value: 1 }
+          - { labels: '{alertname="CapstanExecutionClientFailing", instance="b", part="execution_client"}', value: 1 }
+          - { labels: '{alertname="CapstanSignerDown", instance="b", part="signer"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", instance="c", part="this_machine"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", instance="c", part="not_known"}', value: 1 }
+          - { labels: '{alertname="CapstanClockOff", instance="d", part="clock"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="d"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: CapstanClockOff
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: d, part: clock, severity: page, stops: duties }
+            exp_annotations:
+              summary: "The clock of d is off"
+              description: "See that chrony or systemd-timesyncd runs, here and at the beacon nodes."
+              code: "clock_behind_chain clock_off"
+              runbook_url: "https://wiki.example.org/capstan/TROUBLESHOOTING.md#clock_behind_chain"
+      - eval_time: 10m
+        alertname: CapstanNotReady
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: c, part: this_machine, severity: page, stops: duties }
+            exp_annotations:
+              summary: "c cannot do its duties: overloaded"
+              description: "`capstan status` says why, and what to do. A restart does not help."
+              code: "overloaded"
+              runbook_url: "https://wiki.example.org/capstan/TROUBLESHOOTING.md#overloaded"
+
+  - name: a code that changes back and forth pages once, in time within a part, after ten minutes across parts; a restart pages nobody
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="same part", code="execution_unavailable", fault="execution_client", urgency="page", is_obstacle="true", is_root="true"}', values: '1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="same part", code="execution_behind", fault="execution_client", urgency="page", is_obstacle="true", is_root="true"}', values: 'stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="two parts", code="overloaded", fault="this_machine", urgency="page", is_obstacle="true", is_root="true"}', values: '1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="two parts", code="duties_failing", fault="not_known", urgency="page", is_obstacle="true", is_root="true"}', values: 'stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="on and off", code="beacon_unavailable", fault="beacon_node", urgency="page", is_obstacle="true", is_root="true"}', values: '1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="gap", code="no_peers", fault="network", urgency="page", is_obstacle="true", is_root="true"}', values: '1x9 stale 1x9 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="restart", code="starting", fault="nobody", urgency="page", is_obstacle="true", is_root="true"}', values: '1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="restart", code="no_peers", fault="network", urgency="page", is_obstacle="true", is_root="true"}', values: '1x1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="restart", code="preparing", fault="nobody", urgency="page", is_obstacle="true", is_root="true"}', values: '_ 1x1 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="CapstanExecutionClientFailing", instance="same part"}', value: 1 }
+          - { labels: '{alertname="CapstanNoPeers", instance="gap"}', value: 1 }
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 60m
+        exp_samples:
+          - { labels: '{alertname="CapstanExecutionClientFailing", instance="same part"}', value: 1 }
+          - { labels: '{alertname="CapstanNoPeers", instance="gap"}', value: 1 }
+          - { labels: '{alertname="CapstanKeepsFailing", instance="two parts"}', value: 1 }
+          - { labels: '{alertname="CapstanKeepsFailing", instance="on and off"}', value: 1 }
+      - expr: 'count(ALERTS{alertname="CapstanNoPeers", alertstate="firing"})'
+        eval_time: 11m
+        exp_samples: [{ labels: '{}', value: 1 }]
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: CapstanKeepsFailing
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: two parts, severity: page, stops: duties }
+            exp_annotations:
+              summary: "two parts is not ready again and again"
+              description: "`capstan events --type node.not_ready` has each time with its cause."
+              code: "duties_failing overloaded"
+              runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstankeepsfailing"
+
+  - name: no peers and a dead etcd are one page each
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="no_peers", fault="network", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="false"}', values: '1x80' }
+      - { series: 'capstan_peers_connected{job="capstan", instance="a"}', values: '0x80' }
+      - { series: 'capstan_validators_mine{job="capstan", instance="a"}', values: '9x80' }
+      - { series: 'capstan_subnets_troubled{job="capstan", instance="a", problem="deaf"}', values: '1x80' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="subnet_deaf", is_root="false"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false"}', values: '2x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x02", operators="1,7,12,22", owner="0xa2", state="no_quorum", acknowledged="false"}', values: '2x80' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="etcd_unavailable", fault="etcd", urgency="page", is_obstacle="true", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_standby_lease_held{job="capstan", instance="b"}', values: '0x80' }
+      - { series: 'capstan_ready{job="capstan", instance="b"}', values: '0x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanNoPeers", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanStandbyNobodyActive", instance="b"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: CapstanStandbyNobodyActive
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: b, severity: page, stops: duties }
+            exp_annotations:
+              summary: "b sees no active machine in its standby group"
+              description: "If every machine says so, the operator signs nothing. Look at etcd first."
+              code: "etcd_unavailable"
+              runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstanstandbynobodyactive"
+
+  - name: a dead committee pages as that committee with its owner, and nothing else does
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '_x12 1x27 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '_x12 1x27 stale' }
+      - { series: 'capstan_ready{job="capstan", instance="a"}', values: '1x11 0x27 1x40' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false"}', values: '_x12 2x27 stale' }
+      # Its first failures come before the node knows.
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="no_proposal"}', values: '0x10 10 20x70' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="submitted"}', values: '0+10x10 100x29 110+10x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", dead_committee="true"}', values: '0x10 10+10x29 300x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="proposer", outcome="failed", dead_committee="true"}', values: '_x11 1x70' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x10 1x12 0x57' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="a"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 22m
+        alertname: CapstanCommitteeWithoutQuorum
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: a, committee: "0x01", operators: "1,7,11,21", owner: "0xa1", severity: page }
+            exp_annotations:
+              summary: "The committee of operators 1,7,11,21 decides nothing: 2 validators, mainly of 0xa1, miss their duties"
+              description: "`capstan status` says who is missing. Contact them and the owner. If it stays dead, add it to committees.acknowledged."
+              code: "committee_no_quorum"
+              runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstancommitteewithoutquorum"
+
+  - name: a committee that changes between two kinds of death is one page
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_never_decides", fault="not_known", urgency="page", is_obstacle="false", is_root="true"}', values: 'stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false"}', values: '1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="never_decides", acknowledged="false"}', values: 'stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale 1 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="a"}', value: 1 }
+
+  - name: an acknowledged committee is quiet, and silences nothing else
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="alone", code="committee_acknowledged", urgency="none", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="alone", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="true"}', values: '2x80' }
+      - { series: 'capstan_validators_in_dead_committees{job="capstan", instance="alone"}', values: '2x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="alone", role="attester", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="alone", role="proposer_preferences", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="alone", role="validator_registration", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_cause{job="capstan", instance="alone", code="no_committee_works", fault="not_known", urgency="page", is_obstacle="true", is_root="false"}', values: '1x80' }
+      - { series: 'capstan_ready{job="capstan", instance="alone"}', values: '0x80' }
+      - { series: 'capstan_validators{job="capstan", instance="alone", state="ready"}', values: '2x80' }
+      - { series: 'capstan_cause{job="capstan", instance="failures", code="committee_acknowledged", urgency="none", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="failures", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="true"}', values: '2x80' }
+      - { series: 'capstan_validators_in_dead_committees{job="capstan", instance="failures"}', values: '2x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="attester", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="proposer_preferences", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="validator_registration", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="attester", outcome="submitted"}', values: '0+10x10 100x29 110+10x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="attester", outcome="failed"}', values: '0x10 10+10x29 300x40' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="failures", role="proposer", outcome="failed"}', values: '_x11 1x70' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="failures"}', values: '0x10 1x12 0x57' }
+      - { series: 'capstan_cause{job="capstan", instance="another", code="committee_acknowledged", urgency="none", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="another", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="true"}', values: '2x80' }
+      - { series: 'capstan_validators_in_dead_committees{job="capstan", instance="another"}', values: '2x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="another", role="attester", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="another", role="proposer_preferences", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="another", role="validator_registration", outcome="failed", dead_committee="true"}', values: '0+9x80' }
+      - { series: 'capstan_cause{job="capstan", instance="another", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="another", committee="0x02", operators="1,7,12,22", owner="0xa2", state="no_quorum", acknowledged="false"}', values: '2x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, committee) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanDutiesFail", instance="failures"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalFailed", instance="failures"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="another", committee="0x02"}', value: 1 }
+
+  - name: the committees of one dead operator are one page, and another dead committee is its own; so are many without one cause
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", operators="1,7,11,21", owner="0xa1", state="no_quorum", acknowledged="false", common_operator="7"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x02", operators="1,7,12,22", owner="0xa2", state="no_quorum", acknowledged="false", common_operator="7"}', values: '2x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x03", operators="1,7,13,23", owner="0xa3", state="no_quorum", acknowledged="false", common_operator="7"}', values: '3x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x04", operators="1,7,14,24", owner="0xa4", state="no_quorum", acknowledged="false", common_operator="7"}', values: '4x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x05", operators="1,7,15,25", owner="0xa5", state="no_quorum", acknowledged="false", common_operator="7"}', values: '5x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x06", operators="1,7,16,26", owner="0xa6", state="no_quorum", acknowledged="false"}', values: '_x30 2x50' }
+      - { series: 'capstan_cause{job="capstan", instance="b", code="committee_never_decides", fault="not_known", urgency="page", is_obstacle="false", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="b", committee="0x01", operators="1,7,11,21", owner="0xa1", state="never_decides", acknowledged="false"}', values: '_x15 2x60' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="b", committee="0x02", operators="1,7,12,22", owner="0xa2", state="never_decides", acknowledged="false"}', values: '_x15 2x60' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="b", committee="0x03", operators="1,7,13,23", owner="0xa3", state="never_decides", acknowledged="false"}', values: '_x15 2x60' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="b", committee="0x04", operators="1,7,14,24", owner="0xa4", state="never_decides", acknowledged="false"}', values: '_x15 2x60' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance, common_operator, committee) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanCommitteesDown", instance="a", common_operator="7"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="a", committee="0x06"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteesDown", instance="b"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: CapstanCommitteesDown
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: a, common_operator: "7", severity: page }
+            exp_annotations:
+              summary: "5 committees of a decide nothing: all lack operator 7"
+              description: "`capstan status` says who is missing. The largest: operators 1,7,15,25 with 5 validators, mainly of 0xa5. operators 1,7,14,24 with 4 validators, mainly of 0xa4. operators 1,7,13,23 with 3 validators, mainly of 0xa3."
+              code: "committee_no_quorum"
+              runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstancommitteesdown"
+
+  - name: a slashing that engages the brake pages once, and the brake again after an hour
+    interval: 1m
+    input_series:
+      - { series: 'capstan_validator_slashed{job="capstan", instance="a", validator="0x01"}', values: '1x80' }
+      - { series: 'capstan_slashing_brake_engaged{job="capstan", instance="a", owner="0x0a"}', values: '1x80' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed", reason="slashing_brake"}', values: '0+9x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 59m
+        exp_samples:
+          - { labels: '{alertname="CapstanValidatorSlashed", instance="a"}', value: 1 }
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing", severity="page"}[1d]))'
+        eval_time: 61m
+        exp_samples:
+          - { labels: '{alertname="CapstanValidatorSlashed", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanSlashingBrakeEngaged", instance="a"}', value: 1 }
+
+  - name: little disk space, a dead spare and other notes are tickets; a doppelganger check that ends in time is none
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="disk_low", urgency="ticket", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_disk_free_bytes{job="capstan", instance="a", holds="data"}', values: '1073741824x80' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="spare_beacon_node_down", urgency="ticket", is_root="true"}', values: '1x80' }
+      - { series: 'capstan_beacon_node_ready{job="capstan", instance="a", node="one"}', values: '1x80' }
+      - { series: 'capstan_beacon_node_ready{job="capstan", instance="a", node="two"}', values: '0x80' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="spare_execution_client_down", urgency="ticket", is_root="true"}', values: '1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale 1x3 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="doppelganger_check", urgency="ticket", is_root="true"}', values: '1x19 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, severity, node, code) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanDiskLow", severity="ticket"}', value: 1 }
+          - { labels: '{alertname="CapstanSpareBeaconNodeDown", severity="ticket", node="two"}', value: 1 }
+          - { labels: '{alertname="CapstanNeedsAttention", severity="ticket", code="spare_execution_client_down"}', value: 1 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: CapstanDiskLow
+        exp_alerts:
+          - exp_labels: { job: capstan, instance: a, severity: ticket }
+            exp_annotations:
+              summary: "The disk of a is nearly full: 1GiB are free"
+              description: "Free space or enlarge the disk: on a full one the node stops signing."
+              code: "disk_low"
+              runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstandisklow"

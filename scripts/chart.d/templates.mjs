@@ -104,6 +104,10 @@ async function checkRules(helm, report) {
   const said = await promtool(helm.write(tests.replace("../alerts.yml", all)));
   report.check("the rendered rules pass the tests of alerts.yml", tests.includes("../alerts.yml") && !said.includes("ended with"), `${readFileSync(all, "utf8").match(/alert: /g)?.length} rules, ${said.trim().split(/\s+/).at(-1)}`);
 
+  const linked = await helm.template([...FORMS.standby, "monitoring.yaml", { monitoring: { manualUrl: "https://wiki.example.org/capstan" } }]);
+  const links = linked.split("https://wiki.example.org/capstan").length - 1;
+  report.check("every alert links to the manual at monitoring.manualUrl", links === linked.match(/- alert: /g)?.length && !linked.includes("file:///"), `${links} links`);
+
   const job = /targetLabel: job, replacement: "(.*?)"/.exec(rendered)?.[1];
   const up = (/** @type {number} */ pod, /** @type {string} */ values) => ({ series: `up{job="${job}",instance="${pod}"}`, values });
   const firing = (/** @type {string} */ time, /** @type {string[]} */ alerts) => ({

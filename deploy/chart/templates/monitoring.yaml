@@ -1,5 +1,7 @@
 {{- $monitoring := .Values.monitoring }}
 {{- $job := printf "capstan/%s/%s" .Release.Namespace (include "capstan.name" .) }}
+{{- $installed := "file:///usr/share/doc/capstan" }}
+{{- $manual := $monitoring.manualUrl | default $installed }}
 {{- if $monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -33,10 +35,11 @@ spec:
           annotations:
             summary: A pod of {{ .Release.Namespace }}/{{ include "capstan.name" . }} is missing
             description: "`kubectl describe pod` says what it waits for. Never delete a pod by force while its machine may still run it."
+            runbook_url: {{ printf "{{ or $externalLabels.manual %q }}/KUBERNETES.md#monitoring" $manual | quote }}
 {{- end }}
 
 {{- if $monitoring.rules }}
-{{- $rules := .Files.Get "files/alerts.yml" | fromYaml }}
+{{- $rules := .Files.Get "files/alerts.yml" | replace $installed $manual | fromYaml }}
 {{- if not $rules.groups }}
 {{- fail "files/alerts.yml of the chart has no rules: it must be a link to the handbook's alerts.yml, or a copy of it" }}
 {{- end }}
