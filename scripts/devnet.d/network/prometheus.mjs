@@ -9,12 +9,23 @@ import { waitFor } from "../lib/wait.mjs";
 const PORT = 5;
 
 /**
- * Rules with the same conditions, and times that fit a run of minutes.
+ * Rules with the same conditions, and times that fit a run of minutes. The waits keep their order: one `step` for the pages of causes, three
+ * for those of symptoms, and two for what is between and for tickets.
  * @param {string} rules
- * @param {boolean} [keepsRanges] for a rule that counts more events than fit into seconds
+ * @param {{ step: number, keepsRanges?: boolean }} input `step` is in seconds; `keepsRanges` is for a rule that counts more events than fit into seconds
  */
-const shortenWaits = (rules, keepsRanges) => rules.replace(/\bfor: \d+[mhd]/g, "for: 6s").replace(/\[\d+[mhd]\]/g, (range) => (keepsRanges ? range : "[30s]"));
+export function shortenWaits(rules, { step, keepsRanges }) {
+  const shorten = (/** @type {string} */ rule) =>
+    rule.replace(/\bfor: (\d+)([mhd])/, (_, number, unit) => {
+      const minutes = unit === "m" ? Number(number) : Infinity;
+      if (minutes <= 3) return `for: ${step}s`;
+      return `for: ${(minutes > 5 && rule.includes("severity: page") ? 3 : 2) * step}s`;
+    });
+  const text = rules.split(/(?=- alert: )/).map(shorten).join("").replace(/keep_firing_for: \d+m/g, `keep_firing_for: ${step}s`);
+  return keepsRanges ? text : text.replace(/\[\d+[mhd]\]/g, "[30s]").replace(/offset \d+m/g, "offset 30s").replaceAll("[1h:1m]", "[30s:500ms]");
+}
 
+/** @typedef {{ name: string, instance: string, severity: string, state: string, codes: string[], labels: Record<string, string>, annotations: Record<string, string> }} Alert */
 /** @typedef {{ title: string, targets?: { expr?: string }[], panels?: Panel[] }} Panel */
 
 /**
@@ -28,11 +39,11 @@ const panelsOf = ({ panels = [] }) =>
 export class Prometheus {
   /**
    * @param {Network} net
-   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean, keepsRules?: boolean }} input `jobs` has the URLs of the nodes of each job, by name
+   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean, keepsRules?: boolean, step?: number }} input `jobs` has the URLs of the nodes of each job, by name
    */
-  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges, keepsRules }) {
+  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges, keepsRules, step = 6 }) {
     rmSync(layout.path("prometheus"), { recursive: true, force: true });
-    const rules = ruleFiles.map((file) => readFileSync(file, "utf8")).map((text) => (keepsRules ? text : shortenWaits(text, keepsRanges)));
+    const rules = ruleFiles.map((file) => readFileSync(file, "utf8")).map((text) => (keepsRules ? text : shortenWaits(text, { step, keepsRanges })));
     rules.forEach((text, index) => writeFileSync(layout.path(`rules-${index}.yml`), text));
     /** The names of all alerts. */
     this.alerts = [...rules.join("\n").matchAll(/- alert: (\w+)/g)].map(([, name]) => name);
@@ -65,6 +76,26 @@ export class Prometheus {
   /** The alerts that fire now. */
   firing() {
     return this.query('ALERTS{alertstate="firing"}');
+  }
+
+  /**
+   * The alerts that fire or wait now, with the codes of their causes.
+   * @returns {Promise<Alert[]>}
+   */
+  async alertsNow() {
+    /** @type {{ data: { alerts: Pick<Alert, "labels" | "annotations" | "state">[] } }} */
+    const { data } = await request(`${this.url}/api/v1/alerts`);
+    return data.alerts.map(({ labels, annotations, state }) => {
+      const { alertname: name, instance = "null", severity } = labels;
+      return { name, instance, severity, state, codes: annotations.code?.match(/\S+/g) ?? [], labels, annotations };
+    });
+  }
+
+  /** The rules whose last evaluation failed, each with its error. */
+  async failedRules() {
+    /** @type {{ data: { groups: { rules: { name: string, lastError?: string }[] }[] } }} */
+    const { data } = await request(`${this.url}/api/v1/rules`);
+    return data.groups.flatMap(({ rules }) => rules).flatMap(({ name, lastError }) => (lastError ? [`${name}: ${lastError}`] : []));
   }
 
   /**

@@ -1,10 +1,11 @@
-// What monitoring sees: a real Prometheus scrapes the operators and an observer while one thing after the other goes wrong, until every alert has fired.
+// What monitoring sees: a real Prometheus scrapes the operators and an observer while one thing after the other goes wrong, until every alert that this network can give has fired.
 // CAPSTAN_SSV_STACK may name a checkout of ssvlabs/ssv-stack: its dashboard and alert rules are then judged too.
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { post, request } from "../../lib/http.mjs";
 import { repository } from "../../lib/layout.mjs";
 import { STATUSES, range } from "../../lib/plans.mjs";
+import { examples } from "../../lib/report.mjs";
 import { sleep, waitFor } from "../../lib/wait.mjs";
 import { liquidate, send, topUp, wordCalldata } from "../../network/calls.mjs";
 import { startWithWrongClock } from "../../network/faketime.mjs";
@@ -15,11 +16,11 @@ import { Prometheus } from "../../network/prometheus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { StandIn } from "../../network/stand-in.mjs";
 import { subscribe } from "../../network/subscribers.mjs";
-import { startOddBeacon } from "./odd-beacon.mjs";
+import { startOddBeacon } from "../../network/odd-beacon.mjs";
 import { slash } from "./slashing.mjs";
 /** @import { DutyRow, Plan, Range } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
-/** @import { Fault } from "../../network/stand-in.mjs" */
+/** @import { AnyFault } from "../../network/stand-in.mjs" */
 
 const [FUNDED, LIQUIDATED] = STATUSES.clusters;
 
@@ -42,8 +43,28 @@ const DASHBOARDS = path.join(repository, "deploy", "grafana");
 const EMPTY_PANELS = 6;
 /** Participation is measured over 64 slots. */
 const PATIENCE_SLOTS = 64;
+/** A cause waits one step, its symptoms three. */
+const STEP_SECONDS = 3;
+/** The panels that have data only with a remote signer or a standby group, or after a loss. Each has words in the place of "No data". */
+const OPTIONAL_PANELS = /signer|group|^Losses/i;
+/** The alerts that this network cannot give. deploy/tests/alerts.yml has them. */
+const WITHOUT_CAUSE = [
+  // It has no standby group (the scenario `standby` fires those), no remote signer, no small disk, and no Gloas and so no preferences.
+  /^Capstan(Standby|Signer|Disk|Preferences)/,
+  // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
+  /^CapstanRegistrationsFail$/,
+  // The brake is off: it would stop the validators whose attestations and blocks are to be lost.
+  /^CapstanSlashingBrake/,
+  // Every peer here is an operator that forwards what it hears, so no subnet has peers and brings nothing.
+  /^CapstanSubnet/,
+  // Only one committee has duties when operators die.
+  /^CapstanCommitteesDown$/,
+  // These are for what no other rule tells, and every cause here has its rule.
+  /^Capstan(RegistryTooOld|NoDuties|KeepsFailing|NeedsAttention)$/,
+];
 const NETWORK_FEE = 1_000_000_000n;
 const RUNWAY_DAYS = 20;
+const ALWAYS = { operators: [], from: 0, to: Infinity };
 
 /** @param {number} number */
 const address = (number) => `0x${number.toString(16).padStart(40, "0")}`;
@@ -72,6 +93,16 @@ export async function claimSameLedger({ layout, report }, { operator, cluster, s
 class Run {
   /** @type {Set<string>} */
   #claimed = new Set();
+  /**
+   * The alerts with an annotation that Prometheus could not expand.
+   * @type {Set<string>}
+   */
+  #garbled = new Set();
+  /**
+   * The beacon node of operator 1, from the stage `refusals` on.
+   * @type {StandIn | undefined}
+   */
+  #refusing;
 
   /** @param {Network} net */
   constructor(net) {
@@ -79,26 +110,50 @@ class Run {
     const observer = startObserverNode(net, net.plan.clusters.map(({ account }) => net.state.accounts[account]));
     const operators = Object.fromEntries(net.plan.operators.map((operator) => [operator, net.layout.apiUrl(operator)]));
     const ruleFiles = [path.join(repository, "deploy", "alerts.yml"), ...(STACK ? [path.join(STACK, "prometheus", "alert-rules.yml")] : [])];
-    this.prometheus = new Prometheus(net, { ruleFiles, jobs: { capstan: { ...operators, [OBSERVER]: observer }, ssv: { 4: operators[4] } } });
+    this.prometheus = new Prometheus(net, { ruleFiles, step: STEP_SECONDS, jobs: { capstan: { ...operators, [OBSERVER]: observer }, ssv: { 4: operators[4] } } });
   }
 
   /**
-   * Waits until each of these alerts has fired for its node; null stands for an alert that names none.
-   * @param {Record<string, number | null>} expected
+   * Waits until each of these alerts has fired for its node, with a code that matches if one is given; null stands for an alert that names no node.
+   * @param {Record<string, number | null | [number, RegExp]>} expected
    * @param {(waiting: Set<string>) => Promise<void>} [eachSlot]
    */
   async claimAlerts(expected, eachSlot) {
     const { net, prometheus } = this;
-    const waiting = new Set(Object.keys(expected).filter((name) => prometheus.alerts.includes(name)));
+    const waiting = new Set(Object.keys(expected).filter((name) => STACK || !name.startsWith("SSV")));
     waiting.forEach((name) => this.#claimed.add(name));
+    const nodeOf = (/** @type {string} */ name) => String([expected[name]].flat()[0]);
     for (const first = net.slot; waiting.size > 0 && net.slot < first + PATIENCE_SLOTS; ) {
       await eachSlot?.(waiting);
       await net.reach(net.slot + 1, 0.3);
-      for (const { alertname, instance = "null" } of await prometheus.firing()) {
-        if (instance === String(expected[alertname]) && waiting.delete(alertname)) net.report.check(`${alertname} fires`, true, `after ${net.slot - first} slots`);
+      for (const { name, instance, state, codes, annotations } of await prometheus.alertsNow()) {
+        if (Object.values(annotations).some((text) => text.includes("error expanding template"))) this.#garbled.add(name);
+        const wanted = expected[name];
+        const isIt = state === "firing" && instance === nodeOf(name) && (!Array.isArray(wanted) || codes.some((code) => wanted[1].test(code)));
+        if (isIt && waiting.delete(name)) net.report.check(`${name} fires`, true, `after ${net.slot - first} slots${examples(codes)}`);
       }
     }
-    for (const name of waiting) net.report.check(`${name} fires`, false, `not within ${PATIENCE_SLOTS} slots`);
+    for (const name of waiting) net.report.check(`${name} fires`, false, `not within ${PATIENCE_SLOTS} slots; ${await this.#stateOf(nodeOf(name))}`);
+  }
+
+  /**
+   * The causes and alerts of a node, for a claim that has failed.
+   * @param {string} node
+   */
+  async #stateOf(node) {
+    const causes = (await this.prometheus.query(`capstan_cause{instance="${node}"}`)).map(({ code, is_root }) => (is_root === "true" ? code : `(${code})`));
+    const alerts = (await this.prometheus.alertsNow()).filter(({ instance }) => instance === node).map(({ name, state }) => `${name} ${state}`);
+    return `causes: ${causes.join(" ")}; alerts: ${alerts.join(", ")}`;
+  }
+
+  /**
+   * These alerts would page for a symptom of a cause that has paged.
+   * @param {number} node
+   * @param {string[]} names
+   */
+  async claimHeldBack(node, names) {
+    const firing = (await this.prometheus.firing()).filter(({ alertname, instance }) => instance === String(node) && names.includes(alertname));
+    this.net.report.check(`operator ${node} has no second page by ${names.join(" or ")}`, firing.length === 0, await this.#stateOf(String(node)));
   }
 
   async well() {
@@ -114,36 +169,44 @@ class Run {
   async badDay() {
     const { net } = this;
     const operator = 5;
-    net.report.section("beacon nodes with a wrong date, an optimistic head and an old fork; a disk that fails; a starved process");
-    /** @type {Pick<Fault, "kind" | "amount">[]} */
-    const faults = [{ kind: "wrong-date", amount: 20 }, { kind: "spare-optimistic" }, { kind: "forgotten-fallback", amount: 1 }];
+    net.report.section("beacon nodes with a wrong date, an optimistic head and an old fork, and one that goes; a disk that fails; a starved process");
+    /** @type {Pick<AnyFault, "kind" | "amount">[][]} */
+    const faults = [[{ kind: "wrong-date", amount: 20 }], [{ kind: "spare-optimistic" }], [{ kind: "forgotten-fallback", amount: 1 }], []];
     const nodes = await Promise.all(faults.map(() => new StandIn(net.layout.beaconUrl).listen()));
-    const enter = async () => nodes.forEach((node, at) => node.enter(net.slot, [{ ...faults[at], operators: [operator], from: 0, to: Infinity }]));
-    const broken = net.layout.path("operators", "broken");
+    const enter = async () => nodes.forEach((node, at) => node.enter(net.slot, faults[at].map((fault) => ({ ...fault, ...ALWAYS }))));
+    const [full, broken] = ["full", "broken"].map((name) => net.layout.path("operators", name));
+    const disk = { DISK_FULL: full, DISK_BROKEN: broken, DISK_SPARED: path.join(net.layout.dataDir(operator), "history.redb") };
     try {
       await Promise.all([enter(), net.stopOperator(operator)]);
-      net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: nodes.map(({ url }) => url).join(), LD_PRELOAD: await buildDiskLibrary(net.layout), DISK_BROKEN: broken } });
+      net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: nodes.map(({ url }) => url).join(), LD_PRELOAD: await buildDiskLibrary(net.layout), ...disk } });
       await this.claimAlerts({ CapstanBeaconNodeWrongDate: operator, CapstanBeaconNodeOptimistic: operator, CapstanBeaconNodeLeftOut: operator }, enter);
+      faults[3].push({ kind: "spare-gone" });
+      // The journal fails first: beside a failed signing history it has no page of its own.
+      writeFileSync(full, "");
+      await this.claimAlerts({ CapstanJournalFailed: [operator, /^journal_failed$/] }, enter);
       writeFileSync(broken, "");
-      await this.claimAlerts({ CapstanJournalFailed: operator, CapstanHistoryFailed: operator }, enter);
-      rmSync(broken);
-      await this.claimAlerts({ CapstanStarved: operator }, async () => {
+      await this.claimAlerts({ CapstanHistoryFailed: [operator, /^history_failed$/], CapstanSpareBeaconNodeDown: operator }, enter);
+      for (const file of [full, broken]) rmSync(file);
+      await this.claimAlerts({ CapstanStarved: operator, CapstanNotReady: [operator, /^overloaded$/] }, async () => {
         net.processes.signal(operatorName(operator), "SIGSTOP");
         await sleep(net.slotMillis / 2);
         net.processes.signal(operatorName(operator), "SIGCONT");
       });
-      await net.stopOperator(operator);
     } finally {
+      await net.stopOperator(operator);
       for (const node of nodes) node.close();
     }
-    await net.restart(operator);
   }
 
   async refusals() {
     const { net } = this;
     const operator = 5;
-    net.report.section("a beacon node that has a dead relay and refuses fee recipients");
-    await net.stopOperator(operator);
+    net.report.section("a beacon node that has a dead relay and refuses fee recipients, and one that refuses blocks and aggregates");
+    // Its alerts are claimed with those of the funds: they wait for a proposal, and until the restart has left their windows.
+    this.#refusing = (await new StandIn(net.layout.beaconUrlsOf(1)[0]).listen()).unref();
+    this.#refusing.enter(net.slot, [{ kind: "publishing-refused", ...ALWAYS }]);
+    await net.stopOperator(1);
+    net.startOperator(1, { env: { CAPSTAN__BEACON__URLS: this.#refusing.url } });
     net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "has a dead relay and refuses fee recipients") } });
     await this.claimAlerts({ CapstanRelayFailing: operator, CapstanFeeRecipientsRefused: operator });
     await net.stopOperator(operator);
@@ -166,12 +229,13 @@ class Run {
       return clusters.find((cluster) => cluster.runway_days !== null);
     });
     net.report.check("the observer tells the runway that was paid for", told.runway_days === RUNWAY_DAYS && told.burn_rate === String(burnRate), `${told.runway_days} days at ${told.burn_rate} wei a block`);
-    await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, CapstanClusterLiquidated: OBSERVER, SSVNoDutiesScheduled: 5 });
+    await this.claimAlerts({ CapstanShareUnusable: 2, CapstanSharesNotReady: 5, CapstanRunwayLow: 1, CapstanClusterLiquidated: OBSERVER, CapstanDutiesFail: 1, CapstanProposalFailed: 1, SSVNoDutiesScheduled: 5 });
   }
 
   async oneDead() {
     const { net } = this;
     net.report.section("a dead operator, a wrong clock, another gas limit, and a beacon node that overrides fee recipients");
+    this.#refusing?.enter(net.slot, []);
     await Promise.all([3, 6].map((operator) => net.stopOperator(operator)));
     net.startOperator(3, { env: { CAPSTAN__PROPOSALS__GAS_LIMIT: "12345678" } });
     await startWithWrongClock(net, { operator: 6, seconds: 2 });
@@ -182,7 +246,7 @@ class Run {
     await post(misdirect, { feeRecipient: address(1) });
     const overridden = range(FUNDED).map((index) => ({ validator_index: String(index), fee_recipient: address(1) }));
     await request(`${net.layout.beaconUrl}/eth/v1/validator/prepare_beacon_proposer`, { method: "POST", body: JSON.stringify(overridden) });
-    const expected = { CapstanDown: 4, SSVNodeDown: 4, CapstanCommitteeNeedsEveryone: 1, CapstanClockOff: 6, CapstanFeesGoElsewhere: 1, CapstanWrongBlock: 1, CapstanOwnerNotPaid: 1, CapstanRegistrationsDiffer: 1 };
+    const expected = { CapstanDown: 4, SSVNodeDown: 4, CapstanCommitteeNeedsEveryone: 1, CapstanClockOff: /** @type {[number, RegExp]} */ ([6, /^clock_off$/]), CapstanFeesGoElsewhere: 1, CapstanWrongBlock: 1, CapstanOwnerNotPaid: 1, CapstanRegistrationsDiffer: 1 };
     await this.claimAlerts(expected, async (waiting) => {
       // a new fee recipient has all validators registered with builders again
       if (waiting.has("CapstanRegistrationsDiffer") && net.slot % 8 === 0) await send(net, { account: FUNDED.account, data: wordCalldata("setFeeRecipientAddress", net.slot), name: "fee recipient" });
@@ -196,8 +260,14 @@ class Run {
     await net.stopOperator(3);
     net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
     const first = net.slot + 1;
-    await this.claimAlerts({ CapstanForkAhead: 3, CapstanNoDuties: 3, CapstanNotReady: 1, CapstanProposalFailed: 1, CapstanDutiesFail: OBSERVER, CapstanCommitteeWithoutQuorum: OBSERVER, CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await this.claimAlerts({ CapstanForkAhead: 3, CapstanBeaconNodeFailing: [3, /^duties_unknown$/], CapstanCommitteeWithoutQuorum: [1, /^committee_/], CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await this.claimAlerts({ CapstanCommitteeWithoutQuorum: OBSERVER });
     await net.reach(first + 18);
+    const dead = (await this.prometheus.firing()).filter(({ alertname, instance }) => alertname === "CapstanCommitteeWithoutQuorum" && instance === "1");
+    const isNamed = dead.length === 1 && dead[0].operators === FUNDED.operators.join() && dead[0].owner.toLowerCase() === net.state.accounts[FUNDED.account].toLowerCase();
+    net.report.check("operator 1 is paged for the dead committee, with its owner", isNamed, JSON.stringify(dead));
+    await this.claimHeldBack(1, ["CapstanNotReady"]);
+    await this.claimHeldBack(3, ["CapstanNotReady", "CapstanNoDuties"]);
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first, last: first + 7 }, outcome: "failed" });
   }
 
@@ -209,7 +279,8 @@ class Run {
     else net.report.note("NOT RUN: the dashboard and alerts of ssvlabs/ssv-stack, whose checkout CAPSTAN_SSV_STACK names");
     for (const { file, allowed } of files) {
       const { all, empty } = await prometheus.emptyPanels(file, "2");
-      net.report.check(`the panels of ${path.basename(file)} have data`, empty.length <= allowed, [`${all - empty.length} of ${all}`, ...empty].join("; empty: "));
+      const missing = empty.filter((title) => allowed > 0 || !OPTIONAL_PANELS.test(title));
+      net.report.check(`the panels of ${path.basename(file)} have data`, missing.length <= allowed, [`${all - empty.length} of ${all}`, ...empty].join("; empty: "));
     }
     const found = await prometheus.query('otel_scope_info{otel_scope_name=~"github.com/ssvlabs/.*", pod="2"}');
     net.report.check("the published dashboard's list of nodes has this one", found.length === 1, `${found.length} series`);
@@ -220,11 +291,12 @@ class Run {
 
   async swallowed() {
     const { net } = this;
-    net.report.section("a quorum is back, with beacon nodes that pass no attestation and no block on; a validator is slashed");
+    net.report.section("a quorum is back, with beacon nodes that pass no attestation and no block on; a validator is slashed; an execution client hangs");
+    await net.setProxyMode(5, "execution", { mode: "freeze" });
     await Promise.all([1, 2, 3].map((operator) => net.stopOperator(operator)));
     for (const operator of [1, 3, 4]) net.startOperator(operator, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrlsOf(operator)[0], "swallows attestations and blocks") } });
     await slash(net, FUNDED.last);
-    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: 1 });
+    await this.claimAlerts({ CapstanNotIncluded: OBSERVER, CapstanProposalLost: 1, CapstanValidatorSlashed: [1, /^validator_slashed$/], CapstanExecutionClientFailing: [5, /^execution_/] });
   }
 
   async subscribers() {
@@ -241,30 +313,33 @@ class Run {
     const { net, prometheus } = this;
     net.report.section("no beacon node, no execution client, no peers; an observer with a wrong address");
     await Promise.all(["beacon", "execution"].map((node) => net.setProxyMode(1, node, { mode: "freeze" })));
-    await Promise.all([3, 4, 5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
+    await Promise.all([5, 6, OBSERVER].map((operator) => net.stopOperator(operator)));
     startObserverNode(net, [address(1)]);
-    await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanRegistryTooOld: 1, CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
-    // This network has no standby group and no remote signer: the scenario `standby` fires those alerts. Nor has it Gloas, and so no preferences.
-    // Registrations are signed once in ten epochs: too seldom for a share of them to fail here.
-    // The slashing brake is off: it would stop the validators whose attestations and blocks are to be lost.
-    // Every peer here is an operator that forwards what it hears, so no subnet has peers and brings nothing.
-    const expected = prometheus.alerts.filter((name) => !/^Capstan(Subnet|SlashingBrake|Standby|Signer|Preferences|RegistrationsFail)/.test(name));
+    await this.claimAlerts({ CapstanNothingObserved: OBSERVER, CapstanFewPeers: 1, CapstanBeaconNodeFailing: [1, /^beacon_unavailable$/] });
+    const page = (await prometheus.alertsNow()).find(({ name, instance }) => name === "CapstanBeaconNodeFailing" && instance === "1");
+    const [summary, link] = [page?.annotations.summary ?? "", page?.annotations.runbook_url ?? ""];
+    const nodes = await prometheus.query('capstan_beacon_node_ready{instance="1"}');
+    const isNamed = nodes.some(({ node }) => summary.endsWith(` ${node}`)) && link.endsWith("/TROUBLESHOOTING.md#beacon_unavailable");
+    net.report.check("the page names the beacon node and links to the remedy", isNamed, `${summary}; ${link}`);
+    await Promise.all([3, 4, OBSERVER].map((operator) => net.stopOperator(operator)));
+    await this.claimAlerts({ CapstanNoPeers: [1, /^no_peers$/], CapstanFundsUnread: 1, SSVLowPeerCount: 1, SSVNodeBehindChain: 1, SSVNodeBehindExecution: 1, SSVBeaconNodeInactive: 1 });
+    await this.claimHeldBack(1, ["CapstanNotReady", "CapstanRegistryTooOld", "CapstanDutiesFail"]);
+  }
+
+  async sum() {
+    const { net, prometheus } = this;
+    net.report.section("all rules");
+    const broken = [...this.#garbled, ...(await prometheus.failedRules())];
+    net.report.check("every rule and every annotation can be evaluated", broken.length === 0, broken.join(", ") || `${prometheus.alerts.length} alerts`);
+    const expected = prometheus.alerts.filter((name) => !WITHOUT_CAUSE.some((pattern) => pattern.test(name)));
     const left = expected.filter((name) => !this.#claimed.has(name));
-    net.report.check("every alert had its cause, except those of subnets, standby groups, remote signers, the slashing brake, proposer preferences and failing registrations", left.length === 0, left.join(", ") || `${expected.length} alerts`);
+    net.report.check("every alert had its cause, except those that this network cannot give", left.length === 0, left.join(", ") || `${expected.length} of ${prometheus.alerts.length} alerts`);
   }
 }
 
 /** @param {Network} net */
 export async function runMonitoring(net) {
   const run = new Run(net);
-  await run.well();
-  await run.subscribers();
-  await run.badDay();
-  await run.refusals();
-  await run.funds();
-  await run.oneDead();
-  await run.noQuorum();
-  await run.views();
-  await run.swallowed();
-  await run.cutOff();
+  const stages = /** @type {const} */ (["well", "subscribers", "badDay", "refusals", "funds", "oneDead", "noQuorum", "views", "swallowed", "cutOff", "sum"]);
+  for (const stage of stages) await net.report.attempt(`the stage ${stage}`, () => run[stage]());
 }
