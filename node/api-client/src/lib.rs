@@ -135,7 +135,8 @@ impl Client {
         if !code.is_success() {
             let why = serde_json::from_slice::<Refusal>(&body)
                 .map_or_else(|_| String::from_utf8_lossy(&body).into_owned(), |refusal| refusal.error);
-            return Err(Error::Refused { node: node(), code, why: printable(&why, "", MAX_REFUSAL) });
+            let why = common::Secrets::of_url(self.url.expose()).hide(&printable(&why, "", MAX_REFUSAL));
+            return Err(Error::Refused { node: node(), code, why });
         }
         serde_json::from_slice(&body).map_err(|source| Error::Unreadable { node: node(), source })
     }

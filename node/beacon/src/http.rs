@@ -19,6 +19,7 @@ use crate::http::address::Address;
 use crate::http::clock_offset::{ClockOffset, Exchange, OffsetEstimate, unix_micros};
 use crate::http::error::{CallError, ItemFailure, SettingsError};
 use bytes::Bytes;
+use common::Secrets;
 use common::http::BodyError;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode};
@@ -38,6 +39,8 @@ pub const MAX_IN_FLIGHT: usize = 256;
 pub const MAX_BODY: usize = 16 * 1024 * 1024;
 /// The longest error message that is kept, in bytes.
 pub const MAX_MESSAGE: usize = 300;
+/// Characters of an error message that are searched for secrets before it is cut.
+const MAX_SEARCHED: usize = 4 * MAX_MESSAGE;
 /// The most failed items of a batch that are kept.
 const MAX_FAILURES: usize = 4_096;
 /// The longest error body that is read, in bytes.
@@ -178,6 +181,7 @@ impl Request {
 pub struct Http {
     client: Client,
     address: Address,
+    secrets: Arc<Secrets>,
     in_flight: Arc<Semaphore>,
     estimate: Arc<Mutex<OffsetEstimate>>,
     /// What the steady clock is read against.
@@ -201,6 +205,7 @@ impl Http {
         Ok(Self {
             client,
             address: Address::of(base),
+            secrets: Arc::new(Secrets::of_url(base)),
             in_flight: Arc::new(Semaphore::new(MAX_IN_FLIGHT)),
             estimate: Arc::default(),
             born: std::time::Instant::now(),
@@ -225,7 +230,11 @@ impl Http {
         let request = self.client.get(self.address.at(path)).header(ACCEPT, EVENT_STREAM);
         let response = timeout_at(deadline, request.send()).await.map_err(|_| CallError::Timeout)?;
         let response = response.map_err(|error| transport(&error))?;
-        if response.status().is_success() { Ok(response) } else { Err(refusal(response).await) }
+        if response.status().is_success() {
+            Ok(response)
+        } else {
+            Err(refusal(response, &self.secrets).await)
+        }
     }
 
     /// Sends the same small request `count` times at once, so that as many connections lie open in the pool afterwards.
@@ -240,7 +249,7 @@ impl Http {
         let response = self.build(request).send().await.map_err(|error| transport(&error))?;
         self.note_date(sent_unix_micros, response.headers());
         if !response.status().is_success() {
-            return Err(refusal(response).await);
+            return Err(refusal(response, &self.secrets_of(request)).await);
         }
         let headers = response.headers();
         let reply = Reply {
@@ -256,6 +265,21 @@ impl Http {
             body: Bytes::new(),
         };
         Ok(Reply { body: read_body(response, request.max_body).await?, ..reply })
+    }
+
+    /// The node's words without the secrets of its address.
+    pub(crate) fn hide(&self, text: &str) -> String {
+        self.secrets.hide(text)
+    }
+
+    /// A refusal may also repeat the addresses of the builders that a request names.
+    fn secrets_of(&self, request: &Request) -> Secrets {
+        let mut secrets = Secrets::clone(&self.secrets);
+        let body = request.body.iter().filter(|(encoding, _)| *encoding == Encoding::Json);
+        let texts =
+            body.map(|(_, body)| &body[..]).chain(request.builder_url.iter().map(HeaderValue::as_bytes));
+        texts.flat_map(str::from_utf8).for_each(|text| secrets.add_urls_in(text));
+        secrets
     }
 
     /// How far our clock is ahead of the node's, by the dates of its answers.
@@ -335,11 +359,11 @@ async fn read_body(response: Response, limit: usize) -> Result<Bytes, CallError>
 }
 
 /// Turns an unsuccessful response into its reason.
-async fn refusal(response: Response) -> CallError {
+async fn refusal(response: Response, secrets: &Secrets) -> CallError {
     let status = response.status().as_u16();
     // The status alone is an answer; a broken or endless error body does not hide it.
     let body = read_body(response, MAX_ERROR_BODY).await.unwrap_or_default();
-    let (message, failures) = read_refusal(&body);
+    let (message, failures) = read_refusal(&body, secrets);
     CallError::Status { status, message, failures }
 }
 
@@ -367,7 +391,8 @@ enum Index {
     Text(String),
 }
 
-fn read_refusal(body: &[u8]) -> (String, Vec<ItemFailure>) {
+fn read_refusal(body: &[u8], secrets: &Secrets) -> (String, Vec<ItemFailure>) {
+    let shorten = |text: &str| shorten(&secrets.hide(&printable(text.trim(), " ", MAX_SEARCHED)));
     let Ok(parsed) = serde_json::from_slice::<ErrorBody>(body) else {
         let text = String::from_utf8_lossy(body);
         // Of a gateway's page the title says all.
@@ -420,7 +445,7 @@ mod tests {
     fn indexed_failures_are_read_with_numbers_and_strings() {
         let body = br#"{"code":400,"message":"Error processing attestations",
             "failures":[{"index":0,"message":"BAD_SIGNATURE"},{"index":"7","message":"OLD"},{"index":"x","message":"?"}]}"#;
-        let (message, failures) = read_refusal(body);
+        let (message, failures) = read_refusal(body, &Secrets::default());
         assert_eq!(message, "Error processing attestations");
         assert_eq!(
             failures,
@@ -432,13 +457,25 @@ mod tests {
     }
 
     #[test]
+    fn a_refusal_repeats_no_key_of_the_node_or_of_a_builder() {
+        let url = "http://node.example/Node-Key".parse().unwrap();
+        let http = Http::new(&url, Duration::from_secs(1), Duration::from_secs(1)).unwrap();
+        let request =
+            Request::post("/".into(), r#"[{"url":"https://builder.example/?key=Builder-Key"}]"#.into());
+        let body = br#"{"message":"no route /Node-Key","failures":[{"index":0,"message":"Builder-Key is refused"}]}"#;
+        let (message, failures) = read_refusal(body, &http.secrets_of(&request));
+        assert_eq!([message.as_str(), failures[0].message.as_str()], ["no route ***", "*** is refused"]);
+    }
+
+    #[test]
     fn a_body_that_is_not_json_is_kept_as_one_short_line() {
-        let (message, failures) = read_refusal("<html>\n bad gateway \u{1b}[31m é".repeat(100).as_bytes());
+        let (message, failures) =
+            read_refusal("<html>\n bad gateway \u{1b}[31m é".repeat(100).as_bytes(), &Secrets::default());
         assert!(message.len() <= MAX_MESSAGE && message.starts_with("<html>  bad gateway"), "{message}");
         assert!(!message.chars().any(char::is_control));
         assert!(failures.is_empty());
         assert_eq!(
-            read_refusal(b"<html><head><title>502 Bad Gateway</title></head><body>").0,
+            read_refusal(b"<html><head><title>502 Bad Gateway</title></head><body>", &Secrets::default()).0,
             "502 Bad Gateway"
         );
     }

@@ -111,7 +111,11 @@ impl Node {
     ) -> Result<T, CallError> {
         let started = Instant::now();
         let result = match self.http.send(request, deadline).await {
-            Ok(reply) => read(&reply),
+            // A decoder quotes what it refuses.
+            Ok(reply) => match read(&reply) {
+                Err(CallError::Malformed(why)) => Err(CallError::Malformed(self.http.hide(&why))),
+                read => read,
+            },
             Err(error) => Err(error),
         };
         let status =

@@ -13,6 +13,7 @@ pub mod parse_errors;
 pub mod redact;
 mod report;
 mod safe_url;
+pub mod secrets;
 pub mod text;
 pub mod time;
 #[cfg(feature = "client")]
@@ -23,6 +24,7 @@ pub mod words;
 pub use backoff::Backoff;
 pub use report::Reporter;
 pub use safe_url::SafeUrl;
+pub use secrets::Secrets;
 
 /// An argument, a setting or a file that its user must correct: trying again does not help. The message names the cause and the remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

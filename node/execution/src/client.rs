@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
-use common::{Backoff, tls};
+use common::{Backoff, Secrets, tls};
 use futures::future::join_all;
 use jsonrpsee::core::client::{BatchResponse, ClientT, Error as RpcError, Subscription, SubscriptionClientT};
 use jsonrpsee::core::params::{ArrayParams, BatchRequestBuilder};
@@ -97,6 +97,8 @@ pub struct Client {
     /// What it takes.
     pub limits: Arc<Limits>,
     counter: Counter,
+    /// Those of its address, which its errors may repeat.
+    secrets: Secrets,
     /// Who is asked for the blocks that it lacks, in this order.
     pub(crate) others: Vec<Other>,
     /// It is asked about old blocks only.
@@ -118,6 +120,7 @@ impl Client {
         timeout: Duration,
     ) -> Result<Self, CallError> {
         let tls = tls::client(None).map_err(|error| CallError::Lost(error.0))?;
+        let secrets = Secrets::of_url(url);
         let (transport, bounded) = if matches!(url.scheme(), "ws" | "wss") {
             let builder = WsClientBuilder::default()
                 .with_custom_cert_store(tls)
@@ -142,6 +145,7 @@ impl Client {
             name,
             limits,
             counter,
+            secrets,
             others: Vec::new(),
             is_for_history: false,
             oldest: AtomicU64::new(0),
@@ -168,7 +172,8 @@ impl Client {
     /// Once the address is known to be right, a refusal speaks of the question.
     fn understood<R>(&self, answer: Result<R, RpcError>) -> Result<R, CallError> {
         let has_answered = self.has_answered.fetch_or(answer.is_ok(), Relaxed);
-        answer.map_err(if has_answered { CallError::of_question } else { CallError::from })
+        let answer = answer.map_err(if has_answered { CallError::of_question } else { CallError::from });
+        answer.map_err(|error| error.without(&self.secrets))
     }
 
     /// Calls any method, and waits out rate limits.
@@ -262,7 +267,16 @@ impl Client {
         if answers.len() != count {
             return Err(CallError::Unreadable("incomplete batch response".to_owned()));
         }
-        Ok(answers.into_iter().map(|answer| answer.map_err(|error| CallError::of_answer(&error))).collect())
+        let answers = answers.into_iter();
+        Ok(answers
+            .map(|answer| answer.map_err(|error| CallError::of_answer(&error).without(&self.secrets)))
+            .collect())
+    }
+
+    /// What it calls itself, at most 100 characters of it.
+    pub async fn version(&self) -> Result<String, CallError> {
+        let version: String = self.call("web3_clientVersion", rpc_params![]).await?;
+        Ok(self.secrets.hide(&types::text::printable(&version, "", 100)))
     }
 
     /// The chain it serves.

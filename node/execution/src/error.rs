@@ -1,5 +1,6 @@
 //! Why a call failed, and what may help: less at once, more time, or another client.
 
+use common::Secrets;
 use jsonrpsee::core::client::Error as RpcError;
 use jsonrpsee::core::http_helpers::HttpError as BodyError;
 use jsonrpsee::http_client::transport::Error as HttpError;
@@ -18,6 +19,8 @@ const VM_ERROR: i32 = -32015;
 const UNAUTHORIZED: u16 = 401;
 const REQUEST_TIMEOUT: u16 = 408;
 const TOO_MANY_REQUESTS: u16 = 429;
+/// Characters of a client's words that are kept.
+const MAX_WORDS: usize = 4_096;
 
 /// Why a call failed.
 #[derive(Clone, Debug, thiserror::Error)]
@@ -79,6 +82,20 @@ impl CallError {
     /// Whether the client says, by the code that JSON-RPC has for it, that it does not know the method.
     pub(crate) const fn is_unknown_method(&self) -> bool {
         matches!(self, Self::Refused { code: METHOD_NOT_FOUND, .. })
+    }
+
+    /// The same without these secrets in the client's words.
+    pub(crate) fn without(mut self, secrets: &Secrets) -> Self {
+        match &mut self {
+            Self::Refused { message: words, .. }
+            | Self::Unreadable(words)
+            | Self::NotServed(words)
+            | Self::Lost(words) => {
+                *words = secrets.hide(&words.chars().take(MAX_WORDS).collect::<String>());
+            }
+            Self::Status(_) | Self::Throttled | Self::Timeout | Self::Contradiction(_) => {}
+        }
+        self
     }
 
     pub(crate) fn of_answer(answer: &ErrorObject<'_>) -> Self {

@@ -1,7 +1,5 @@
 //! How each execution client is told to keep its history. Only advice follows from a client's name.
 
-use jsonrpsee::rpc_params;
-
 use crate::{Client, Syncing};
 
 macro_rules! advice {
@@ -47,7 +45,7 @@ impl Client {
         if self.syncing().await.is_ok_and(|syncing| syncing != Syncing::No) {
             return SYNCING;
         }
-        advice_for(&self.call::<String>("web3_clientVersion", rpc_params![]).await.unwrap_or_default())
+        advice_for(&self.version().await.unwrap_or_default())
     }
 }
 

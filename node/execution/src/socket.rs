@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use common::Secrets;
 use jsonrpsee::ws_client::{WsClient, WsClientBuilder};
 use tokio::sync::Mutex;
 use url::Url;
@@ -31,5 +32,6 @@ impl Socket {
 }
 
 async fn connect(builder: &WsClientBuilder, url: &Url) -> Result<Arc<WsClient>, CallError> {
-    Ok(Arc::new(Box::pin(builder.clone().build(url.as_str())).await?))
+    let client = Box::pin(builder.clone().build(url.as_str())).await;
+    client.map(Arc::new).map_err(|error| CallError::from(error).without(&Secrets::of_url(url)))
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use common::tls::{self, Trust};
-use common::{SafeUrl, http};
+use common::{SafeUrl, Secrets, http};
 use reqwest::Client;
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer};
@@ -197,7 +197,7 @@ impl Etcd {
         let answer = status.is_success().then(|| serde_json::from_slice(&body).ok());
         answer.flatten().ok_or_else(|| {
             let text = types::text::printable(&String::from_utf8_lossy(&body), "", MAX_REFUSAL);
-            format!("status {}, {text}", status.as_u16())
+            format!("status {}, {}", status.as_u16(), Secrets::of_url(url.expose()).hide(&text))
         })
     }
 }

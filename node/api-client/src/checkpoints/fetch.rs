@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use checkpoint::{Head, MAX_BYTES};
-use common::{SafeUrl, http};
+use common::{SafeUrl, Secrets, http};
 use futures::future::join_all;
 use reqwest::Response;
 use tokio::io::AsyncWriteExt;
@@ -238,7 +238,7 @@ async fn get(url: Url) -> Result<Response, Failure> {
         client = client.proxy(proxy);
     }
     let client = client.build().map_err(|error| broken(&error))?;
-    let answer = client.get(url).send().await.map_err(|error| broken(&error))?;
+    let answer = client.get(url.clone()).send().await.map_err(|error| broken(&error))?;
     let code = answer.status();
     if code.is_success() {
         return Ok(answer);
@@ -249,7 +249,7 @@ async fn get(url: Url) -> Result<Response, Failure> {
     // Only a node's refusal is repeated: a web server's page may quote the address with its key.
     let body = http::body(answer, MAX_ANSWER).await.unwrap_or_default();
     let why = serde_json::from_slice::<Refusal>(&body)
-        .map(|why| format!(": {}", printable(&why.error, "", MAX_REFUSAL)));
+        .map(|why| format!(": {}", Secrets::of_url(&url).hide(&printable(&why.error, "", MAX_REFUSAL))));
     let why = format!("HTTP {code}{}", why.unwrap_or_default());
     Err(if matches!(code.as_u16(), 429 | 500..) { Failure::Passing(why) } else { Failure::Lasting(why) })
 }

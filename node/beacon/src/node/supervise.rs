@@ -314,7 +314,7 @@ async fn introduce(supervision: &Supervision, node: &Node) -> Result<(), CallErr
         match node.ask(Call::Version, &ask_version, deadline(Call::Version), state::read_version).await {
             // Some gateways hide it, and no duty needs it.
             Err(error) if error.is_final() => None,
-            version => Some(version?),
+            version => Some(node.http.hide(&version?)),
         };
     node.health().version = version;
     supervision.judge(node, &reported);

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
 use api_client::checkpoints::Source;
+use common::redact::HIDDEN;
 use common::urls;
 use config::{Value, ValueKind};
 use network::{Host, TrustedPeer};
@@ -176,7 +177,13 @@ fn read(key: &Key, value: &Value, base: &Path) -> Result<(String, ValueKind), Fa
             if takes_no_url && text.contains("://") {
                 return Err(Fault::MisplacedUrl);
             }
-            Ok((text.clone(), ValueKind::String(text)))
+            let shown = match key.path {
+                "signer.web3signer_url" => {
+                    show_url(&text, &["http", "https"]).unwrap_or_else(|| HIDDEN.to_owned())
+                }
+                _ => text.clone(),
+            };
+            Ok((shown, ValueKind::String(text)))
         }
     }
 }
@@ -263,7 +270,7 @@ fn items(kind: Kind, value: &Value) -> Result<Vec<String>, Fault> {
             Kind::Sources if text.contains("://") => {
                 return urls::split(text).into_iter().map(str::to_owned).collect();
             }
-            Kind::Observed(Observed::Clusters) => &[';'],
+            Kind::Observed(Observed::Clusters | Observed::Committees) => &[';'],
             Kind::Records | Kind::Peers | Kind::Hosts | Kind::Observed(_) => &[';', ','],
             Kind::Sources
             | Kind::Text

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use common::{SafeUrl, http};
+use common::{SafeUrl, Secrets, http};
 use opentelemetry_proto::tonic::collector::trace::v1::{
     ExportTraceServiceRequest, ExportTraceServiceResponse,
 };
@@ -40,6 +40,8 @@ pub struct Receivers {
     /// The one that took the last traces is first, so that one that hangs is not waited for each time.
     urls: Vec<SafeUrl>,
     client: reqwest::Client,
+    /// Those of the addresses and headers, which an answer may repeat.
+    secrets: Secrets,
 }
 
 impl Receivers {
@@ -60,10 +62,13 @@ impl Receivers {
             })?,
             None => HeaderMap::new(),
         };
+        let mut secrets = Secrets::default();
+        section.urls.iter().for_each(|url| secrets.add_url(url));
+        headers.values().flat_map(HeaderValue::to_str).for_each(|value| secrets.add_header(value));
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
         let client = http::client()?.default_headers(headers).timeout(TIMEOUT).build()?;
         let urls = section.urls.iter().map(|url| url.parse().map(with_path)).collect::<Result<_, _>>()?;
-        Ok(Some(Self { urls, client }))
+        Ok(Some(Self { urls, client, secrets }))
     }
 
     /// Sends each receiver an export without spans, as a test.
@@ -125,7 +130,7 @@ impl Receivers {
             ExportTraceServiceResponse::decode(&answer[..]).ok().and_then(|answer| answer.partial_success);
         match partial.filter(|partial| partial.rejected_spans > 0) {
             Some(partial) => {
-                let why: String = partial.error_message.chars().take(200).collect();
+                let why = self.secrets.hide(&partial.error_message.chars().take(200).collect::<String>());
                 let spans = usize::try_from(partial.rejected_spans).unwrap_or(usize::MAX);
                 Err(Failure::Partly { spans, why: format!("{url} rejected {spans} spans: {why:?}") })
             }

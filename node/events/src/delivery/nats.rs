@@ -118,7 +118,21 @@ impl Nats {
         progress: &mut Progress,
     ) -> Result<Connection, Failure> {
         let denial = Denial::default();
-        self.open(log, name, progress, &denial).await.map_err(|failure| denial.explain(failure))
+        self.open(log, name, progress, &denial)
+            .await
+            .map_err(|failure| self.without_login(denial.explain(failure)))
+    }
+
+    /// A server may repeat the login that it refuses.
+    fn without_login(&self, mut failure: Failure) -> Failure {
+        if let (Failure::Unavailable(why), Some(NatsLogin::Token(secret) | NatsLogin::Password(_, secret))) =
+            (&mut failure, &self.login)
+        {
+            let mut secrets = common::Secrets::default();
+            secrets.add(secret);
+            *why = secrets.hide(why);
+        }
+        failure
     }
 
     /// The stream as it is, or a new one.

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
-use common::{SafeUrl, http};
+use common::{SafeUrl, Secrets, http};
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::{Client, Response};
 use serde::Deserialize;
@@ -156,7 +156,7 @@ impl Webhook {
         let text = parts
             .filter(|part| part.len() >= TOKEN_CHARS)
             .fold(String::from_utf8_lossy(&body).into_owned(), |text, part| text.replace(part, "..."));
-        let text = types::text::printable(text.trim(), " ", REASON_CHARS);
+        let text = types::text::printable(Secrets::of_url(url).hide(&text).trim(), " ", REASON_CHARS);
         if text.is_empty() { text } else { format!(": {text}") }
     }
 }

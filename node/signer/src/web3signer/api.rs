@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
+use common::SafeUrl;
 use common::http::{self, BodyError};
 use reqwest::header::{ACCEPT, CONTENT_TYPE};
 use reqwest::{Method, RequestBuilder, StatusCode};
@@ -33,7 +34,9 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 #[derive(Clone)]
 pub struct Web3Api {
     http: reqwest::Client,
-    url: String,
+    url: SafeUrl,
+    /// Scheme, host and port: behind a proxy the path may be a key.
+    name: String,
     timeout: Duration,
 }
 
@@ -64,13 +67,14 @@ impl Web3Api {
         let tls = tls.cloned().map_or_else(|| common::tls::client(None), Ok);
         let tls = tls.map_err(|error| SignerError::Unreachable(error.0))?;
         let http = http::client_with(Some(tls)).pool_idle_timeout(IDLE).http1_only();
-        Ok(Self { http: http.build()?, url: url.as_str().trim_end_matches('/').to_owned(), timeout })
+        let url = SafeUrl::from(url.clone());
+        Ok(Self { http: http.build()?, name: url.to_string(), url, timeout })
     }
 
-    /// Its address.
+    /// Its address, to be shown.
     #[must_use]
     pub fn url(&self) -> &str {
-        &self.url
+        &self.name
     }
 
     /// Asks once and changes nothing. Returns the number of its keys and the time of a round trip.
@@ -158,7 +162,7 @@ impl Web3Api {
     }
 
     fn request(&self, method: Method, path: &str) -> RequestBuilder {
-        self.http.request(method, format!("{}/{path}", self.url))
+        self.http.request(method, self.url.expose_with(path))
     }
 }
 

@@ -1,16 +1,14 @@
 //! Keeps the addresses of clients out of a report. Our own messages have scheme, host and port alone, but a provider's host name may identify an
 //! account, and a server's error may repeat the path or the headers that it was asked with.
 
-use base64::prelude::{BASE64_STANDARD, Engine as _};
 use daemon::config::NodeConfig;
 use url::Url;
 
-const HIDDEN: &str = "***";
-/// Errors are cut to a length, so the beginning of a secret is hidden too, if it has so many bytes.
-const LEAST_PART: usize = 8;
-
-/// Texts, each with what stands in its place; the longest first.
-pub(super) struct Secrets(Vec<(String, String)>);
+pub(super) struct Secrets {
+    keys: common::Secrets,
+    /// Each with what stands in its place; the longest first.
+    hosts: Vec<(String, String)>,
+}
 
 impl Secrets {
     pub(super) fn of(config: &NodeConfig, api: Option<&Url>) -> Self {
@@ -25,7 +23,7 @@ impl Secrets {
     }
 
     fn in_urls(urls: impl Iterator<Item = Url>) -> Self {
-        let (mut all, mut hosts) = (Vec::new(), Vec::new());
+        let (mut keys, mut all, mut hosts) = (common::Secrets::default(), Vec::new(), Vec::new());
         for url in urls {
             let host = url.host_str().filter(|_| !common::http::is_local(&url)).map(str::to_owned);
             if let Some(host) = host.filter(|host| !hosts.contains(host)) {
@@ -35,44 +33,15 @@ impl Secrets {
                 all.extend(host.contains('.').then(|| (host.clone(), label)));
                 hosts.push(host);
             }
-            let query = url.query().unwrap_or_default();
-            let parts = url.path().split('/').chain(query.split(['&', '='])).chain([url.username()]);
-            let password = url.password().filter(|password| !password.is_empty());
-            let login = login_header(&url);
-            let secrets = parts.filter(|part| may_be_a_key(part)).chain(password).chain(login.as_deref());
-            let wholes = [url.path(), query].into_iter().filter(|whole| whole.len() > 1);
-            for secret in secrets.flat_map(|secret| [secret.to_owned(), decoded(secret)]) {
-                let beginnings =
-                    (LEAST_PART.min(secret.len())..=secret.len()).filter_map(|end| secret.get(..end));
-                all.extend(beginnings.map(|part| (part.to_owned(), HIDDEN.to_owned())));
-            }
-            all.extend(wholes.map(|whole| (whole.to_owned(), HIDDEN.to_owned())));
+            keys.add_url(url.as_str());
         }
-        all.retain(|(secret, _)| !secret.is_empty());
-        all.sort_by_key(|(secret, _)| std::cmp::Reverse(secret.len()));
-        Self(all)
+        all.sort_by_key(|(host, _)| std::cmp::Reverse(host.len()));
+        Self { keys, hosts: all }
     }
 
     pub(super) fn hide(&self, text: &str) -> String {
-        self.0.iter().fold(text.to_owned(), |text, (secret, instead)| text.replace(secret, instead))
+        self.hosts.iter().fold(self.keys.hide(text), |text, (host, instead)| text.replace(host, instead))
     }
-}
-
-/// Not `v3`, `beacon` or `mainnet`.
-fn may_be_a_key(part: &str) -> bool {
-    part.len() >= 12 || (part.len() >= 5 && !part.bytes().all(|byte| byte.is_ascii_lowercase()))
-}
-
-/// The login as it is sent, after `Authorization: Basic`.
-fn login_header(url: &Url) -> Option<String> {
-    let (user, password) = (decoded(url.username()), decoded(url.password().unwrap_or_default()));
-    (!user.is_empty() || !password.is_empty()).then(|| BASE64_STANDARD.encode(format!("{user}:{password}")))
-}
-
-/// Without percent escapes.
-fn decoded(text: &str) -> String {
-    let escaped = text.replace('+', "%2B").replace('&', "%26").replace('=', "%3D");
-    url::form_urlencoded::parse(escaped.as_bytes()).map(|(name, _)| name).collect()
 }
 
 #[cfg(test)]
