@@ -27,6 +27,7 @@ use crate::commands::operator_register::{self, OperatorRegisterArgs};
 use crate::commands::operator_show::{self, OperatorShowArgs};
 use crate::commands::operators::{self, OperatorsArgs};
 use crate::commands::registry::{self, RegistryCommand};
+use crate::commands::report::{self, ReportArgs};
 use crate::commands::rewards::{self, RewardsArgs};
 use crate::commands::run::{self, RunArgs};
 use crate::commands::signer::{self, SignerArgs};
@@ -44,11 +45,14 @@ use crate::commands::validator_status::{self, ValidatorStatusArgs};
 use crate::commands::validators::{self, ValidatorsArgs};
 use crate::output::Output;
 
+/// The program's version, and what it was built from.
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), " (", env!("CAPSTAN_SOURCE"), ")");
+
 /// An SSV operator node for distributed validators (DVT) on Ethereum.
 #[derive(Debug, Parser)]
 #[command(
     name = "capstan",
-    version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("CAPSTAN_SOURCE"), ")"),
+    version = VERSION,
     propagate_version = true,
     subcommand_required = true,
     arg_required_else_help = true,
@@ -126,6 +130,8 @@ pub enum Command {
     Rewards(Box<RewardsArgs>),
     /// Read or follow the event log; manage webhook and NATS delivery
     Events(Box<EventsArgs>),
+    /// Write one file for an incident or a bug report, without secrets
+    Report(Box<ReportArgs>),
     /// Slashing protection database: show, export and import (EIP-3076)
     #[command(subcommand)]
     History(HistoryCommand),
@@ -256,6 +262,7 @@ impl Cli {
             Command::Duties(args) => block_on(duty::run_range(&args, out)),
             Command::Rewards(args) => block_on(rewards::run(&args, out)),
             Command::Events(args) => block_on(events::run(&args, out)),
+            Command::Report(args) => block_on(Box::pin(report::run(&args, out))),
             Command::History(command) => block_on(history::run(command, out)),
             Command::Checkpoint(command) => block_on(checkpoint::run(command, out)),
             Command::Registry(command) => block_on(registry::run(command, out)),

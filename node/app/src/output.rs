@@ -159,7 +159,7 @@ impl Drop for Progress {
 }
 
 /// The messages of an error and its causes. Many errors repeat their cause in their own text; such a cause is left out.
-fn distinct_causes(error: &anyhow::Error) -> Vec<String> {
+pub(crate) fn distinct_causes(error: &anyhow::Error) -> Vec<String> {
     let mut causes: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {
         if !causes.last().is_some_and(|last| last.contains(&cause)) {

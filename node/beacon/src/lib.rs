@@ -61,5 +61,6 @@ pub use node::score::Score;
 pub use node::set::{NodeSet, ReplaceError};
 pub use node::settings::{MAX_NODES, Settings};
 pub use node::slashing_stream::{HeardSlashing, Slashings};
-pub use node::status::{NodeStatus, Status};
+pub use node::state::version;
+pub use node::status::{NodeStatus, Note, Status, Trouble};
 pub use nodes::{BeaconNodes, ConnectError};

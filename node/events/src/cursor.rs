@@ -60,6 +60,8 @@ pub enum Start {
     Oldest,
     /// With the next event that happens.
     Now,
+    /// So many events before the next one.
+    Last(u64),
     /// After this cursor.
     After(Cursor),
 }
@@ -72,7 +74,10 @@ impl FromStr for Start {
         match text.trim().to_ascii_lowercase().as_str() {
             "" | "oldest" => Ok(Self::Oldest),
             "now" => Ok(Self::Now),
-            cursor => cursor.parse().map(Self::After),
+            other => match other.strip_prefix("last-").and_then(|count| count.parse().ok()) {
+                Some(count) => Ok(Self::Last(count)),
+                None => other.parse().map(Self::After),
+            },
         }
     }
 }
@@ -82,6 +87,7 @@ impl fmt::Display for Start {
         match self {
             Self::Oldest => f.write_str("oldest"),
             Self::Now => f.write_str("now"),
+            Self::Last(count) => write!(f, "last-{count}"),
             Self::After(cursor) => cursor.fmt(f),
         }
     }

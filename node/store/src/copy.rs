@@ -9,7 +9,7 @@ use std::{fs, io, thread};
 use migrations::Table;
 
 use crate::sled_file::compaction::DRAFT;
-use crate::{SledFile, StoreError, archive, presence};
+use crate::{JournalDb, SledFile, StoreError, archive, presence};
 
 /// Copies that are taken before the file counts as damaged, and the pause between them.
 const ATTEMPTS: u32 = 8;
@@ -21,6 +21,15 @@ impl<T: Table + Ord> SledFile<T> {
     /// # Errors
     /// As [`SledFile::open_existing`].
     pub fn open_copy(from: &Path, to: &Path) -> Result<Self, StoreError> {
+        Self::open_copy_with(from, to, copy_folder)
+    }
+
+    /// `bring` puts the archive into the copy.
+    fn open_copy_with(
+        from: &Path,
+        to: &Path,
+        bring: fn(&Path, &Path) -> io::Result<()>,
+    ) -> Result<Self, StoreError> {
         let file = T::LINEAGE.file;
         let (original, copy) = (from.join(file.name()), to.join(file.name()));
         if !presence::is_file(&original.join("db"), file)? {
@@ -41,13 +50,38 @@ impl<T: Table + Ord> SledFile<T> {
                     // Afterwards: a record is in these files before it leaves the engine.
                     let older = original.join(archive::FOLDER);
                     if older.try_exists().map_err(failed)? {
-                        copy_folder(&older, &copy.join(archive::FOLDER)).map_err(failed)?;
+                        bring(&older, &copy.join(archive::FOLDER)).map_err(failed)?;
                     }
                     return Ok(opened);
                 }
             }
         }
     }
+}
+
+impl JournalDb {
+    /// As [`SledFile::open_copy`], but the archive, which may have gigabytes, is read where it is. The copy is for reading only.
+    ///
+    /// # Errors
+    /// As [`SledFile::open_existing`].
+    pub fn open_view(from: &Path, to: &Path) -> Result<Self, StoreError> {
+        Self::open_copy_with(from, to, link)
+    }
+
+    /// The same with nothing but the archive, for a journal whose engine is damaged.
+    ///
+    /// # Errors
+    /// As [`SledFile::open`].
+    pub fn open_archive_view(from: &Path, to: &Path) -> Result<Self, StoreError> {
+        let (empty, file) = (Self::open(to)?, archive::FILE);
+        let [older, path] = [from, to].map(|folder| folder.join(file.name()).join(archive::FOLDER));
+        link(&older, &path).map_err(|source| StoreError::Io { file, action: "linking", path, source })?;
+        Ok(empty)
+    }
+}
+
+fn link(original: &Path, name: &Path) -> io::Result<()> {
+    std::os::unix::fs::symlink(std::path::absolute(original)?, name)
 }
 
 /// The log comes last: a summary of it that is older does no harm, one that is newer does. Files that go away meanwhile are not needed.

@@ -11,7 +11,8 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, ChainClock, MarksRow, Tables, read_slot};
+use crate::history::{self, ChainClock, Marks, MarksRow, Tables, read_slot};
+use crate::interchange::Interchange;
 use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
@@ -70,6 +71,14 @@ impl HistoryBackup {
     #[must_use]
     pub const fn shares(&self) -> usize {
         self.shares.len()
+    }
+
+    /// The marks as [`crate::interchange::export`] writes them; `None` before the history is bound to a chain.
+    #[must_use]
+    pub fn interchange(&self) -> Option<Interchange> {
+        let marks =
+            |one: &Share| (one.share, Marks { source: one.source, target: one.target, slot: one.slot });
+        Some(Interchange::of_marks(self.genesis_validators_root?, self.shares.iter().map(marks)))
     }
 
     /// How many shares of `db` are missing here, or have signed since. Zero if this is ahead for any share: then each has what the other lacks,

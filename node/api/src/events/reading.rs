@@ -27,7 +27,7 @@ const MAX_WAIT_SECONDS: u64 = 60;
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct EventsQuery {
-    /// A cursor, `oldest` or `now`.
+    /// A cursor, `oldest`, `now`, or `last-N` for the newest N events.
     after: String,
     /// Only these types or groups of types, separated by commas.
     #[serde(rename = "type")]

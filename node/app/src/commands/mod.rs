@@ -1,10 +1,11 @@
 //! The commands, one module each.
 //!
 //! Every module has its arguments (`clap`) and `run(args, out)`, which does the work and prints through
-//! [`crate::output::Output`]. `crate::cli` holds the tree. `examples`, `node_args` and `staking_help` are shared by several commands.
+//! [`crate::output::Output`]. `crate::cli` holds the tree. `causes`, `examples`, `node_args` and `staking_help` are shared by several commands.
 
 pub mod account;
 pub mod backup;
+mod causes;
 pub mod check;
 pub mod checkpoint;
 pub mod cluster;
@@ -25,6 +26,7 @@ pub mod operator_register;
 pub mod operator_show;
 pub mod operators;
 pub mod registry;
+pub mod report;
 pub mod rewards;
 pub mod run;
 pub mod signer;

@@ -50,6 +50,20 @@ impl PlaceArgs {
         }
         Ok((url, folder))
     }
+
+    /// What to do if the node does not answer. It advises no flag that was given already.
+    fn advice_on_silence(&self) -> String {
+        match (&self.api_url, &self.config) {
+            (Some(_), _) => "no node answers at this URL: start it, or check its address".to_owned(),
+            (None, Some(file)) => {
+                format!(
+                    "the node of {} is not running: start it, or see why it ended in its log",
+                    file.display()
+                )
+            }
+            (None, None) => "start the node, or select it with --api-url or --config".to_owned(),
+        }
+    }
 }
 
 /// Where the records come from.
@@ -99,8 +113,9 @@ impl Source {
     pub(crate) async fn answering(place: &PlaceArgs) -> anyhow::Result<Self> {
         let (url, folder) = place.resolve()?;
         let node = match url {
-            Some(url) => {
-                Self::node(&url).await.context("start the node, or select it with --api-url or --config")
+            Some(url) => Self::node(&url).await.with_context(|| place.advice_on_silence()),
+            None if place.config.is_some() => {
+                Err(usage("this is only available from a running node: leave out --data-dir"))
             }
             None => Err(usage("this is only available from a running node: pass --api-url or --config")),
         };
@@ -241,7 +256,7 @@ fn local_url(config: &NodeConfig) -> String {
 }
 
 /// Where a node that listens on this address is reached from its own machine.
-const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
+pub(crate) const fn reachable(listen: std::net::IpAddr) -> std::net::IpAddr {
     use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
     match listen {
         IpAddr::V4(address) if address.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),

@@ -20,7 +20,7 @@ use types::{
 use crate::support::{Place, nowhere};
 
 /// An attestation of this validator; those of odd validators failed, since operators 3 and 4 are down.
-fn record(slot: Slot, validator: u64) -> DutyRecord {
+pub fn record(slot: Slot, validator: u64) -> DutyRecord {
     let duty = ValidatorDuty::without_committee(
         BeaconRole::Attester,
         PublicKeyBytes([u8::try_from(validator).unwrap(); 48]),
@@ -213,6 +213,7 @@ fn a_stopped_node_has_no_status_and_its_journal_is_left_alone() {
         ["status", "validators"].map(|command| {
             let ended = place.run(&[command, "--config", "capstan.toml"]);
             assert!(!ended.stderr.contains("journal"), "{}", ended.stderr);
+            assert!(ended.code != 1 || !ended.stderr.contains("--config"), "{}", ended.stderr);
             ended.code
         })
     };

@@ -1,12 +1,14 @@
 //! The start of a node when something outside is not as it should be: it waits and says so, or ends because an operator must
 //! decide.
 
+mod causes;
 mod control;
 mod deafness;
 mod events;
 mod journal;
 mod process;
 mod released_data;
+mod report;
 mod signer;
 
 use std::io::{BufRead, BufReader, Read, Write};
@@ -194,6 +196,31 @@ fn an_execution_client_that_is_down_is_waited_for() {
         "{why}"
     );
     assert!(!line.contains("secret") && !line.contains("token") && !why.contains("secret"), "{line}{why}");
+    node.stop();
+}
+
+#[test]
+fn status_probe_and_metrics_name_the_same_first_cause_and_a_dead_spare_is_a_note() {
+    let place = place(&format!("{}\", \"{}", node::start(), nowhere()));
+    let mut node = Node::start(&place);
+    node.until("registry sync interrupted: cannot use the execution client");
+    let spare = r#"capstan_cause{code="spare_beacon_node_down",fault="beacon_node",stops="nothing",urgency="ticket","#;
+    let began = std::time::Instant::now();
+    while !node.get("/metrics").contains(spare) {
+        assert!(began.elapsed() < PATIENCE, "{}", node.status());
+        thread::sleep(Duration::from_millis(100));
+    }
+    let (status, metrics) = (node.status(), node.get("/metrics"));
+    let (first, probe) = (&status["causes"][0], serde_json::from_str::<Value>(&node.get("/readyz")).unwrap());
+    assert!(first["code"] == "execution_unavailable" && first["fault"] == "execution_client", "{status}");
+    assert_eq!(first["sentence"], status["not_ready_because"][0]);
+    for answer in [&status, &probe] {
+        assert_eq!(answer["not_ready_codes"], serde_json::json!(["execution_unavailable"]));
+    }
+    let pages: Vec<_> = metrics.lines().filter(|line| line.contains(r#"urgency="page""#)).collect();
+    assert!(pages.len() == 1 && pages[0].contains("execution_unavailable"), "{pages:?}");
+    let size = format!("capstan_disk_size_bytes{{holds=\"data\"}} {}\n", status["disks"][0]["total_bytes"]);
+    assert!(metrics.contains(&size), "{size} is missing in {metrics}");
     node.stop();
 }
 

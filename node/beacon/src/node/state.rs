@@ -3,11 +3,14 @@
 use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
 use crate::http::quoted::Quoted;
-use crate::http::{Reply, Request};
+use crate::http::{Http, Reply, Request};
 use crate::node::health::SyncState;
 use serde::Deserialize;
+use std::time::Duration;
+use tokio::time::Instant;
 use types::Slot;
 use types::text::printable;
+use url::Url;
 
 pub(crate) fn version_request() -> Request {
     Request::get("/eth/v1/node/version".into())
@@ -22,6 +25,17 @@ struct VersionJson {
 pub(crate) fn read_version(reply: &Reply) -> Result<String, CallError> {
     let answer: Data<VersionJson> = read_json(reply)?;
     Ok(printable(&answer.data.version, "", 100))
+}
+
+/// Asks the node at `url` for its version and nothing else, whichever chain it is on.
+///
+/// # Errors
+/// Why it gave none.
+pub async fn version(url: &Url, timeout: Duration) -> Result<String, String> {
+    let http = Http::new(url, timeout, timeout).map_err(|error| error.to_string())?;
+    let reply = http.send(&version_request(), Instant::now() + timeout).await;
+    let version = reply.and_then(|reply| read_version(&reply));
+    version.map(|version| http.hide(&version)).map_err(|error| http.hide(&error.to_string()))
 }
 
 pub(crate) fn syncing_request() -> Request {

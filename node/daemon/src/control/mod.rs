@@ -34,6 +34,11 @@ pub enum Request {
     History,
     /// Answered with [`Process`].
     Process,
+    /// Answered with a [`crate::describe::Description`].
+    Describe {
+        /// How long each client may take to tell its version.
+        timeout_ms: u64,
+    },
     /// Answered with [`Released`].
     ReleaseBrake {
         /// Whose validators are to sign again.

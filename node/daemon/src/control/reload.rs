@@ -18,17 +18,20 @@ use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
 use crate::events::EventSettings;
 use crate::logging::LogFilter;
+use crate::operator_names::NamesFile;
 use crate::setup::{beacon_settings, execution_urls, watches_relays};
 use crate::view::View;
 
 /// The settings that need no restart.
-pub const RELOADABLE: [&str; 6] = [
+pub const RELOADABLE: [&str; 8] = [
     "execution.urls",
     "beacon.urls",
     "beacon.agreement",
     "log.level",
     "events.subscribers_file",
+    "api.operator_names_file",
     "operator.serve_last",
+    "committees.acknowledged",
 ];
 /// How long a new client has to answer.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,6 +40,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct Reloader {
     layers: Layers,
     at_start: Vec<Row>,
+    /// As at the start, but for what reloads have changed.
+    in_force: Loaded,
     /// The addresses of `execution.history_urls`, `checkpoint.sources` and `traces.urls` at the start.
     addresses_at_start: [Vec<String>; 3],
     /// As at the start: `proposals.builder` needs a restart.
@@ -59,6 +64,9 @@ pub struct Reloaded {
     overridden: Vec<String>,
     /// Webhooks and NATS streams that are served now.
     subscribers: usize,
+    /// What is wrong with a file that duties do not need.
+    #[serde(default)]
+    warnings: Vec<String>,
 }
 
 impl Reloader {
@@ -78,6 +86,7 @@ impl Reloader {
         Ok(Self {
             layers,
             addresses_at_start,
+            in_force: loaded.clone(),
             at_start: loaded.rows,
             watches_relays: watches_relays(&loaded.config),
             serve_last: watch::Sender::new(loaded.config.operator.served_last()),
@@ -96,6 +105,11 @@ impl Reloader {
     /// The owners that are served last, and their changes.
     pub fn serve_last(&self) -> watch::Receiver<BTreeSet<Address>> {
         self.serve_last.subscribe()
+    }
+
+    /// The settings that the node runs with, whatever the file says by now.
+    pub(super) const fn in_force(&self) -> &Loaded {
+        &self.in_force
     }
 
     /// Reloads and logs the outcome.
@@ -126,9 +140,14 @@ impl Reloader {
             false => Some(view.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(unusable)?),
         };
 
+        let (path, old_names) = (new.api.operator_names_file.clone(), view.operator_names.load_full());
+        let before = Arc::clone(&old_names);
+        let names = Arc::new(spawn_blocking(move || NamesFile::load(path.as_deref(), &before)).await?);
+
         // First, as it writes to the journal and so may still fail.
         let subscribers = events.replace_subscribers(view).await?;
         self.filter.set(&new.log.level)?;
+        view.operator_names.store(Arc::clone(&names));
         if let Some(nodes) = beacon_nodes {
             view.beacon.replace(nodes);
         }
@@ -136,6 +155,7 @@ impl Reloader {
             self.execution.send_replace(urls);
         }
         self.serve_last.send_replace(new.operator.served_last());
+        view.acknowledged.store(Arc::new(new.committees.acknowledged()));
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [
@@ -144,8 +164,15 @@ impl Reloader {
             new.beacon.agreement != old.beacon.agreement,
             new.log.level != old.log.level,
             new.events.subscribers_file != old.events.subscribers_file,
+            names != old_names,
             new.operator.served_last() != old.operator.served_last(),
+            new.committees.acknowledged() != old.committees.acknowledged(),
         ];
+        let in_force = &mut self.in_force;
+        in_force.rows.retain(|row| !RELOADABLE.contains(&row.key));
+        in_force.rows.extend(rows.iter().filter(|row| RELOADABLE.contains(&row.key)).cloned());
+        in_force.config.execution.urls.clone_from(&new.execution.urls);
+        in_force.config.beacon.urls.clone_from(&new.beacon.urls);
         self.config = new;
         let value =
             |rows: &[Row], key: &str| rows.iter().find(|row| row.key == key).map(|row| row.value.clone());
@@ -167,6 +194,7 @@ impl Reloader {
             needs_restart: KEYS.iter().map(|key| key.path).filter(waits).map(str::to_owned).collect(),
             overridden: overridden.map(|row| format!("{} ({})", row.key, row.source)).collect(),
             subscribers,
+            warnings: names.problem().map(str::to_owned).into_iter().collect(),
         })
     }
 }
@@ -202,6 +230,7 @@ impl fmt::Display for Reloaded {
             ("changed", &self.changed),
             ("needs a restart", &self.needs_restart),
             ("not taken from the file", &self.overridden),
+            ("warning", &self.warnings),
         ];
         lists
             .iter()

@@ -19,6 +19,7 @@ use vault::{HistoryBackup, Vault};
 
 use super::reload::Reloader;
 use super::{Answer, Process, Request, SOCKET, at_socket, drain};
+use crate::describe::Description;
 use crate::view::View;
 
 /// Further connections wait in the system's backlog.
@@ -145,6 +146,10 @@ impl Controlled {
                 None => to_value(&self.history_at_start)?,
             },
             Request::ReleaseBrake { owner } => to_value(self.view.slashings.release(owner).await?)?,
+            Request::Describe { timeout_ms } => {
+                let loaded = self.reloader.lock().await.in_force().clone();
+                to_value(Box::pin(Description::of(&loaded, Duration::from_millis(timeout_ms))).await)?
+            }
             Request::Process => to_value(Process::own())?,
         })
     }

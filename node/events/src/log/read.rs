@@ -34,6 +34,10 @@ impl EventLog {
         match start {
             Start::Oldest => Ok(head.expired),
             Start::Now => Ok(head.newest),
+            Start::Last(count) => {
+                let sequence = head.newest.sequence.saturating_sub(count);
+                Ok(self.stored(sequence)?.map_or(head.expired, |event| event.cursor(sequence)))
+            }
             // Reading after an expired event skips nothing, so its check does not matter.
             Start::After(cursor)
                 if cursor.sequence <= head.newest.sequence

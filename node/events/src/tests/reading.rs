@@ -16,6 +16,19 @@ fn pages_join_up_across_a_restart() {
 }
 
 #[test]
+fn the_newest_events_are_read_without_a_cursor() {
+    let journal = Journal::keeping(Retention { bytes: 2_000, ..EVERYTHING });
+    journal.append(100);
+    let last = |count: u64| {
+        let start = Start::Last(count).to_string().parse().unwrap();
+        journal.log.read(start, &Filter::default(), 1_000).unwrap().events
+    };
+    let kept = journal.all();
+    assert_eq!((last(0), last(2)), (vec![], kept[kept.len() - 2..].to_vec()));
+    assert_eq!([last(99), last(u64::MAX)], [kept.clone(), kept], "no gap where nothing was missed");
+}
+
+#[test]
 fn a_cursor_of_another_log_is_refused() {
     let (journal, other) = (Journal::new(), Journal::new());
     journal.append(2);
@@ -49,7 +62,7 @@ fn what_expires_is_counted_to_the_reader_who_missed_it() {
 #[test]
 fn nothing_is_readable_before_it_is_durable() {
     let journal = Journal::open(tempfile::tempdir().unwrap(), EVERYTHING, |db| db.break_disk().unwrap());
-    journal.log.report_readiness(None, vec![]).unwrap_err();
+    journal.log.report_readiness(None, &health::Report::default()).unwrap_err();
     assert_eq!((journal.all(), journal.log.locate(Start::Now).unwrap()), (vec![], Cursor::default()));
 }
 
@@ -59,12 +72,15 @@ fn the_log_goes_on_without_a_gap_when_the_disk_works_again() {
     journal.append(2);
     let (before, is_broken) = (journal.all(), journal.db.disk_switch());
     is_broken.store(true, std::sync::atomic::Ordering::SeqCst);
-    journal.log.report_readiness(None, vec![]).unwrap_err();
-    assert!(journal.log.report_readiness(None, vec![]).is_err(), "what failed does not count as written");
+    journal.log.report_readiness(None, &health::Report::default()).unwrap_err();
+    assert!(
+        journal.log.report_readiness(None, &health::Report::default()).is_err(),
+        "what failed does not count as written"
+    );
     assert_eq!(journal.all(), before);
     is_broken.store(false, std::sync::atomic::Ordering::SeqCst);
     journal.db.recover().unwrap();
-    journal.log.report_readiness(None, vec![]).unwrap();
+    journal.log.report_readiness(None, &health::Report::default()).unwrap();
     journal.append(1);
     let journal = journal.restarted();
     assert_eq!(journal.kinds(), ["log.test", "log.test", "node.ready", "log.test"]);

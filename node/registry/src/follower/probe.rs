@@ -89,6 +89,16 @@ impl Probe {
         Ok(name)
     }
 
+    /// What the client at `url` calls itself, whichever chain it is on.
+    ///
+    /// # Errors
+    /// Why it did not tell.
+    pub async fn version(url: &Url, timeout: Duration) -> Result<String, String> {
+        let clients = Clients::new(std::slice::from_ref(url), timeout);
+        let client = clients.connect(0).await.map_err(|error| error.to_string())?;
+        client.version().await.map_err(|error| error.to_string())
+    }
+
     /// The block from which on it has all logs; the contract's first block if it has those of that one.
     ///
     /// # Errors

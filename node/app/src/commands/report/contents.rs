@@ -1,0 +1,161 @@
+//! The parts of a report, the list of them, and the archive.
+
+use std::fmt;
+
+use common::time::{iso8601, unix_millis};
+use serde::Serialize;
+
+use super::scrub::Scrubber;
+
+/// The folder in the archive.
+const FOLDER: &str = "capstan-report";
+const IDENTIFYING: &str = "the operator's id, public keys of validators and shares, addresses of owners and fee recipients, \
+    IP addresses and ids of this node and its peers, host names of its clients, and paths on its machine";
+
+enum Content {
+    Text(String),
+    Json(String),
+    /// Of keys and numbers alone. A password that is found in a key by chance must not spoil it.
+    Verbatim(String),
+}
+
+/// One file of the report.
+pub(super) struct Part {
+    content: Content,
+    holds: String,
+    notes: Vec<String>,
+}
+
+impl Part {
+    fn new(holds: impl Into<String>, content: Content) -> Self {
+        Self { content, holds: holds.into(), notes: Vec::new() }
+    }
+
+    pub(super) fn text(holds: impl Into<String>, text: &impl fmt::Display) -> Self {
+        Self::new(holds, Content::Text(format!("{}\n", text.to_string().trim_end())))
+    }
+
+    pub(super) fn json(holds: impl Into<String>, value: &impl Serialize) -> anyhow::Result<Self> {
+        Ok(Self::new(holds, Content::Json(serde_json::to_string_pretty(value)? + "\n")))
+    }
+
+    /// One JSON document a line.
+    pub(super) fn lines(holds: impl Into<String>, values: &[impl Serialize]) -> anyhow::Result<Self> {
+        let lines = values.iter().map(|value| serde_json::to_string(value).map(|line| line + "\n"));
+        Ok(Self::new(holds, Content::Json(lines.collect::<Result<_, _>>()?)))
+    }
+
+    /// For a type that has no room for anybody's words.
+    pub(super) fn verbatim(holds: impl Into<String>, value: &impl Serialize) -> anyhow::Result<Self> {
+        Ok(Self::new(holds, Content::Verbatim(serde_json::to_string(value)? + "\n")))
+    }
+
+    /// Says what the part lacks.
+    pub(super) fn noting(mut self, notes: impl IntoIterator<Item = String>) -> Self {
+        self.notes.extend(notes);
+        self
+    }
+}
+
+/// What a report holds and lacks.
+#[derive(Serialize)]
+pub(super) struct Summary {
+    pub created: String,
+    parts: Vec<Held>,
+    missing: Vec<Missing>,
+    identifying: &'static str,
+}
+
+#[derive(Serialize)]
+struct Held {
+    name: &'static str,
+    holds: String,
+    notes: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct Missing {
+    name: &'static str,
+    because: String,
+}
+
+/// A report in the making. Nothing gets into it past the scrubber but [`Part::verbatim`].
+pub(super) struct Contents {
+    scrubber: Scrubber,
+    summary: Summary,
+    files: Vec<(&'static str, String)>,
+}
+
+impl Contents {
+    pub(super) fn new(scrubber: Scrubber) -> Self {
+        let created = iso8601(unix_millis());
+        let summary = Summary { created, parts: Vec::new(), missing: Vec::new(), identifying: IDENTIFYING };
+        Self { scrubber, summary, files: Vec::new() }
+    }
+
+    /// Adds a part, or why it is missing.
+    pub(super) fn add(&mut self, name: &'static str, part: anyhow::Result<Part>) {
+        let added = part.and_then(|Part { content, holds, notes }| {
+            let text = match content {
+                Content::Text(text) => self.scrubber.text(&text),
+                Content::Json(json) => self.scrubber.json(&json)?,
+                Content::Verbatim(text) => text,
+            };
+            let notes = notes.iter().map(|note| self.scrubber.text(note)).collect();
+            self.summary.parts.push(Held { name, holds: self.scrubber.text(&holds), notes });
+            self.files.push((name, text));
+            Ok(())
+        });
+        if let Err(error) = added {
+            self.lack(&[name], &crate::output::distinct_causes(&error).join(": "));
+        }
+    }
+
+    pub(super) fn lack(&mut self, names: &[&'static str], because: &str) {
+        let because = self.scrubber.text(because);
+        self.summary
+            .missing
+            .extend(names.iter().copied().map(|name| Missing { name, because: because.clone() }));
+    }
+
+    /// The tar archive, which begins with the summary.
+    pub(super) fn pack(self) -> anyhow::Result<(Summary, Vec<u8>)> {
+        let Self { summary, files, .. } = self;
+        let lists = [
+            ("README.txt", format!("Capstan report of {}\n{summary}\n", summary.created)),
+            ("contents.json", serde_json::to_string_pretty(&summary)? + "\n"),
+        ];
+        let mut tar = tar::Builder::new(Vec::new());
+        for (name, text) in lists.into_iter().chain(files) {
+            let mut header = tar::Header::new_ustar();
+            header.set_size(u64::try_from(text.len())?);
+            header.set_mode(0o600);
+            header.set_uid(0);
+            header.set_gid(0);
+            header.set_mtime(unix_millis() / 1_000);
+            tar.append_data(&mut header, format!("{FOLDER}/{name}"), text.as_bytes())?;
+        }
+        Ok((summary, tar.into_inner()?))
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let indented = |text: &str| {
+            let lines: Vec<_> =
+                text.lines().map(|line| types::text::printable(line, " ", usize::MAX)).collect();
+            lines.join("\n    ")
+        };
+        for Held { name, holds, notes } in &self.parts {
+            writeln!(f, "  {name:26}{holds}")?;
+            notes.iter().try_for_each(|note| writeln!(f, "    note: {}", indented(note)))?;
+        }
+        for alike in self.missing.chunk_by(|one, other| one.because == other.because) {
+            let names: Vec<_> = alike.iter().map(|one| one.name).collect();
+            let because = alike.first().map(|one| indented(&one.because)).unwrap_or_default();
+            writeln!(f, "missing: {}\n    {because}", names.join(", "))?;
+        }
+        writeln!(f, "It holds no key, password or token, and not the node's log.")?;
+        write!(f, "Identifying: {}.", self.identifying)
+    }
+}

@@ -1,0 +1,120 @@
+//! The signing history, from a copy of its file: that needs no lock, changes nothing, and costs a running node no work.
+
+use std::fs::{self, File};
+use std::io;
+use std::path::Path;
+
+use anyhow::Context;
+use common::words::plural;
+use daemon::control::Request;
+use store::{HistoryDb, StoreError};
+use vault::HistoryBackup;
+use vault::interchange::{self, Interchange, ShareAccount};
+
+use super::configuration::Configuration;
+use super::contents::{Contents, Part};
+use super::{Subject, ask, disks, within};
+
+const FILE: &str = "history.redb";
+const LOCK: &str = "history.lock";
+const MARKS: &str = "slashing-protection.json";
+const SHARES: &str = "shares.json";
+/// A copy from the middle of a commit fails its verification, and another is taken.
+const ATTEMPTS: u32 = 3;
+/// Attestations of all shares together. Beyond it each share's oldest are left out.
+const MAX_ATTESTATIONS: usize = 100_000;
+const UNBOUND: &str = "nothing was signed yet: the slashing protection database has never seen a chain";
+
+pub(super) async fn collect(subject: &Subject, configuration: &Configuration, contents: &mut Contents) {
+    let status = subject.node.as_ref().ok().map(|(_, status)| status);
+    let observes =
+        ["observer.owners", "observer.operators", "observer.clusters"].map(|key| configuration.is_set(key));
+    if status.map_or(observes.contains(&true), |status| status.is_observer) {
+        contents.lack(&[MARKS, SHARES], "an observer signs nothing");
+        return;
+    }
+    let (marks, shares) = match read(subject).await {
+        Ok((marks, shares)) => (marks.context(UNBOUND), shares_part(shares)),
+        Err(error) => {
+            let told =
+                ask::<Option<HistoryBackup>>(subject.folder.as_deref(), Request::History, subject.timeout)
+                    .await;
+            let marks = told.ok().flatten().flatten().and_then(|history| history.interchange());
+            (marks.with_context(|| crate::output::distinct_causes(&error).join(": ")), Err(error))
+        }
+    };
+    let marks = marks.and_then(|marks| {
+        Part::verbatim(format!("the watermarks of {} (EIP-3076)", plural(marks.data.len(), "share")), &marks)
+    });
+    contents.add(MARKS, marks.map(|part| part.noting(elsewhere(configuration, status))));
+    contents.add(SHARES, shares);
+}
+
+/// What this operator may have signed besides.
+fn elsewhere(configuration: &Configuration, status: Option<&api::Status>) -> Vec<String> {
+    let signer = status.and_then(|status| status.signer.as_ref()).map(|signer| signer.kind.as_str());
+    let has_signer = ["signer.address", "signer.socket"].iter().any(|key| configuration.is_set(key));
+    let notes = [
+        (
+            has_signer || signer == Some("capstan"),
+            "this is the node's history; the remote signer's own is not here: run `capstan report --data-dir` on its directory",
+        ),
+        (
+            configuration.is_set("signer.web3signer_url") || signer == Some("web3signer"),
+            "this is the node's history; web3signer's own is not here: export it with `web3signer eth2 export`",
+        ),
+        (
+            configuration.is_set("standby.etcd_urls")
+                || status.is_some_and(|status| status.standby.is_some()),
+            "this is one machine of a standby group; newer watermarks in etcd, and the attestations that the other machines \
+             signed, are not here: make a report on each",
+        ),
+        (
+            !configuration.is_known() && status.is_none(),
+            "without the settings it is not known whether a remote signer or a standby group has a further history",
+        ),
+    ];
+    notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()
+}
+
+fn shares_part(mut shares: Vec<ShareAccount>) -> anyhow::Result<Part> {
+    let each = MAX_ATTESTATIONS.checked_div(shares.len()).unwrap_or_default().max(1);
+    let is_cut = shares.iter().any(|share| share.attestations.len() > each);
+    for share in &mut shares {
+        share.attestations.drain(..share.attestations.len().saturating_sub(each));
+    }
+    let pairs: usize = shares.iter().map(|share| share.slashable_pairs).sum();
+    let holds =
+        format!("each share's validator and recent attestations: {}", plural(pairs, "slashable pair"));
+    let note = is_cut.then(|| format!("only the latest {} of each share", plural(each, "attestation")));
+    Ok(Part::verbatim(holds, &shares)?.noting(note))
+}
+
+async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<ShareAccount>)> {
+    let folder = subject.folder()?.to_owned();
+    let scratch = subject.disks.scratch(disks::size(&folder.join(FILE), None))?;
+    let (to, attempts) = (scratch.path().to_owned(), if subject.disks.is_in_use() { ATTEMPTS } else { 1 });
+    let work = move || {
+        let db = (1..attempts)
+            .fold(open_copy(&folder, &to), |opened, _| opened.or_else(|_| open_copy(&folder, &to)))?;
+        let marks = interchange::chain(&db)?.map(|_| interchange::export(&db)).transpose()?;
+        Ok((marks, interchange::show(&db)?))
+    };
+    within(subject.database_timeout(), "copying the slashing protection database", work).await
+}
+
+fn open_copy(from: &Path, to: &Path) -> anyhow::Result<HistoryDb> {
+    let copy = |name: &str| io::copy(&mut File::open(from.join(name))?, &mut File::create(to.join(name))?);
+    // The lock file names the last commit. It is copied first, so that a copy which lacks that commit is refused.
+    if copy(LOCK).is_err() {
+        let _absent = fs::remove_file(to.join(LOCK));
+    }
+    let (file, path) = (store::DatabaseFile::History, from.join(FILE));
+    match copy(FILE) {
+        Ok(_) => Ok(HistoryDb::open_existing(to)?),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => {
+            Err(StoreError::Missing { file, path }.into())
+        }
+        Err(source) => Err(StoreError::Io { file, action: "copying", path, source }.into()),
+    }
+}

@@ -1,0 +1,247 @@
+//! Duties and events: from the running node, or else from a copy of its journal.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use api_client::Method;
+use common::words::plural;
+use events::{EventLog, Page, Start};
+use journal::{DutyLog, DutyRecord};
+use store::{Archive, DatabaseFile, JournalDb, StoreError};
+use types::Slot;
+
+use super::contents::{Contents, Part};
+use super::{Subject, disks, within};
+use crate::exit::usage;
+use crate::ledger::digest::{Digest, Filter};
+use crate::ledger::source::Source;
+
+const DEFAULT_SLOTS: u64 = 256;
+const MAX_SLOTS: u64 = 8_192;
+/// Of the duties' records. Beyond it the oldest slots are left out.
+const MAX_BYTES: usize = 64 * 1024 * 1024;
+/// Slots that a node is asked for at once: few, since it has duties to do.
+const SLOTS_AT_ONCE: u64 = 16;
+/// Duties that the summary lists.
+const LISTED: usize = 40;
+const EVENTS: u64 = 5_000;
+const EVENTS_AT_ONCE: usize = 1_000;
+
+/// The slots that were asked for.
+#[derive(Clone, Copy)]
+pub(super) struct Slots {
+    from: Option<u64>,
+    to: Option<u64>,
+}
+
+impl Slots {
+    pub(super) fn new(from: Option<u64>, to: Option<u64>) -> anyhow::Result<Self> {
+        match from.zip(to) {
+            Some((from, to)) if from > to => {
+                Err(usage(format!("--from-slot {from} is after the last slot, {to}")))
+            }
+            Some((from, to)) if to.saturating_sub(from) >= MAX_SLOTS => {
+                Err(usage(format!("slot range {from} to {to} exceeds {MAX_SLOTS} slots: split the range")))
+            }
+            _ => Ok(Self { from, to }),
+        }
+    }
+
+    /// The first and the last one.
+    fn ends(self, newest: Option<u64>) -> anyhow::Result<(u64, u64)> {
+        let farthest = self.from.map_or(u64::MAX, |from| from.saturating_add(MAX_SLOTS - 1));
+        let to = self.to.or(newest).context("no slot with duties is known")?.min(farthest);
+        let from = self.from.unwrap_or(to.saturating_sub(DEFAULT_SLOTS - 1));
+        anyhow::ensure!(from <= to, "--from-slot {from} is after the latest slot, {to}");
+        Ok((from, to))
+    }
+}
+
+struct Duties {
+    records: Vec<DutyRecord>,
+    ends: (u64, u64),
+    source: &'static str,
+    notes: Vec<String>,
+}
+
+pub(super) async fn collect(subject: &Subject, slots: Slots, contents: &mut Contents) {
+    let (mut duties, mut events) = (None, None);
+    if let Ok((node, status)) = &subject.node {
+        // Until a beacon node has answered, a node may not know the slot.
+        let newest = Some(status.slot).filter(|slot| *slot > 0);
+        duties = Some(read_duties(node, slots, newest, subject.database_timeout()).await);
+        let page = async |start: Start| {
+            let query = [("after", start.to_string()), ("limit", EVENTS_AT_ONCE.to_string())];
+            node.send(Method::GET, "/v1/events", |request| request.query(&query)).await
+        };
+        events = Some(read_events(page).await);
+    }
+    let (duties, events) = match (duties, events) {
+        (Some(duties), Some(events)) if subject.folder.is_none() || (duties.is_ok() && events.is_ok()) => {
+            (duties, events)
+        }
+        (duties, events) => {
+            let copied = Box::pin(read_journal(subject, slots)).await;
+            let (in_copy, events_in_copy) = copied.unwrap_or_else(|error| (Err(same(&error)), Err(error)));
+            (
+                duties.and_then(Result::ok).map_or(in_copy, Ok),
+                events.and_then(Result::ok).map_or(events_in_copy, Ok),
+            )
+        }
+    };
+    match duties {
+        Ok(Duties { records, ends: (from, to), source, notes }) => {
+            let holds =
+                format!("slots {from} to {to} from {source}: {}", plural(records.len(), "duty record"));
+            contents.add("duties.jsonl", Part::lines(holds, &records).map(|part| part.noting(notes)));
+            let digest =
+                Digest::new((Slot(from), Slot(to)), source.to_owned(), records, &Filter::default(), LISTED);
+            contents.add("duties.txt", Ok(Part::text("their summary", &digest)));
+        }
+        Err(error) => contents.lack(&["duties.jsonl", "duties.txt"], &same(&error).to_string()),
+    }
+    contents.add("events.jsonl", events);
+}
+
+/// The error in one sentence, for a second part that it spoils.
+fn same(error: &anyhow::Error) -> anyhow::Error {
+    anyhow::anyhow!(crate::output::distinct_causes(error).join(": "))
+}
+
+/// Opening a journal writes to it, and keeps a node from starting. So a copy is opened.
+async fn read_journal(
+    subject: &Subject,
+    slots: Slots,
+) -> anyhow::Result<(anyhow::Result<Duties>, anyhow::Result<Part>)> {
+    let (folder, timeout) = (subject.folder()?, subject.database_timeout());
+    let bytes = disks::size(&folder.join(DatabaseFile::Journal.name()), Some("duties"));
+    let scratch = subject.disks.scratch(bytes)?;
+    let (whole, archive) = (scratch.path().join("whole"), scratch.path().join("archive"));
+    match open_copy(JournalDb::open_view, folder, &whole, timeout).await {
+        Ok(db) => {
+            let duties = read_copy(db, folder, slots, timeout).await;
+            let events = async {
+                let log = EventLog::open_existing(&whole)?;
+                read_events(async |start| Ok(log.read(start, &events::Filter::default(), EVENTS_AT_ONCE)?))
+                    .await
+            };
+            Ok((duties, events.await))
+        }
+        Err(error) => {
+            let older = async {
+                let db = open_copy(JournalDb::open_archive_view, folder, &archive, timeout).await?;
+                read_copy(db, folder, slots, timeout).await
+            };
+            let Some(mut duties) = older.await.ok().filter(|duties| !duties.records.is_empty()) else {
+                return Err(error);
+            };
+            duties.notes.push(format!("the newest duties are missing: {}", same(&error)));
+            Ok((Ok(duties), Err(error)))
+        }
+    }
+}
+
+async fn open_copy(
+    open: fn(&Path, &Path) -> Result<JournalDb, StoreError>,
+    from: &Path,
+    to: &Path,
+    timeout: Duration,
+) -> anyhow::Result<JournalDb> {
+    let (from, to) = (from.to_owned(), to.to_owned());
+    std::fs::create_dir(&to)?;
+    within(timeout, "copying the journal", move || Ok(open(&from, &to)?)).await
+}
+
+async fn read_copy(db: JournalDb, folder: &Path, slots: Slots, timeout: Duration) -> anyhow::Result<Duties> {
+    let (archive, log) = (db.archive(), DutyLog::new(Arc::new(db)));
+    // The search for the newest record may meet a damaged file.
+    let end_of_archive =
+        || Some(archive.files().ok()?.last_key_value()?.0.saturating_add(Archive::SLOTS - 1));
+    let newest = log.newest().map_or_else(|_| end_of_archive(), |newest| newest.map(Slot::get));
+    read_duties(&Source::Journal { log, folder: folder.to_owned() }, slots, newest, timeout).await
+}
+
+/// From the newest slot backwards, so that a bound costs the oldest.
+async fn read_duties(
+    source: &Source,
+    slots: Slots,
+    newest: Option<u64>,
+    patience: Duration,
+) -> anyhow::Result<Duties> {
+    let ((from, to), began) = (slots.ends(newest)?, Instant::now());
+    let (name, step) = match source {
+        Source::Node { .. } => ("the running node", SLOTS_AT_ONCE),
+        // Damage costs only the slots that it lies in.
+        Source::Journal { .. } => ("the journal", 1),
+    };
+    let (mut pieces, mut bytes, mut notes, mut failures) = (Vec::new(), 0_usize, Vec::new(), Vec::new());
+    let (mut first, mut next) = (to, Some(to));
+    while let Some(last) = next.filter(|last| *last >= from) {
+        if bytes >= MAX_BYTES || began.elapsed() > patience {
+            let limit = if bytes >= MAX_BYTES { "size" } else { "time" };
+            notes.push(format!(
+                "slots {from} to {last} are left out at the {limit} limit: run again with --to-slot {last}"
+            ));
+            break;
+        }
+        first = last.saturating_sub(step - 1).max(from);
+        next = first.checked_sub(1);
+        match source.records(Slot(first), Slot(last)).await {
+            Ok(records) => {
+                bytes = bytes.saturating_add(serde_json::to_vec(&records)?.len());
+                pieces.push(records);
+            }
+            Err(error) if pieces.is_empty() && step > 1 => return Err(error),
+            Err(error) => failures.push((last.saturating_sub(first).saturating_add(1), error)),
+        }
+    }
+    if let Some((_, error)) = failures.first() {
+        let count: u64 = failures.iter().map(|(count, _)| count).sum();
+        let why = format!("{} cannot be read: {}", plural(count, "slot"), same(error));
+        if pieces.is_empty() {
+            bail!(why);
+        }
+        notes.push(why);
+    }
+    Ok(Duties {
+        records: pieces.into_iter().rev().flatten().collect(),
+        ends: (first, to),
+        source: name,
+        notes,
+    })
+}
+
+async fn read_events(page: impl AsyncFn(Start) -> anyhow::Result<Page>) -> anyhow::Result<Part> {
+    let (mut events, mut start) = (Vec::new(), Start::Last(EVENTS));
+    // One page more, for those that are written meanwhile.
+    for _ in 0..=EVENTS / u64::try_from(EVENTS_AT_ONCE)? {
+        let Page { events: more_events, next, more } = page(start).await?;
+        events.extend(more_events);
+        start = Start::After(next);
+        if !more {
+            break;
+        }
+    }
+    Part::lines(format!("the latest {}", plural(events.len(), "event")), &events)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_is_bounded_whichever_ends_are_given() {
+        let ends = |from, to, newest| Slots::new(from, to).and_then(|slots| slots.ends(newest)).ok();
+        assert_eq!(ends(None, None, Some(1_000)), Some((745, 1_000)));
+        assert_eq!(ends(None, Some(7), None), Some((0, 7)));
+        assert_eq!(ends(Some(10), None, Some(1_000_000)), Some((10, 8_201)));
+        assert_eq!(ends(Some(u64::MAX), Some(u64::MAX), None), Some((u64::MAX, u64::MAX)));
+        for (from, to, newest) in
+            [(Some(0), Some(8_192), None), (Some(8), Some(7), None), (Some(8), None, Some(7))]
+        {
+            assert_eq!(ends(from, to, newest), None);
+        }
+    }
+}

@@ -1,0 +1,190 @@
+//! `capstan report`: one file for an incident or a bug report. Each part is collected by itself, and one that fails is listed with its reason.
+
+mod configuration;
+mod contents;
+mod disks;
+mod history;
+mod ledger;
+mod running;
+mod scrub;
+mod system;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, anyhow};
+use clap::Args;
+use daemon::control::Request;
+use daemon::control::client::Control;
+use daemon::describe::Description;
+use serde::de::DeserializeOwned;
+use serde_json::json;
+
+use self::configuration::Configuration;
+use self::contents::{Contents, Part};
+use self::disks::{Destination, Disks};
+use self::ledger::Slots;
+use self::scrub::Scrubber;
+use super::node_args::NodeArgs;
+use crate::ledger::source::Source;
+use crate::output::Output;
+
+/// A database may take so many times as long to be copied and verified as the node may take to answer.
+const DATABASE_PATIENCE: u32 = 12;
+const NO_FOLDER: &str = "the data directory is not known: pass --config or --data-dir";
+
+/// `capstan report`
+#[derive(Debug, Args)]
+#[command(after_long_help = "\
+Writes one tar file that only its owner can read: status, duty ledger, recent events, signing
+history (EIP-3076), settings and versions. The node may be running, hung or stopped, and its
+configuration may be broken: a part that cannot be had is listed with the reason. The data
+directory is only read. Run it as the node's user.
+
+The report holds no key, password or token, and URLs have only scheme, host and port. It does
+identify the operator: it has IP addresses, host names and validators' public keys.
+
+Examples:
+  capstan report --config capstan.toml
+  capstan report --data-dir data --from-slot 9123400 --to-slot 9123500 --out incident.tar
+  ssh node capstan report --data-dir /var/lib/capstan --out - | gzip > report.tar.gz
+
+Exit codes:
+  0 written, even if parts are missing   1 the file cannot be written   2 command line")]
+pub struct ReportArgs {
+    /// The file to write, or - for standard output; an existing file is not overwritten
+    /// [default: capstan-report-TIME.tar]
+    #[arg(long, value_name = "FILE")]
+    pub out: Option<PathBuf>,
+    /// First slot of the ledger; by default it has the 256 slots up to --to-slot
+    #[arg(long, value_name = "SLOT")]
+    pub from_slot: Option<u64>,
+    /// Last slot of the ledger; the latest by default
+    #[arg(long, value_name = "SLOT")]
+    pub to_slot: Option<u64>,
+    /// How long to wait for the node's answers before it counts as hung
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=600))]
+    pub timeout: u64,
+    /// Which node
+    #[command(flatten)]
+    pub node: NodeArgs,
+    /// API URL of a running node, if it is not the configured one
+    #[arg(long, value_name = "URL", help_heading = "Node selection")]
+    pub api_url: Option<String>,
+}
+
+/// What the parts are collected from.
+struct Subject {
+    folder: Option<PathBuf>,
+    /// The running node's API and its status, or why there is none.
+    node: Result<(Source, api::Status), String>,
+    disks: Disks,
+    timeout: Duration,
+}
+
+impl Subject {
+    fn folder(&self) -> anyhow::Result<&Path> {
+        self.folder.as_deref().context(NO_FOLDER)
+    }
+
+    fn database_timeout(&self) -> Duration {
+        self.timeout.saturating_mul(DATABASE_PATIENCE)
+    }
+}
+
+/// Runs the command.
+///
+/// # Errors
+/// The command line cannot be used, or the file cannot be written.
+pub async fn run(args: &ReportArgs, out: Output) -> anyhow::Result<()> {
+    let slots = Slots::new(args.from_slot, args.to_slot)?;
+    let destination = Destination::new(args.out.as_deref(), out)?;
+    let told_url = args.api_url.as_deref().map(running::parse_url).transpose()?;
+    let timeout = Duration::from_secs(args.timeout);
+    let mut configuration = Configuration::read(args.node.config.as_deref());
+    let folder = args.node.data_dir.clone().or_else(|| configuration.data_dir());
+
+    // Half of the time is the clients', so that one that hangs does not make the node seem hung.
+    let timeout_ms = args.timeout.saturating_mul(500);
+    let own = ask::<Description>(folder.as_deref(), Request::Describe { timeout_ms }, timeout).await;
+    if let Ok(Some(description)) = &own {
+        configuration.prefer(description);
+    }
+    let mut secrets = configuration.secrets();
+    told_url.iter().for_each(|url| secrets.add_url(url.as_str()));
+    let mut contents = Contents::new(Scrubber::new(secrets));
+
+    let api = match told_url {
+        Some(url) => Ok(url),
+        None => running::address(&configuration, folder.as_deref()),
+    };
+    let node = running::collect(api, timeout, &mut contents).await;
+    let subject = Subject { disks: Disks::new(folder.as_deref(), &destination), folder, node, timeout };
+    Box::pin(ledger::collect(&subject, slots, &mut contents)).await;
+    history::collect(&subject, &configuration, &mut contents).await;
+    Box::pin(describe(own, &configuration, &subject, &mut contents)).await;
+    contents.add("system.json", system::part(subject.folder.as_deref()));
+
+    let (summary, tar) = contents.pack()?;
+    destination.write(&subject.disks, &summary, &tar, out)
+}
+
+/// Adds settings and versions: the running node's own, or else those of the configuration.
+async fn describe(
+    own: anyhow::Result<Option<Description>>,
+    configuration: &Configuration,
+    subject: &Subject,
+    contents: &mut Contents,
+) {
+    let (own, unasked) = own.map_or_else(|error| (None, Some(error)), |own| (own, None));
+    let status = subject.node.as_ref().ok().map(|(_, status)| status);
+    let node = own.as_ref().map(|own| &own.version).or(status.map(|status| &status.version)).cloned();
+    let (description, source, note) = match (own, &configuration.loaded) {
+        (Some(own), loaded) => {
+            let note = loaded.as_ref().err().filter(|_| configuration.has_file());
+            (Ok(own), "of the running node", note.cloned())
+        }
+        (None, Ok(loaded)) => {
+            let why = unasked.map(|error| format!(" ({error:#})")).unwrap_or_default();
+            let note = format!("flags and variables that only the node was given are not known{why}");
+            (Ok(Description::of(loaded, subject.timeout / 2).await), "of the configuration", Some(note))
+        }
+        (None, Err(why)) => (Err(why), "", None),
+    };
+    let settings = description.as_ref().map_err(|why| anyhow!("{why}"));
+    let settings = settings.and_then(|found| Part::json(format!("the settings {source}"), &found.settings));
+    contents.add("settings.json", settings.map(|part| part.noting(note)));
+
+    let clients = description.as_ref().ok().map(|found| &found.clients);
+    let versions = json!({ "command": crate::cli::VERSION, "running_node": node, "clients": clients });
+    let note = clients.is_none().then(|| "without the settings, the clients were not asked".to_owned());
+    let part = Part::json("the versions of Capstan and its clients", &versions);
+    contents.add("versions.json", part.map(|part| part.noting(note)));
+}
+
+/// Asks the node in `folder` over its control socket; `None` if none listens there.
+async fn ask<T: DeserializeOwned + Send + 'static>(
+    folder: Option<&Path>,
+    request: Request,
+    timeout: Duration,
+) -> anyhow::Result<Option<T>> {
+    let Some(folder) = folder.map(Path::to_owned) else { return Ok(None) };
+    let work = move || Control::find(&folder)?.map(|mut node| node.ask(&request)).transpose();
+    within(timeout, "asking the node", work).await
+}
+
+/// Runs blocking work on a thread that is left behind if it hangs. The runtime would wait for one of its own at the exit.
+async fn within<T: Send + 'static>(
+    timeout: Duration,
+    what: &str,
+    work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
+) -> anyhow::Result<T> {
+    let (sender, result) = tokio::sync::oneshot::channel();
+    std::thread::Builder::new().spawn(move || drop(sender.send(work()))).context("cannot start a thread")?;
+    match tokio::time::timeout(timeout, result).await {
+        Ok(result) => result.with_context(|| format!("{what} panicked"))?,
+        Err(_) => {
+            Err(anyhow!("{what} took over {} s: if it is only slow, raise --timeout", timeout.as_secs()))
+        }
+    }
+}

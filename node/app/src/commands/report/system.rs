@@ -1,0 +1,64 @@
+//! The machine, and the data directory from outside: what a node that cannot start is often missing.
+
+use std::fs::{self, DirEntry};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use common::time::iso8601;
+use serde_json::{Value, json};
+use store::DatabaseFile;
+
+use super::contents::Part;
+use super::disks;
+
+/// Entries of the data directory that are listed.
+const MAX_ENTRIES: usize = 100;
+
+pub(super) fn part(data_dir: Option<&Path>) -> anyhow::Result<Part> {
+    let line = |path: &str, start: &str| {
+        let text = fs::read_to_string(path).ok()?;
+        let rest = text.lines().find_map(|line| line.strip_prefix(start))?;
+        Some(rest.trim_matches([' ', '\t', ':', '"']).to_owned())
+    };
+    let listing = data_dir.map(|folder| {
+        listing(folder).unwrap_or_else(
+            |error| json!({ "path": folder.display().to_string(), "problem": error.to_string() }),
+        )
+    });
+    let system = json!({
+        "os": line("/etc/os-release", "PRETTY_NAME=").unwrap_or_else(|| std::env::consts::OS.to_owned()),
+        "kernel": line("/proc/sys/kernel/osrelease", ""),
+        "architecture": std::env::consts::ARCH,
+        "cpu": line("/proc/cpuinfo", "model name"),
+        "cores": std::thread::available_parallelism().ok(),
+        "load": line("/proc/loadavg", ""),
+        "cpu_pressure": line("/proc/pressure/cpu", "some"),
+        "io_pressure": line("/proc/pressure/io", "some"),
+        "memory": line("/proc/meminfo", "MemTotal"),
+        "memory_available": line("/proc/meminfo", "MemAvailable"),
+        "memory_limit": line("/sys/fs/cgroup/memory.max", ""),
+        "data_dir": listing,
+    });
+    Part::json("the machine, its free space, and the data directory's files", &system)
+}
+
+fn listing(folder: &Path) -> io::Result<Value> {
+    let databases = [DatabaseFile::Journal.name(), DatabaseFile::Registry.name()];
+    let entry = |entry: DirEntry| {
+        let (found, name) = (entry.metadata().ok()?, entry.file_name().to_string_lossy().into_owned());
+        // Any other folder may be huge, if the data directory is somebody's home.
+        let bytes =
+            if databases.contains(&name.as_str()) { disks::size(&entry.path(), None) } else { found.len() };
+        let modified = iso8601(u64::try_from(found.mtime()).unwrap_or_default().saturating_mul(1_000));
+        let mode = format!("{:o}", found.mode() & 0o7777);
+        Some(json!({ "name": name, "bytes": bytes, "mode": mode, "user": found.uid(), "modified": modified }))
+    };
+    let (free, all) = disks::space(folder)?;
+    let mut entries: Vec<_> = fs::read_dir(folder)?.flatten().take(MAX_ENTRIES).collect();
+    entries.sort_by_key(DirEntry::file_name);
+    let entries: Vec<_> = entries.into_iter().filter_map(entry).collect();
+    Ok(
+        json!({ "path": folder.display().to_string(), "free_bytes": free, "disk_bytes": all, "entries": entries }),
+    )
+}
