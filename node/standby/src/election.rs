@@ -1,11 +1,12 @@
 //! Decides which machine is active: keeps the lease, takes a free one, and hands it to a machine that is better off.
 //!
 //! A machine whose history is behind the shared one never takes over. One with any other obstacle does when no machine is fitter: some duties
-//! are better than none. The lease does not move back by itself.
+//! are better than none. The lease does not move back by itself, nor between machines that are equally fit, so what hits all of them moves nothing.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use health::{Code, Fitness, Reason, Report, Role, judge};
 use operator::{Lease as _, SlotClock, unix_millis};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -16,7 +17,7 @@ use vault::Vault;
 
 use crate::error::StandbyError;
 use crate::group::{GroupState, Head, MachineReport};
-use crate::health::{Fitness, Health, Machine};
+use crate::machine::Machine;
 use crate::member::Member;
 use crate::replica::Replica;
 
@@ -33,14 +34,6 @@ const STUCK_SLOTS: u32 = 3;
 /// So many slots without an active machine are too few for a person to have run the operator elsewhere.
 const SHORT_PAUSE: u64 = 3;
 
-const STUCK: &str = "this machine's duty scheduler is stuck: if this persists, restart the node";
-const STARTING: &str = "this machine is starting";
-const NO_LEASE: &str = "this machine has no etcd lease yet";
-const CLOCK_JUMPED: &str = "this machine's clock has just jumped";
-const CUT_OFF: &str = "another machine in the standby group has received newer committee messages than this one: if this persists, check this machine's network";
-const NEW: &str = "this machine has just joined the standby group: its shares attest from the next epoch";
-const SAME_KEY: &str = "another machine in the standby group has the same network key: unless that entry is this machine's from before a crash, delete p2p.key_file on one of them";
-
 /// The task that takes part in a group's election.
 pub struct Election {
     member: Arc<Member>,
@@ -48,6 +41,8 @@ pub struct Election {
     clock: SlotClock,
     replica: Replica,
     report: MachineReport,
+    /// What ruled this machine out at the last poll.
+    bars: Vec<Reason>,
     /// When the shared history was last merged.
     followed: Option<Instant>,
     /// The epoch in which a machine that was in no group got ready. Its floor may reach to the end of it.
@@ -69,9 +64,15 @@ fn has_lasted(since: &mut Option<Instant>, holds: bool, time: Duration) -> bool 
 
 /// How long another machine must be better off before the holder hands over, `passed` into a slot: an outage of both reaches one of them first.
 /// A holder that is cut off does not wait into the next slot, which it would claim and lose.
-fn grace(slot_length: Duration, passed: Duration, obstacles: &[String]) -> Duration {
-    let is_cut_off = obstacles.iter().any(|obstacle| obstacle == CUT_OFF);
+fn grace(slot_length: Duration, passed: Duration, health: &Report) -> Duration {
+    let is_cut_off = health.has(Code::StandbyCutOff);
     if is_cut_off && passed >= slot_length * 3 / 4 { Duration::ZERO } else { slot_length / 6 }
+}
+
+/// Whether the node checks for a duplicate instance, and nothing bars it.
+fn is_searching(reasons: &[Reason]) -> bool {
+    reasons.iter().any(|reason| reason.code() == Code::DuplicateCheck)
+        && reasons.iter().all(|reason| reason.fitness() != Fitness::Barred)
 }
 
 impl Election {
@@ -99,6 +100,7 @@ impl Election {
             clock,
             replica,
             report,
+            bars: Vec::new(),
             followed: None,
             joined: None,
             is_joining: false,
@@ -142,13 +144,14 @@ impl Election {
         let mut failing = None;
         loop {
             let lease = *lease.borrow();
-            let failure = self.poll(lease).await.err().map(|error| error.to_string());
+            let failure = self.poll(lease).await.err().map(|error| error.reason());
             if let Some(why) = &failure {
                 if failing.is_none() {
                     tracing::warn!("{why}");
                 }
                 let status = &mut self.member.shared().status;
-                (status.obstacles, status.group) = (vec![why.clone()], GroupState::default());
+                (status.reasons, status.fitness) = (vec![why.clone()], why.fitness());
+                status.group = GroupState::default();
             }
             if has_lasted(&mut failing, failure.is_some(), self.member.lease_length) {
                 self.resign("cannot read the standby group from etcd").await;
@@ -163,29 +166,28 @@ impl Election {
         let seen = self.replica.position().await?;
         let state = member.group.state().await?;
         member.shared().polled = Some(Instant::now());
-        let health = self.machine.health();
+        let of_node = self.machine.reasons();
         self.is_joining |= seen.is_none();
 
-        // What rules this machine out, whatever the state of the others.
-        let mut bars = Vec::new();
-        bars.extend(self.follow(&state, seen).await.err().map(|error| error.to_string()));
-        bars.extend(health.is_none().then(|| STARTING.to_owned()));
-        bars.extend(member.clock_has_jumped().then(|| CLOCK_JUMPED.to_owned()));
-        if lease.is_none() {
-            bars.push(member.shared().no_lease.clone().unwrap_or_else(|| NO_LEASE.to_owned()));
-        }
-        let is_stuck =
-            member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
-        bars.extend(is_stuck.then(|| STUCK.to_owned()));
-        let is_new_bar = |bar: &&String| {
-            ![STARTING, NO_LEASE].contains(&bar.as_str()) && !self.report.obstacles.contains(bar)
+        let unfollowed = self.follow(&state, seen).await.err();
+        let mut own = self.find_bars(unfollowed.as_ref(), of_node.is_some(), lease.is_some());
+        let of_node = match of_node {
+            Some(reasons) if is_searching(&reasons) => {
+                // It is not expected to hear anything meanwhile, and a successor would only begin the search again.
+                member.heard_committee(Slot(self.latest_heard(&state)));
+                Vec::new()
+            }
+            Some(reasons) => {
+                own.extend(self.in_group(&state));
+                reasons
+            }
+            None => Vec::new(),
         };
-        bars.iter().filter(is_new_bar).for_each(|bar| tracing::warn!("this machine cannot be active: {bar}"));
-
-        let Health { obstacles, fitness, .. } =
-            health.map(|health| self.in_group(&state, health)).unwrap_or_default();
-        let fitness = if bars.is_empty() { fitness } else { Fitness::Barred };
-        (self.report.obstacles, self.report.fitness) = ([bars, obstacles].concat(), fitness);
+        let health = judge([own.clone(), of_node].concat(), Role::Operator);
+        let fitness = health.fitness();
+        self.report.fitness = fitness;
+        (self.report.obstacles, self.report.codes) =
+            health.unfit().map(|cause| (cause.sentence.clone(), cause.code.name().to_owned())).unzip();
 
         let own_lease = state.holder.filter(|holder| holder.writer == member.id);
         if fitness == Fitness::Barred {
@@ -197,14 +199,15 @@ impl Election {
         {
             let mut shared = member.shared();
             self.report.heard = shared.heard;
-            (shared.status.obstacles, shared.status.group) = (self.report.obstacles.clone(), state.clone());
+            (shared.status.reasons, shared.status.fitness) = (own, fitness);
+            shared.status.group = state.clone();
         }
         if let Some(lease) = lease.filter(|_| !state.machines.contains(&self.report)) {
             member.group.report(&self.report, lease).await?;
         }
 
         let is_outdone = state.machines.iter().any(|other| other.id != member.id && other.fitness < fitness);
-        let grace = grace(member.slot_length, self.time_into(self.clock.slot()), &self.report.obstacles);
+        let grace = grace(member.slot_length, self.time_into(self.clock.slot()), &health);
         if has_lasted(&mut self.outdone, is_outdone && member.term().is_some(), grace) {
             self.finish_slot().await;
             self.resign(&self.report.obstacles.join("; ")).await;
@@ -267,40 +270,54 @@ impl Election {
         Ok(())
     }
 
-    /// Adds the obstacles that only the group shows.
-    fn in_group(&mut self, state: &GroupState, mut health: Health) -> Health {
-        let others = || state.machines.iter().filter(|other| other.id != self.member.id);
-        // No message is about a slot to come, whatever a machine with a wrong clock has accepted.
-        let latest = others()
-            .map(|other| other.heard)
-            .filter(|slot| *slot <= self.clock.slot().get())
-            .max()
-            .unwrap_or(0);
-        if health.is_searching && health.fitness != Fitness::Barred {
-            // It is not expected to hear anything meanwhile, and a successor would only begin the search again.
-            self.member.heard_committee(Slot(latest));
-            return Health::default();
+    /// What rules this machine out, whatever the state of the others. Each is logged when it begins.
+    fn find_bars(&mut self, unfollowed: Option<&StandbyError>, runs: bool, has_lease: bool) -> Vec<Reason> {
+        let member = &self.member;
+        let is_stuck =
+            member.shared().scheduled.is_some_and(|at| at.elapsed() > member.slot_length * STUCK_SLOTS);
+        let bars = [
+            unfollowed.map(StandbyError::reason),
+            (!runs).then_some(Reason::StandbyStarting),
+            member.clock_has_jumped().then_some(Reason::StandbyClockJumped),
+            (!has_lease).then(|| Reason::StandbyNoLease { why: member.shared().no_lease.clone() }),
+            is_stuck.then_some(Reason::StandbyStuck),
+        ];
+        let bars: Vec<_> = bars.into_iter().flatten().collect();
+        for bar in &bars {
+            let is_of_start = matches!(bar, Reason::StandbyStarting | Reason::StandbyNoLease { why: None });
+            if !is_of_start && !self.bars.contains(bar) {
+                tracing::warn!("this machine cannot be active: {bar}");
+            }
         }
+        self.bars.clone_from(&bars);
+        bars
+    }
+
+    /// The last slot that another machine has heard of. No message is about a slot to come, whatever a machine with a wrong clock has accepted.
+    fn latest_heard(&self, state: &GroupState) -> u64 {
+        let others = state.machines.iter().filter(|other| other.id != self.member.id);
+        others.map(|other| other.heard).filter(|slot| *slot <= self.clock.slot().get()).max().unwrap_or(0)
+    }
+
+    /// The obstacles that only the group shows.
+    fn in_group(&mut self, state: &GroupState) -> Vec<Reason> {
+        let latest = self.latest_heard(state);
         let heard = self.member.shared().heard;
         let waiting = self.unheard.filter(|(slot, _)| *slot > heard);
         self.unheard = (latest > heard).then(|| waiting.unwrap_or((latest, Instant::now())));
+        let patience = self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS;
         let epoch = self.clock.epoch();
+        let is_new = self.is_joining && *self.joined.get_or_insert(epoch) == epoch;
+        let is_twin =
+            |other: &MachineReport| other.id != self.member.id && other.peer_id == self.report.peer_id;
         let found = [
-            (
-                self.unheard.is_some_and(|(_, since)| {
-                    since.elapsed() >= self.member.slot_length / POLLS_PER_SLOT * UNHEARD_POLLS
-                }),
-                Fitness::Unproven,
-                CUT_OFF,
-            ),
-            (self.is_joining && *self.joined.get_or_insert(epoch) == epoch, Fitness::Impaired, NEW),
-            (others().any(|other| other.peer_id == self.report.peer_id), Fitness::Impaired, SAME_KEY),
+            self.unheard
+                .is_some_and(|(_, since)| since.elapsed() >= patience)
+                .then_some(Reason::StandbyCutOff),
+            is_new.then_some(Reason::StandbyJoining),
+            state.machines.iter().any(is_twin).then_some(Reason::StandbySameKey),
         ];
-        for (_, fitness, why) in found.into_iter().filter(|(holds, ..)| *holds) {
-            health.fitness = health.fitness.max(fitness);
-            health.obstacles.push(why.to_owned());
-        }
-        health
+        found.into_iter().flatten().collect()
     }
 
     /// Claims no later slot, and waits until the duties of this one are done or the successor needs the lease for the next one.
@@ -367,10 +384,11 @@ mod tests {
     #[test]
     fn only_a_holder_that_is_cut_off_late_in_a_slot_hands_over_at_once() {
         let (slot, second) = (Duration::from_secs(12), Duration::from_secs(1));
-        let grace = |passed, obstacle: &str| grace(slot, passed, &[obstacle.to_owned()]);
+        let grace = |passed, reason| grace(slot, passed, &judge(vec![reason], Role::Operator));
         // If the holder was to lead, its committee is silent until the first round ends.
         let noticed = slot / 2 + slot / POLLS_PER_SLOT * UNHEARD_POLLS;
-        assert_eq!(grace(noticed, CUT_OFF), Duration::ZERO);
-        assert_eq!([grace(noticed - second, CUT_OFF), grace(noticed, NEW)], [second * 2; 2]);
+        assert_eq!(grace(noticed, Reason::StandbyCutOff), Duration::ZERO);
+        assert_eq!(grace(noticed - second, Reason::StandbyCutOff), second * 2);
+        assert_eq!(grace(noticed, Reason::StandbyJoining), second * 2);
     }
 }

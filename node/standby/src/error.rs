@@ -1,5 +1,6 @@
 //! What goes wrong in a standby group, with the remedy.
 
+use health::Reason;
 use types::Slot;
 use vault::HistoryError;
 
@@ -77,4 +78,17 @@ pub enum StandbyError {
     /// The node stops.
     #[error("the slashing protection database was not updated: {0}")]
     Interrupted(#[from] tokio::task::JoinError),
+}
+
+impl StandbyError {
+    /// What it means for the node's health.
+    #[must_use]
+    pub fn reason(&self) -> Reason {
+        let detail = self.to_string();
+        if matches!(self, Self::Etcd(_)) {
+            Reason::EtcdUnavailable { detail }
+        } else {
+            Reason::StandbyGroupUnusable { detail }
+        }
+    }
 }

@@ -8,6 +8,7 @@
 //! | `rows/GROUP/KEY` | the shared history |
 //! | `dissolved` | which history took over the last group, until a new one is founded |
 
+use health::Fitness;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::FileId;
@@ -16,7 +17,6 @@ use vault::group::{Position, SharedRow};
 
 use crate::error::StandbyError;
 use crate::etcd::{Etcd, absent, delete_prefix, equals, put};
-use crate::health::Fitness;
 
 /// etcd takes 128 changes in a transaction unless it is told otherwise.
 pub(crate) const ROWS_PER_WRITE: usize = 100;
@@ -77,6 +77,8 @@ pub struct MachineReport {
     pub peer_id: String,
     /// Why it should not be active; empty if it is eligible.
     pub obstacles: Vec<String>,
+    /// The code of each; an older version writes none. They stay text, as a newer version may have further ones.
+    pub codes: Vec<String>,
     /// How bad the worst of them is.
     pub fitness: Fitness,
     /// The last slot in whose vote it has heard other operators.

@@ -9,7 +9,7 @@ mod error;
 mod etcd;
 mod founding;
 mod group;
-mod health;
+mod machine;
 mod member;
 mod replica;
 mod term;
@@ -19,7 +19,8 @@ pub use error::StandbyError;
 pub use etcd::{Etcd, Tls};
 pub use founding::{dissolve, found};
 pub use group::{Group, GroupState, MachineReport};
-pub use health::{Fitness, Health, Machine};
+pub use health::Fitness;
+pub use machine::Machine;
 pub use member::{Member, MemberStatus};
 
 #[cfg(test)]

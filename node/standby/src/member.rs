@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 
+use health::{Fitness, Reason};
 use operator::{Lease, SlotClaim};
 use tokio::runtime::Handle;
 use types::Slot;
@@ -23,16 +24,16 @@ const CLOCK_SETTLING: u32 = 2;
 pub struct MemberStatus {
     /// Whether it signs.
     pub is_active: bool,
-    /// Why it should not be active; empty if it is eligible.
-    pub obstacles: Vec<String>,
+    /// What the group shows to be wrong, without the reasons of the rest of the node.
+    pub reasons: Vec<Reason>,
+    /// How fit it is to be active, by those and the node's.
+    pub fitness: Fitness,
     /// The group as it was read last; empty while etcd does not answer.
     pub group: GroupState,
     /// How often it has become active since the start.
     pub takeovers: u64,
     /// Records and slot claims that the fence has refused since the start.
     pub fenced: u64,
-    /// What its operator should know, and is no obstacle.
-    pub note: Option<String>,
 }
 
 /// One running machine of a group.
@@ -65,6 +66,8 @@ pub(crate) struct Shared {
     pub heard_second_copy: bool,
     /// Why etcd granted no lease at the last attempt.
     pub no_lease: Option<String>,
+    /// That etcd granted a longer lease than was asked for.
+    long_lease: Option<Reason>,
     pub status: MemberStatus,
 }
 
@@ -73,7 +76,8 @@ impl Member {
     #[must_use]
     pub fn new(group: Group, name: String, lease_length: Duration, slot_length: Duration) -> Self {
         let status = MemberStatus {
-            obstacles: vec!["the shared slashing protection data is not loaded yet".to_owned()],
+            reasons: vec![Reason::StandbyNotLoaded],
+            fitness: Fitness::Barred,
             ..MemberStatus::default()
         };
         let shared = Mutex::new(Shared { status, ..Shared::default() });
@@ -92,22 +96,21 @@ impl Member {
     #[must_use]
     pub fn status(&self) -> MemberStatus {
         let is_active = self.term().is_some();
-        MemberStatus { is_active, ..self.shared().status.clone() }
+        let shared = self.shared();
+        let mut status = MemberStatus { is_active, ..shared.status.clone() };
+        status.reasons.extend(shared.long_lease.clone());
+        status
     }
 
     /// Notes that etcd has granted a lease of this length.
     pub(crate) fn note_lease(&self, granted: Duration) {
-        let note = (granted > self.lease_length).then(|| {
-            format!(
-                "etcd granted a longer lease than requested, {} s instead of {} s, so failover after a crash takes that long: lower \
-                 etcd's election timeout, or raise standby.lease_s to match",
-                granted.as_secs(),
-                self.lease_length.as_secs()
-            )
+        let note = (granted > self.lease_length).then_some(Reason::StandbyLongLease {
+            granted_seconds: granted.as_secs(),
+            asked_seconds: self.lease_length.as_secs(),
         });
         note.iter().for_each(|note| tracing::warn!("{note}"));
         let mut shared = self.shared();
-        (shared.status.note, shared.no_lease) = (note, None);
+        (shared.long_lease, shared.no_lease) = (note, None);
     }
 
     /// The term that this process holds, as far as it knows.

@@ -1,19 +1,24 @@
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
+use health::{ClockOffset, Code, Reason};
 use operator::{Armory, ChainWitness, Justified, Lease as _, SlotClaim, SlotClock};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::*;
-use crate::{Election, Fitness, Health, Machine};
+use crate::{Election, Fitness, Machine, MachineReport};
 
-/// A node whose fitness the test sets, and for which it is epoch 7.
-struct Host(Mutex<Fitness>, Arc<Vault>);
+const IMPAIRED: Reason = Reason::Overloaded { millis: 900 };
+const BARRED: Reason =
+    Reason::ClockOff { offset: ClockOffset { ahead_millis: 20_000, error_millis: 1 }, slot_millis: 12_000 };
+
+/// A node whose reasons the test sets, and for which it is epoch 7.
+struct Host(Mutex<Vec<Reason>>, Arc<Vault>);
 
 impl Machine for Host {
-    fn health(&self) -> Option<Health> {
-        Some(Health { fitness: *self.0.lock().unwrap(), ..Health::default() })
+    fn reasons(&self) -> Option<Vec<Reason>> {
+        Some(self.0.lock().unwrap().clone())
     }
 
     fn raise_to_present(&self) -> Result<(), String> {
@@ -60,6 +65,10 @@ impl Candidate {
         Self { task: tokio::spawn(election.run(stop.clone())), node, line, host, stop }
     }
 
+    fn suffers(&self, reasons: &[Reason]) {
+        *self.host.0.lock().unwrap() = reasons.to_vec();
+    }
+
     async fn replaces(&self, other: &Self, when: &str) {
         until(when, async || self.node.member.status().is_active && !other.node.member.status().is_active)
             .await;
@@ -80,18 +89,79 @@ async fn the_lease_is_handed_to_the_machine_that_is_better_off() {
     assert!(vote(&first.node.vault, (6, 7), 1).is_err(), "the group has paused since slot 1");
     let target = || second.node.vault.marks(&[share().share]).unwrap()[0].unwrap().target;
     assert_eq!(target(), Epoch(7), "and that floor is shared");
-    *second.host.0.lock().unwrap() = Fitness::Impaired;
-    *first.host.0.lock().unwrap() = Fitness::Unable;
+    second.suffers(&[IMPAIRED]);
+    first.suffers(&[Reason::NoPeers]);
     second.replaces(&first, "a holder with a worse obstacle hands over").await;
-    *first.host.0.lock().unwrap() = Fitness::Impaired;
+    first.suffers(&[IMPAIRED]);
     first.node.member.heard_committee(Slot(5));
     first.replaces(&second, "a holder that hears nothing hands over").await;
     first.stop.cancel();
     second.replaces(&first, "the last machine takes over despite its obstacle").await;
     first.task.await.unwrap();
-    *second.host.0.lock().unwrap() = Fitness::Barred;
+    second.suffers(&[BARRED]);
     until("even the last machine resigns when it is barred", async || !second.node.member.status().is_active)
         .await;
+}
+
+fn unknown_fork(has_begun: bool) -> Reason {
+    Reason::ForkUnsupported { detail: "the fork heze is not supported".to_owned(), has_begun }
+}
+
+/// Waits until etcd has these codes of the machine, and for longer than a handover takes. Returns the fencing number then.
+async fn term_after_reporting(server: &Server, machine: &Candidate, codes: &[&str]) -> Option<u64> {
+    let is_reported = |one: &MachineReport| one.id == machine.node.member.id && one.codes == codes;
+    let state = async || server.group().state().await.unwrap();
+    until("its codes are in etcd", async || state().await.machines.iter().any(is_reported)).await;
+    tokio::time::sleep(SLOT).await;
+    state().await.term()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_machine_on_an_unknown_fork_hands_over_to_one_that_is_merely_impaired() {
+    let server = Server::start().await;
+    let (first, second) = pair(&server, LONG * 10).await;
+    second.suffers(&[IMPAIRED]);
+    let term = term_after_reporting(&server, &second, &["overloaded"]).await;
+    first.suffers(&[unknown_fork(false)]);
+    assert_eq!(
+        term_after_reporting(&server, &first, &["fork_unsupported"]).await,
+        term,
+        "it signs until the fork"
+    );
+    first.suffers(&[unknown_fork(true)]);
+    second.replaces(&first, "a holder that signs nothing hands over").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn what_no_other_machine_would_mend_moves_no_lease() {
+    let server = Server::start().await;
+    let (first, second) = pair(&server, LONG * 10).await;
+    let term = term_after_reporting(&server, &second, &[]).await;
+    let of_holder_alone = [
+        Reason::ClockBehindCommittee { slot: Slot(9) },
+        Reason::SittingOut,
+        Reason::JournalFailed { why: "full".to_owned() },
+        Reason::SubnetDeaf { detail: String::new() },
+    ];
+    first.suffers(&of_holder_alone);
+    assert_eq!(term_after_reporting(&server, &first, &[]).await, term);
+    second.suffers(&[unknown_fork(true)]);
+    term_after_reporting(&server, &second, &["fork_unsupported"]).await;
+    first.suffers(&[unknown_fork(true), IMPAIRED]);
+    assert_eq!(term_after_reporting(&server, &first, &["fork_unsupported", "overloaded"]).await, term);
+    assert!(first.node.member.status().is_active);
+}
+
+#[test]
+fn the_reports_of_older_and_newer_versions_are_read() {
+    let older = r#"{"id":1,"name":"a","version":"0.1.0","peer_id":"p","obstacles":["x"],"fitness":"unable","heard":9}"#;
+    let report: MachineReport = serde_json::from_str(older).unwrap();
+    assert_eq!((report.fitness, report.codes.len()), (Fitness::Unable, 0));
+    let written =
+        serde_json::to_string(&MachineReport { codes: vec!["of_a_later_version".to_owned()], ..report })
+            .unwrap();
+    assert_eq!(written.replace(r#""codes":["of_a_later_version"],"#, ""), older);
+    assert_eq!(serde_json::from_str::<MachineReport>(&written).unwrap().codes, ["of_a_later_version"]);
 }
 
 /// A new machine ends the pause since slot 1, claims the present slot and stops. The founder takes over from it.
@@ -159,7 +229,7 @@ async fn the_lease_of_a_machine_that_is_cut_off_or_dead_expires() {
     first.line.set(Fault::LosesRequests);
     second.replaces(&first, "a holder without etcd is replaced").await;
     until("it says why", async || {
-        first.node.member.status().obstacles.concat().contains("etcd does not answer")
+        first.node.member.status().reasons.iter().any(|reason| reason.code() == Code::EtcdUnavailable)
     })
     .await;
     first.line.set(Fault::None);
@@ -213,10 +283,11 @@ async fn a_holder_that_stops_as_a_slot_begins_still_takes_that_slot() {
 async fn a_longer_lease_than_was_asked_for_is_told() {
     let server = Server::start_with(&["--election-timeout", "2000"]).await;
     let (first, _second) = pair(&server, Duration::from_secs(2)).await;
-    assert!(first.node.member.status().note.unwrap().contains("3 s instead of 2 s"));
+    let longer = Reason::StandbyLongLease { granted_seconds: 3, asked_seconds: 2 };
+    assert!(first.node.member.status().reasons.contains(&longer));
     let third = Candidate::start(&server, folder(), LONG).await;
     until("it has a lease", async || third.node.member.status().group.machines.len() == 3).await;
-    assert_eq!(third.node.member.status().note, None);
+    assert!(third.node.member.status().reasons.iter().all(|reason| reason.code() != longer.code()));
 }
 
 #[tokio::test(flavor = "multi_thread")]
