@@ -62,8 +62,8 @@ facts! {
     "proposal.wrong" ProposalWrong(WrongBlock) "A leader proposed a block on a wrong parent, or one that does not pay the owner."
     "operator.silent" OperatorSilent(Attendance) "An operator missed its committee's latest attestations: at least two, over 8 slots or more."
     "operator.back" OperatorBack(Attendance) "A silent operator is participating again."
-    "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, or has lost quorum; repeated whenever the number of active operators changes."
-    "quorum.restored" QuorumRestored(Quorum) "A committee has an operator to spare again."
+    "quorum.at_risk" QuorumAtRisk(Quorum) "A committee has no operator to spare, has lost quorum, or never decides; repeated whenever the number of active operators changes."
+    "quorum.restored" QuorumRestored(Quorum) "A committee has an operator to spare again, or decides again with one to spare."
     "fork.ahead" ForkAhead(Fork) "An Ethereum or SSV fork is scheduled; repeated if this node cannot follow it."
     "node.not_ready" NodeNotReady(Readiness) "This node cannot perform its duties; also sent at every restart."
     "node.ready" NodeReady(Readiness) "This node can perform its duties."
@@ -276,6 +276,10 @@ pub(crate) struct Quorum {
     /// Operators that take part beyond the quorum. Below 0 no duty succeeds.
     pub spare: i64,
     pub slot: Slot,
+    /// The committee's `state`, as in `/v1/committees`.
+    pub state: &'static str,
+    /// Whether `committees.acknowledged` names the committee.
+    pub acknowledged: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -294,6 +298,9 @@ pub(crate) struct Readiness {
     pub operator: Option<OperatorId>,
     /// Why the node is not ready, as human-readable text.
     pub because: Vec<String>,
+    /// The stable code of each entry of `because`, as listed in TROUBLESHOOTING.md. Absent in events that an older version wrote.
+    #[schemars(skip_serializing_if = "Vec::is_empty")]
+    pub not_ready_codes: Vec<&'static str>,
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -8,6 +8,7 @@
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use health::{Cause, Report};
 use types::OperatorId;
 
 use crate::event::{Stored, rfc3339, unix_millis};
@@ -35,11 +36,17 @@ struct Seen {
     /// Unix milliseconds.
     at: u64,
     operator: Option<OperatorId>,
-    obstacles: Vec<String>,
+    obstacles: Vec<Cause>,
+}
+
+impl Seen {
+    fn new(at: u64, operator: Option<OperatorId>, health: &Report) -> Self {
+        Self { at, operator, obstacles: health.obstacles().cloned().collect() }
+    }
 }
 
 impl ReadinessEvents {
-    /// Reports a change of the node's readiness; it is ready without `obstacles`. `failure` is why the journal takes no writes.
+    /// Reports a change of the node's readiness. `failure` is why the journal takes no writes.
     ///
     /// # Errors
     /// The journal failed; a later call reports what this one could not.
@@ -47,11 +54,11 @@ impl ReadinessEvents {
         &self,
         log: &EventLog,
         operator: Option<OperatorId>,
-        obstacles: Vec<String>,
+        health: &Report,
         failure: Option<String>,
     ) -> Result<(), EventsError> {
         let (mut unwritten, now) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), unix_millis());
-        unwritten.add(Seen { at: now, operator, obstacles });
+        unwritten.add(Seen::new(now, operator, health));
         if let Some(because) = failure {
             unwritten.outage.get_or_insert((now, because));
         }
@@ -105,9 +112,9 @@ impl EventLog {
     pub(crate) fn report_readiness(
         &self,
         operator: Option<OperatorId>,
-        obstacles: Vec<String>,
+        health: &Report,
     ) -> Result<(), EventsError> {
-        self.report_seen(&Seen { at: unix_millis(), operator, obstacles })
+        self.report_seen(&Seen::new(unix_millis(), operator, health))
     }
 
     fn report_seen(&self, seen: &Seen) -> Result<(), EventsError> {
@@ -121,7 +128,9 @@ impl EventLog {
                 let is_ready = seen.obstacles.is_empty();
                 if was_ready.replace(is_ready) != Some(is_ready) {
                     let fact = if is_ready { Fact::NodeReady } else { Fact::NodeNotReady };
-                    let fact = fact(Readiness { operator: *known, because: seen.obstacles.clone() });
+                    let (because, not_ready_codes) =
+                        seen.obstacles.iter().map(|one| (one.sentence.clone(), one.code.name())).unzip();
+                    let fact = fact(Readiness { operator: *known, because, not_ready_codes });
                     let id = self.id(format_args!("{}:{}:{}", fact.kind(), self.name(), seen.at));
                     transaction.append_again(Stored { time: seen.at / 1000, ..Stored::new(id, &fact)? })?;
                 }
@@ -133,11 +142,15 @@ impl EventLog {
 
 #[cfg(test)]
 mod tests {
+    use health::{Reason, Role, judge};
+
     use super::*;
     use crate::tests::Journal;
 
-    fn obstacles(is_ready: bool) -> Vec<String> {
-        if is_ready { Vec::new() } else { vec!["no peers".to_owned()] }
+    /// A note is always there, and makes no difference.
+    fn obstacles(is_ready: bool) -> Report {
+        let reasons = [Reason::NoValidators].into_iter().chain((!is_ready).then_some(Reason::NoPeers));
+        judge(reasons.collect(), Role::Operator)
     }
 
     fn kinds(journal: &Journal) -> Vec<String> {
@@ -147,9 +160,9 @@ mod tests {
     #[test]
     fn an_outage_and_the_changes_in_it_are_reported_after_it() {
         let (events, journal) = (ReadinessEvents::default(), Journal::new());
-        events.report(&journal.log, None, Vec::new(), None).unwrap();
+        events.report(&journal.log, None, &obstacles(true), None).unwrap();
         for is_ready in [false, false, true, false] {
-            events.report(&Journal::broken().log, None, obstacles(is_ready), None).unwrap_err();
+            events.report(&Journal::broken().log, None, &obstacles(is_ready), None).unwrap_err();
         }
         {
             let mut unwritten = events.0.lock().unwrap();
@@ -157,7 +170,7 @@ mod tests {
             unwritten.changes[0].at = 2_000;
         }
         for _ in 0..2 {
-            events.report(&journal.log, Some(OperatorId(3)), Vec::new(), None).unwrap();
+            events.report(&journal.log, Some(OperatorId(3)), &obstacles(true), None).unwrap();
         }
         let (ready, not) = ("node.ready", "node.not_ready");
         assert_eq!(kinds(&journal), [ready, "journal.outage", not, ready, not, ready]);
@@ -173,7 +186,7 @@ mod tests {
     fn an_outage_that_another_writer_met_is_reported_though_readiness_stays() {
         let (events, journal) = (ReadinessEvents::default(), Journal::new());
         for failure in [None, Some("no space left".to_owned()), None] {
-            events.report(&journal.log, None, obstacles(false), failure).unwrap();
+            events.report(&journal.log, None, &obstacles(false), failure).unwrap();
         }
         assert_eq!(kinds(&journal), ["node.not_ready", "journal.outage"]);
         assert_eq!(journal.all()[1].data["because"], "no space left");
@@ -183,13 +196,9 @@ mod tests {
     fn changes_beyond_the_bound_are_counted() {
         let (events, journal) = (ReadinessEvents::default(), Journal::new());
         for number in 0..WAITING + 2 {
-            events.0.lock().unwrap().add(Seen {
-                at: 0,
-                operator: None,
-                obstacles: obstacles(number % 2 == 1),
-            });
+            events.0.lock().unwrap().add(Seen::new(0, None, &obstacles(number % 2 == 1)));
         }
-        events.report(&journal.log, None, Vec::new(), None).unwrap();
+        events.report(&journal.log, None, &obstacles(true), None).unwrap();
         let all = journal.all();
         assert_eq!((all.len(), &all[0].data["left_out"]), (WAITING + 1, &2.into()));
         assert_eq!(all[WAITING].kind, "node.ready");

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use health::{Reason, Role, judge};
 use registry::{Action, Activity, RefusalReason, Refused, ValidatorSet};
+use serde_json::json;
 use types::{Address, OperatorId};
 
 use super::contract::activity;
@@ -63,6 +65,20 @@ fn a_refusal_reaches_the_owner_that_was_refused_and_leaves_with_its_block() {
     let kinds: Vec<_> = found.iter().map(|event| event.kind.as_str()).collect();
     assert_eq!(kinds, ["validator.refused", "event.reverted"]);
     assert_eq!(found[0].data["reason"], "other_owner");
+}
+
+#[test]
+fn readiness_carries_the_codes_of_its_obstacles_and_older_events_still_fit() {
+    let journal = Journal::new();
+    for reasons in [vec![Reason::NoValidators, Reason::NoPeers], vec![Reason::NoValidators]] {
+        journal.log.report_readiness(None, &judge(reasons, Role::Operator)).unwrap();
+    }
+    let mut events = journal.all();
+    assert_eq!(events[0].data["because"], json!([Reason::NoPeers.to_string()]));
+    let codes: Vec<_> = events.iter().map(|event| event.data["not_ready_codes"].clone()).collect();
+    assert_eq!(codes, [json!(["no_peers"]), json!([])]);
+    events[1].data.as_object_mut().unwrap().remove("not_ready_codes");
+    assert_eq!(schema_problem(&events), "");
 }
 
 #[test]
