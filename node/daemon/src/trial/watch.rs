@@ -1,13 +1,15 @@
 //! The course of a trial: the contract is read, peers are found, and then the node is looked at in every slot.
 //!
-//! **Bound**: [`MAX_TRIPS`] different messages of guards are kept; further ones count with the last.
+//! **Bound**: one [`Trip`] is kept for each code.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 use api::{Counters, NodeView, Peer, Status};
 use common::Reporter;
 use futures::future::select_all;
+use health::{Code, Report};
 use operator::dry_run::{DryRun, Tally};
 use serde::Serialize;
 use tokio::net::{TcpStream, lookup_host};
@@ -21,7 +23,6 @@ use super::{Order, Trial};
 use crate::config::P2pSection;
 use crate::view::{Known, View};
 
-const MAX_TRIPS: usize = 32;
 const POLL: Duration = Duration::from_millis(500);
 /// How long the reading of the contract may stand still.
 const STANDSTILL: Duration = Duration::from_secs(600);
@@ -36,6 +37,10 @@ const DIALLING: Duration = Duration::from_secs(5);
 /// Something that the node's status said while duties were judged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trip {
+    /// The reason's code.
+    pub code: &'static str,
+    /// The code of its cause, if it never occurred without one.
+    pub explained_by: Option<&'static str>,
     /// What it said at first.
     pub message: String,
     /// Whether the node was not ready for it; otherwise it is a note.
@@ -57,6 +62,8 @@ pub struct Seen {
     pub tally: Tally,
     /// The guards.
     pub trips: Vec<Trip>,
+    /// The slots in which any of them kept the node from being ready.
+    pub unready_slots: u64,
     /// The status at the end.
     pub status: Status,
     /// The counters at the end.
@@ -179,7 +186,7 @@ impl Watch<'_> {
         let mut slot = first;
         while slot < end {
             middle_of(known, slot).await;
-            note_trips(&mut self.seen.trips, slot, &view.status().await);
+            self.seen.note_health(slot, &view.report());
             slot = slot.max(clock.slot()).next();
             let done = slot.get().saturating_sub(first.get());
             if done.is_multiple_of(per_epoch) && slot < end {
@@ -209,21 +216,26 @@ async fn meet_peers(view: &View, known: &Known) {
     }
 }
 
-/// Messages that differ in their numbers alone are one.
-fn note_trips(trips: &mut Vec<Trip>, slot: Slot, status: &Status) {
-    let words = |message: &str| message.replace(|letter: char| letter.is_ascii_digit(), "");
-    let obstacles = status.not_ready_because.iter().map(|message| (message, true));
-    for (message, is_obstacle) in obstacles.chain(status.notes.iter().map(|message| (message, false))) {
-        let is_same = |trip: &Trip| trip.is_obstacle == is_obstacle && words(&trip.message) == words(message);
-        match trips.iter().position(is_same).or((trips.len() >= MAX_TRIPS).then_some(MAX_TRIPS - 1)) {
-            Some(place) => {
-                if let Some(trip) = trips.get_mut(place) {
-                    (trip.slots, trip.is_obstacle) =
-                        (trip.slots.saturating_add(1), trip.is_obstacle || is_obstacle);
+impl Seen {
+    /// Counts the slot once for each code, however many committees or beacon nodes have it.
+    fn note_health(&mut self, slot: Slot, health: &Report) {
+        self.unready_slots = self.unready_slots.saturating_add(u64::from(!health.is_ready()));
+        let mut counted = BTreeSet::new();
+        for cause in health.causes.iter().filter(|cause| counted.insert(cause.code)) {
+            let (code, explained_by) = (cause.code.name(), cause.explained_by.map(Code::name));
+            match self.trips.iter_mut().find(|trip| trip.code == code) {
+                Some(trip) => {
+                    trip.slots = trip.slots.saturating_add(1);
+                    trip.explained_by = explained_by.and(trip.explained_by);
                 }
-            }
-            None => {
-                trips.push(Trip { message: message.clone(), is_obstacle, first_slot: slot.get(), slots: 1 });
+                None => self.trips.push(Trip {
+                    code,
+                    explained_by,
+                    message: cause.sentence.clone(),
+                    is_obstacle: cause.is_obstacle,
+                    first_slot: slot.get(),
+                    slots: 1,
+                }),
             }
         }
     }
@@ -231,26 +243,32 @@ fn note_trips(trips: &mut Vec<Trip>, slot: Slot, status: &Status) {
 
 #[cfg(test)]
 mod tests {
+    use health::{Reason, Role, judge};
+
     use super::*;
 
-    #[test]
-    fn a_guard_is_one_whatever_its_figures_and_none_is_lost_at_the_bound() {
-        let mut trips = Vec::new();
-        for slot in [5, 6, 7] {
-            let status = Status { not_ready_because: vec![format!("{slot}00 ms late")], ..Status::default() };
-            note_trips(&mut trips, Slot(slot), &status);
+    fn seen(slots: Vec<Vec<Reason>>) -> Seen {
+        let mut seen = Seen::default();
+        for (reasons, slot) in slots.into_iter().zip(5..) {
+            seen.note_health(Slot(slot), &judge(reasons, Role::Observer));
         }
-        assert_eq!(
-            trips,
-            [Trip { message: "500 ms late".into(), is_obstacle: true, first_slot: 5, slots: 3 }]
-        );
-        let notes = (1..100).map(|length| "a".repeat(length)).collect();
-        note_trips(&mut trips, Slot(8), &Status { notes, ..Status::default() });
-        note_trips(
-            &mut trips,
-            Slot(9),
-            &Status { not_ready_because: vec!["new".into()], ..Status::default() },
-        );
-        assert!(trips.len() == MAX_TRIPS && trips[MAX_TRIPS - 1].is_obstacle);
+        seen
+    }
+
+    #[test]
+    fn a_guard_is_one_whatever_its_words_and_counts_once_in_a_slot() {
+        let down = |detail: &str| Reason::BeaconUnavailable { detail: detail.to_owned() };
+        let seen = seen(vec![vec![down("refused")], vec![], vec![down("timed out"), down("syncing")]]);
+        let [trip] = &seen.trips[..] else { panic!("{:?}", seen.trips) };
+        assert_eq!((trip.code, trip.first_slot, trip.slots), ("beacon_unavailable", 5, 2));
+        assert!(trip.is_obstacle && trip.message.contains("refused"), "{trip:?}");
+    }
+
+    #[test]
+    fn slots_without_readiness_add_up_across_guards() {
+        let (alone, note) = (Reason::NoPeers, Reason::NoValidators);
+        let slots =
+            vec![vec![alone.clone()], vec![Reason::Preparing], vec![alone, Reason::Preparing], vec![note]];
+        assert_eq!(seen(slots).unready_slots, 3);
     }
 }

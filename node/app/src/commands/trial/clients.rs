@@ -20,7 +20,7 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
     // The test for a relay is an empty registration.
     quiet.proposals.builder = false;
     let (clients, archives, beacon_nodes, gas_limit) = tokio::join!(
-        join_all(urls.iter().map(|url| execution::check(url, rules, 0, if_pruned))),
+        execution::check(&urls, rules, 0, if_pruned),
         join_all(history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, rules)))),
         beacon_node::check(&quiet, rules),
         gas_limit::check(config.proposals.gas_limit, &urls, rules),

@@ -44,7 +44,7 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
             "run the trial for longer, or skip this check with --no-block",
         ));
     }
-    findings.extend(guards(&seen.trips, tally.slots));
+    findings.extend(guards(&seen.trips, seen.unready_slots, tally.slots));
     findings.extend([messages(seen), peers(seen), resources(seen)]);
     let sent = seen.counters.messages.sent;
     findings.push(Grade::Failed.when(sent > 0).of(
@@ -170,22 +170,29 @@ fn answers_to(question: Question, answers: &Answers, rules: &NetworkRules) -> Fi
     )
 }
 
-fn guards(trips: &[Trip], slots: u64) -> Vec<Finding> {
+/// Each guard by itself, and all together: several rare ones cost as much as one that lasts.
+fn guards(trips: &[Trip], unready_slots: u64, slots: u64) -> Vec<Finding> {
+    let advice = "the node would not have been ready: see GUARDS.md in the manual";
+    let grade = |unready| Grade::at_most(unready, 0, (slots / BEARABLE).max(1));
     let finding = |trip: &Trip| {
         let detail =
             format!("in {} from slot {}: {}", plural(trip.slots, "slot"), trip.first_slot, trip.message);
-        if trip.is_obstacle {
-            let grade = Grade::at_most(trip.slots, 0, (slots / BEARABLE).max(1));
-            grade.of("guard", detail, "the node would not have been ready: see GUARDS.md in the manual")
+        let found = if trip.is_obstacle {
+            grade(trip.slots).of("guard", detail, advice)
         } else {
             Grade::Warning.of("note", detail, "this would not have affected readiness")
+        };
+        Finding { code: Some(trip.code.to_owned()), ..found }.explained_by(trip.explained_by)
+    };
+    let together = match trips.iter().filter(|trip| trip.is_obstacle).count() {
+        0 => Some(Grade::Ok.of("guard", "no guard would have tripped", "")),
+        1 => None,
+        count => {
+            let detail = format!("{count} guards together: not ready in {unready_slots} of {slots} slots");
+            Some(grade(unready_slots).of("guard", detail, advice))
         }
     };
-    let none = trips
-        .iter()
-        .all(|trip| !trip.is_obstacle)
-        .then(|| Grade::Ok.of("guard", "no guard would have tripped", ""));
-    none.into_iter().chain(trips.iter().map(finding)).collect()
+    trips.iter().map(finding).chain(together).collect()
 }
 
 fn messages(seen: &Seen) -> Finding {
@@ -274,16 +281,24 @@ mod tests {
         assert_eq!(graded(&[done, (vote, Outcome::Late, 1), (vote, Outcome::Excused, 100)]), Grade::Skipped);
     }
 
+    fn trip(code: &'static str, is_obstacle: bool, slots: u64) -> Trip {
+        Trip { code, explained_by: None, message: String::new(), is_obstacle, first_slot: 0, slots }
+    }
+
     #[test]
     fn a_guard_that_lasts_fails() {
-        let with = |is_obstacle, slots| {
-            let trip = Trip { message: String::new(), is_obstacle, first_slot: 0, slots };
-            guards(&[trip], 32).last().unwrap().grade
-        };
+        let with = |is_obstacle, slots| guards(&[trip("no_peers", is_obstacle, slots)], slots, 32)[0].grade;
         assert_eq!(
             [with(true, 1), with(true, 2), with(false, 32)],
             [Grade::Warning, Grade::Failed, Grade::Warning]
         );
+    }
+
+    #[test]
+    fn rare_guards_fail_together_unless_they_trip_in_the_same_slots() {
+        let trips = ["no_peers", "clock_off", "overloaded"].map(|code| trip(code, true, 6));
+        let worst = |unready| guards(&trips, unready, 320).iter().map(|finding| finding.grade).max();
+        assert_eq!([worst(6), worst(18)], [Some(Grade::Warning), Some(Grade::Failed)]);
     }
 
     #[test]

@@ -127,10 +127,7 @@ impl Report {
             beside: order.node.client.name(),
             first_slot,
             slots: tally.slots,
-            findings: doctor::Report {
-                grade: checks.iter().map(|finding| finding.grade).max().unwrap_or(Grade::Ok),
-                checks,
-            },
+            findings: doctor::Report::of(checks),
             validators: validators.and_then(Result::ok),
             duties,
             reasons: reasons.collect(),
