@@ -7,7 +7,9 @@ use api::{
 };
 use clap::Args;
 use common::words::{by_count, listed, plural};
+use health::committee::State;
 
+use super::causes;
 use crate::exit::{Exit, reported};
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
@@ -60,8 +62,15 @@ impl fmt::Display for ClustersText<'_> {
         }
         let mut troubled: Vec<_> =
             self.0.iter().map(|one| (one, troubles(one))).filter(|(_, found)| !found.is_empty()).collect();
-        troubled.sort_by_key(|(one, _)| (one.is_behind(), std::cmp::Reverse(one.validators)));
-        write!(f, "\nclusters    {}, {} in need of attention", self.0.len(), troubled.len())?;
+        let is_excused = |one: &Cluster| one.committee.as_ref().is_some_and(api::Committee::is_excused);
+        troubled
+            .sort_by_key(|(one, _)| (is_excused(one), one.is_behind(), std::cmp::Reverse(one.validators)));
+        let excused = troubled.iter().filter(|(one, _)| is_excused(one)).count();
+        let open = troubled.len().saturating_sub(excused);
+        write!(f, "\nclusters    {}, {open} in need of attention", self.0.len())?;
+        if excused > 0 {
+            write!(f, ", {excused} acknowledged")?;
+        }
         for (cluster, found) in troubled.iter().take(MAX_LISTED) {
             write!(
                 f,
@@ -127,15 +136,17 @@ fn troubles(cluster: &Cluster) -> Vec<String> {
         cluster.problem.as_ref().map(|problem| format!("cannot read the cluster's funds: {problem}")),
     );
     if let Some(committee) = &cluster.committee {
-        match committee.taking_part.checked_sub(committee.quorum) {
-            None => found.push("no quorum".to_owned()),
-            Some(0) => found.push("no operator to spare".to_owned()),
-            Some(_) => {}
+        let state = committee.health();
+        if state.is_failing() || state == State::NeedsEveryone {
+            let words = match (committee.summary.as_str(), state) {
+                // An older node gives none.
+                ("", State::NeedsEveryone) => "no operator to spare",
+                ("", _) => "no quorum",
+                (summary, _) => summary,
+            };
+            found.push(format!("{words}{}", if committee.is_excused() { " (acknowledged)" } else { "" }));
         }
-        let missing = committee
-            .operators
-            .iter()
-            .filter(|one| one.took_part.saturating_mul(10) < one.duties.saturating_mul(9));
+        let missing = committee.unreliable(90).into_iter();
         found.extend(missing.map(|one| {
             format!(
                 "operator {} took part in {} of {} {}",
@@ -195,22 +206,34 @@ fn write_beacon_node(f: &mut fmt::Formatter<'_>, node: &api::BeaconNode, is_obse
     writeln!(f, "beacon      {}: {state}{relay}{refused}", node.name)
 }
 
-struct StatusText<'a>(&'a Status);
+fn write_causes(f: &mut fmt::Formatter<'_>, status: &Status) -> fmt::Result {
+    let all = &status.causes;
+    // An older node has only sentences.
+    if all.is_empty() {
+        status.not_ready_because.iter().try_for_each(|why| writeln!(f, "  because {why}"))?;
+        return status.notes.iter().try_for_each(|note| writeln!(f, "  note: {note}"));
+    }
+    causes::roots(all).try_for_each(|root| {
+        let lead = if causes::is_obstructing(root, all) { "  because" } else { "  note:" };
+        causes::write(f, lead, root, all)?;
+        if root.operators.iter().any(|id| status.operator_names.by_id.contains_key(id)) {
+            writeln!(f, "    operators: {}", status.operator_names.labels(&root.operators))?;
+        }
+        Ok(())
+    })
+}
+
+pub(super) struct StatusText<'a>(pub &'a Status);
 
 impl fmt::Display for StatusText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Status { version, network, ready, not_ready_because, notes, operator, registry, .. } = self.0;
+        let Status { version, network, ready, operator, registry, .. } = self.0;
         writeln!(
             f,
             "{}, capstan {version} on network {network}",
             if *ready { "ready" } else { "NOT READY" }
         )?;
-        for why in not_ready_because {
-            writeln!(f, "  because {why}")?;
-        }
-        for note in notes {
-            writeln!(f, "  note: {note}")?;
-        }
+        write_causes(f, self.0)?;
         let number =
             |number: Option<u64>| number.map_or_else(|| "none yet".to_owned(), |some| some.to_string());
         let Status { beacon, peers, validators, duties, slot, .. } = self.0;
@@ -338,7 +361,7 @@ mod tests {
         let committee = api::Committee {
             quorum: 3,
             taking_part: 3,
-            operators: vec![absent],
+            operators: [vec![absent], vec![api::Member::default(); 3]].concat(),
             ..api::Committee::default()
         };
         let ill = Cluster { runway_days: Some(29), committee: Some(committee), ..well.clone() };
@@ -346,6 +369,32 @@ mod tests {
         let expected =
             "0xa1 with 1,2: 29 days of runway; no operator to spare; operator 2 took part in 1 of 10 duties";
         assert!(text.contains("2, 1 in need") && text.ends_with(expected), "{text}");
+    }
+
+    #[test]
+    fn a_dead_committee_is_told_in_the_nodes_words_and_an_acknowledged_one_needs_no_attention() {
+        let absent = api::Member { duties: 10, ..api::Member::default() };
+        let cluster = |acknowledged| Cluster {
+            owner: "0xa1".into(),
+            committee: Some(api::Committee {
+                state: "never_decides".into(),
+                summary: "it never decides".into(),
+                acknowledged,
+                quorum: 3,
+                taking_part: 4,
+                operators: vec![absent.clone(); 4],
+                ..api::Committee::default()
+            }),
+            ..Cluster::default()
+        };
+        let text = ClustersText(&[cluster(true), cluster(false)]).to_string();
+        let lines: Vec<_> = text.lines().skip(1).map(str::trim).collect();
+        let expected = [
+            "clusters    2, 1 in need of attention, 1 acknowledged",
+            "0xa1 with : it never decides",
+            "0xa1 with : it never decides (acknowledged)",
+        ];
+        assert_eq!(lines, expected);
     }
 
     #[test]
@@ -429,6 +478,38 @@ beacon      a: ready, relay unknown, fee recipients REFUSED
             "{text}"
         );
         assert!(!StatusText(&Status { is_observer: true, ..status }).to_string().contains("relay"));
+    }
+
+    #[test]
+    fn the_first_cause_has_its_code_and_remedy_and_its_consequences_blame_nobody_else() {
+        let mut status = causes::tests::status_with(
+            [causes::tests::full_disk(), vec![health::Reason::NoValidators]].concat(),
+        );
+        let text = StatusText(&status).to_string();
+        let expected = "
+  because the disk is full: data has 0 MiB of 1024 MiB free [disk_full]
+    -> Free up space or enlarge the disk; the node recovers without a restart. Never delete history.redb.
+    and so: the slashing protection database could not be written (No space left on device): fix the disk, and signing resumes automatically [history_failed]
+    and so: The registry is too old to sign by. [registry_too_old]
+  note: no validator is assigned to this operator: there is nothing to do yet [no_validators]
+operator ";
+        assert!(text.contains(expected), "{text}");
+
+        status.causes.clear();
+        let of_older = StatusText(&status).to_string();
+        assert_eq!(
+            (of_older.matches("\n  because ").count(), of_older.matches("\n  note: ").count()),
+            (2, 2)
+        );
+    }
+
+    #[test]
+    fn the_operators_of_a_cause_have_their_names() {
+        let cause = api::Cause { operators: vec![2, 3], ..api::Cause::default() };
+        let mut status = Status { causes: vec![cause], ..Status::default() };
+        assert!(!StatusText(&status).to_string().contains("operators:"));
+        status.operator_names.by_id.insert(2, "Bob".to_owned());
+        assert!(StatusText(&status).to_string().contains("\n    operators: 2 (Bob), 3\n"));
     }
 
     #[test]

@@ -28,6 +28,10 @@ fn problems_are_graded_and_come_with_advice() {
         let found = finding(&report, what);
         assert!(found["grade"] == grade && found["advice"].is_null() == (grade == "ok"), "{found}");
     }
+    let codes =
+        ["execution client", "forks", "beacon node"].map(|what| finding(&report, what)["code"].as_str());
+    assert_eq!(codes, [Some("execution_unavailable"), Some("fork_ahead"), None]);
+    assert_eq!(report["causes"][0]["code"], "execution_unavailable");
     assert!(!ended.stdout.contains("secret") && !ended.stdout.contains("token"), "{report}");
     assert!(ended.code == 1 && !place.path("data").exists());
 }
@@ -85,4 +89,5 @@ fn a_dead_relay_is_a_warning_in_the_beacon_nodes_words() {
         "{found}"
     );
     assert!(found["advice"].to_string().contains("mev-boost"), "{found}");
+    assert_eq!(found["code"], "relay_failing");
 }

@@ -77,23 +77,27 @@ impl ConfiguredSigner {
 
     /// Asks once and changes nothing: what it is, and the time of a round trip.
     pub async fn probe(self) -> anyhow::Result<(String, Duration)> {
-        let (address, found) = match self {
+        let address = self.address();
+        let found = match self {
             Self::Capstan(target) => {
-                let address = target.endpoint.to_string();
                 let found = spawn_blocking(move || target.probe()).await?;
-                (
-                    address,
-                    found
-                        .map(|(version, time)| (format!("capstan {version} with this operator's key"), time)),
-                )
+                found.map(|(version, time)| (format!("capstan {version} with this operator's key"), time))
             }
-            Self::Web3(api) => (
-                api.url().to_owned(),
-                api.probe().await.map(|(keys, time)| (format!("web3signer with {keys} keys"), time)),
-            ),
+            Self::Web3(api) => {
+                api.probe().await.map(|(keys, time)| (format!("web3signer with {keys} keys"), time))
+            }
         };
         let (what, round_trip) = found.map_err(with_exit_code).context(address.clone())?;
         Ok((format!("{address}: {what}"), round_trip))
+    }
+
+    /// Where it is, without credentials.
+    #[must_use]
+    pub fn address(&self) -> String {
+        match self {
+            Self::Capstan(target) => target.endpoint.to_string(),
+            Self::Web3(api) => api.url().to_owned(),
+        }
     }
 
     /// Makes the first contact. A signer that is down is waited for later, while the node runs; one that can never fit is refused now.

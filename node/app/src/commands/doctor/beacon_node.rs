@@ -6,12 +6,14 @@ use std::time::Duration;
 use beacon::{BeaconNodes, ClockOffset, Expectations, RelayState, Settings};
 use daemon::config::NodeConfig;
 use daemon::setup::beacon_settings;
+use daemon::view::fork_reason;
 use futures::future::join_all;
+use health::{Code, Reason};
 use operator::{ClockState, LIVENESS_FLAGS};
 use tokio::time::{sleep, timeout};
 use types::{NetworkRules, PublicKeyBytes, ValidatorIndex};
 
-use super::report::{Finding, Grade, millis};
+use super::report::{Finding, Grade, millis, whole_millis};
 use crate::commands::CLIENT_TIMEOUT;
 
 /// Slots to wait for an event: some have no block, and topics that a node does not know take two to be given up.
@@ -23,16 +25,57 @@ const ANY_KEY: &str =
     "0x97f1d3a73197d7942695638c4fa9ac0fc3688c4f9774b905a14e3a3f171bac586c55e83ff97a1aeffb3af00adb22c6bb";
 const REACH_IT: &str =
     "check that the beacon node is on this network and synced, and that beacon.urls has its HTTP port";
+const OPTIMISTIC: &str =
+    "the beacon node's execution client is offline or behind: check the execution client";
 
 pub(crate) async fn check(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
     let each = join_all(config.beacon.urls.iter().map(|url| check_one(url, config, rules)));
     let (each, together) = tokio::join!(each, check_together(config, rules));
-    each.into_iter()
-        .chain([together])
-        .flat_map(|found| {
-            found.unwrap_or_else(|error| vec![Grade::Failed.of("beacon node", error, REACH_IT)])
-        })
-        .collect()
+    let serves = |found: &&anyhow::Result<Tested>| matches!(found, Ok(Tested::Serves(_)));
+    let are_enough = each.iter().filter(serves).count() >= beacon_settings(config, rules).agreement;
+    let failed = |error| vec![Grade::Failed.of("beacon node", error, REACH_IT).failed_because(unavailable)];
+    let findings = each.into_iter().map(|tested| match tested? {
+        Tested::Serves(findings) => Ok(findings),
+        Tested::Unready(node) => Ok(vec![unready(node, are_enough)]),
+    });
+    findings.chain([together]).flat_map(|found| found.unwrap_or_else(failed)).collect()
+}
+
+/// What one beacon node has shown.
+enum Tested {
+    Serves(Vec<Finding>),
+    Unready(Unready),
+}
+
+/// A beacon node that cannot serve duties.
+struct Unready {
+    name: String,
+    why: String,
+    /// It is for lack of its execution client.
+    is_optimistic: bool,
+}
+
+fn unavailable(detail: &str) -> Reason {
+    Reason::BeaconUnavailable {
+        detail: format!("a beacon node that is needed cannot serve duties ({detail})"),
+    }
+}
+
+/// `are_enough`: duties go on with the other beacon nodes.
+fn unready(Unready { name, why, is_optimistic }: Unready, are_enough: bool) -> Finding {
+    let found = Grade::Failed.of(
+        "beacon node",
+        format!("{name}: {why}"),
+        if is_optimistic { OPTIMISTIC } else { REACH_IT },
+    );
+    let detail = format!("beacon node {}", found.detail);
+    let reason = match (is_optimistic, are_enough) {
+        (false, false) => unavailable(&found.detail),
+        (false, true) => Reason::SpareBeaconNodeDown { name, why },
+        (true, false) => Reason::BeaconOptimistic { detail },
+        (true, true) => Reason::BeaconNodeOptimistic { detail },
+    };
+    found.because(reason)
 }
 
 /// A node that does not answer is no error here: its status says why.
@@ -42,21 +85,22 @@ async fn connect(settings: &Settings, rules: &NetworkRules) -> anyhow::Result<Be
     Ok(nodes)
 }
 
-async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Vec<Finding>> {
+async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<Tested> {
     let nodes =
         connect(&Settings::new(vec![url.to_owned()], Duration::from_millis(rules.slot_millis())), rules)
             .await?;
-    let Some(status) = nodes.status().nodes.pop() else { return Ok(Vec::new()) };
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(Tested::Serves(Vec::new())) };
     let name = status.name;
     if let Some(why) = status.not_ready_because {
-        anyhow::bail!("{name}: {why}");
+        let is_optimistic = status.optimistic == Some(true) && status.syncing == Some(false);
+        return Ok(Tested::Unready(Unready { name: name.to_string(), why, is_optimistic }));
     }
     let event = timeout(
         Duration::from_millis(rules.slot_millis().saturating_mul(EVENT_SLOTS)),
         nodes.subscribe().recv(),
     )
     .await;
-    let Some(status) = nodes.status().nodes.pop() else { return Ok(Vec::new()) };
+    let Some(status) = nodes.status().nodes.pop() else { return Ok(Tested::Serves(Vec::new())) };
     let (head, latency) = (
         status.head_slot.unwrap_or_default(),
         Duration::from_micros(status.latency_micros.unwrap_or_default()),
@@ -70,38 +114,41 @@ async fn check_one(url: &str, config: &NodeConfig, rules: &NetworkRules) -> anyh
         nodes.check_relays().await;
     }
     let relay = nodes.status().nodes.pop().filter(|_| needs_relay).map(|node| relay(&name, &node.relay));
+    let of_node = |what: &str| format!("beacon node {name} {what}");
+    let offline =
+        |_: &str| Reason::BeaconNodeOptimistic { detail: of_node("reports its execution client offline") };
     let findings = [
         Grade::Failed.when(status.optimistic == Some(true)).of(
             "beacon node",
             format!("{name}: {}, synced to slot {head}", status.version.unwrap_or_default()),
-            "the beacon node's execution client is offline or behind: check the execution client",
-        ),
+            OPTIMISTIC,
+        ).failed_because(offline),
         Grade::Failed.on_error(
             "beacon validators",
             validators.map(|_| format!("{name}: answers")),
             "duties cannot be fetched without this route: allow POST or GET /eth/v1/beacon/states/head/validators through every proxy",
-        ),
+        ).coded(Code::ValidatorsUnknown),
         Grade::at_most(latency.as_millis(), 100, 1_000).of(
             "beacon latency",
             format!("{name}: {}", millis(latency)),
             "this latency delays every duty: use a closer or less busy beacon node",
-        ),
+        ).failed_because(|_| Reason::BeaconNodeSlow { millis: whole_millis(latency) }),
         Grade::Warning.on_error(
             "beacon events",
             event
                 .map(|_| format!("{name}: events arrive"))
                 .map_err(|_| format!("{name}: no events in {EVENT_SLOTS} slots")),
             "duties start late without head events: allow /eth/v1/events through every proxy, unbuffered",
-        ),
+        ).because(Reason::BeaconNodeNoEvents { detail: of_node("sends no events") }),
         Grade::Warning.max(Grade::Failed.when(config.safety.doppelganger)).on_error(
             "beacon liveness",
             liveness
                 .map(|_| format!("{name}: answers"))
                 .map_err(|error| format!("safety.doppelganger needs the liveness endpoint: {error}")),
             LIVENESS_FLAGS,
-        ),
+        ).failed_because(|_| Reason::LivenessUnknown),
     ];
-    Ok(findings.into_iter().chain(relay).collect())
+    Ok(Tested::Serves(findings.into_iter().chain(relay).collect()))
 }
 
 fn relay(name: &impl Display, state: &RelayState) -> Finding {
@@ -123,7 +170,13 @@ fn relay(name: &impl Display, state: &RelayState) -> Finding {
             "`capstan status` shows the relay's state once a registration or a builder's block has shown it",
         ),
     };
-    grade.of("beacon relay", format!("{name}: {detail}"), advice)
+    let found = grade.of("beacon relay", format!("{name}: {detail}"), advice);
+    let detail = format!("beacon node {}", found.detail);
+    found.because(match state {
+        RelayState::Working | RelayState::Unknown => None,
+        RelayState::None => Some(Reason::RelayMissing { detail }),
+        RelayState::Failing(_) => Some(Reason::RelayFailing { detail }),
+    })
 }
 
 /// Forks and clock, which compare the nodes.
@@ -139,11 +192,10 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     sleep(CLOCK_SAMPLING).await;
     nodes.complete_clocks().await;
     let fork = |notice: beacon::ForkNotice| {
-        Grade::Warning.max(Grade::Failed.when(notice.is_urgent())).of(
-            "forks",
-            notice,
-            "upgrade the named software before that date",
-        )
+        Grade::Warning
+            .max(Grade::Failed.when(notice.is_urgent()))
+            .of("forks", &notice, "upgrade the named software before that date")
+            .because(fork_reason(&notice))
     };
     let mut findings: Vec<_> = nodes.fork_notices().into_iter().map(fork).collect();
     if findings.is_empty() {
@@ -152,17 +204,21 @@ async fn check_together(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Re
     let status = nodes.status();
     findings.extend(status.nodes.iter().filter_map(|node| {
         let detail = format!("{}: {}", node.name, node.date_problem()?);
-        Some(Grade::Warning.of(
+        let found = Grade::Warning.of(
             "beacon date",
-            detail,
+            &detail,
             "run chrony or systemd-timesyncd on the proxy's machine",
-        ))
+        );
+        Some(found.because(Reason::BeaconNodeWrongDate { detail }))
     }));
-    findings.push(clock(&status.nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>()));
+    findings.push(clock(
+        &status.nodes.iter().filter_map(|node| node.clock).collect::<Vec<_>>(),
+        rules.slot_millis(),
+    ));
     Ok(findings)
 }
 
-fn clock(offsets: &[ClockOffset]) -> Finding {
+fn clock(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
     let advice = "check that chrony or systemd-timesyncd runs here and on the beacon nodes (timedatectl)";
     let state = ClockState::default().after(offsets);
     let Some(ahead) = state.ahead_millis else {
@@ -171,8 +227,9 @@ fn clock(offsets: &[ClockOffset]) -> Finding {
     let detail = format!("{ahead:+} ms relative to the beacon nodes, give or take {} ms", state.error_millis);
     Grade::Warning
         .when(state.is_off)
-        .max(Grade::Failed.when(state.obstacle().is_some()))
+        .max(Grade::Failed.when(state.is_unfit()))
         .of("clock", detail, advice)
+        .because(state.reason(slot_millis))
 }
 
 #[cfg(test)]
@@ -188,8 +245,17 @@ mod tests {
     }
 
     #[test]
+    fn a_beacon_node_is_blamed_neither_for_its_execution_client_nor_for_duties_that_go_on() {
+        let code = |is_optimistic, are_enough| {
+            unready(Unready { name: "a".into(), why: "b".into(), is_optimistic }, are_enough).code.unwrap()
+        };
+        assert_eq!([code(false, false), code(false, true)], ["beacon_unavailable", "spare_beacon_node_down"]);
+        assert_eq!([code(true, false), code(true, true)], ["beacon_optimistic", "beacon_node_optimistic"]);
+    }
+
+    #[test]
     fn the_clock_is_graded_as_the_node_does() {
-        let at = |ahead_micros| clock(&[ClockOffset { ahead_micros, error_micros: 10_000 }]).grade;
+        let at = |ahead_micros| clock(&[ClockOffset { ahead_micros, error_micros: 10_000 }], 12_000).grade;
         assert_eq!([50_000, -200_000, 900_000].map(at), [Grade::Ok, Grade::Warning, Grade::Failed]);
     }
 }

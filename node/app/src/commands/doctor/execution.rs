@@ -1,5 +1,8 @@
 //! Execution clients, and the operator's registration on their chain.
 
+use common::SafeUrl;
+use futures::future::join_all;
+use health::Reason;
 use registry::{Probe, Timing};
 use types::NetworkRules;
 use url::Url;
@@ -16,18 +19,37 @@ pub(super) fn empty_slots(status: &api::Status) -> u64 {
 }
 
 /// A client is not failed for `empty_slots`, in which the chain had no block. They still warn: a beacon node that is cut off stalls its client too.
-/// `if_pruned` is the grade of one that lacks the contract's first block.
+/// `if_pruned` is the grade of one that lacks the contract's first block. Returns the findings of each client.
 pub(crate) async fn check(
-    url: &Url,
+    urls: &[Url],
     rules: &NetworkRules,
     empty_slots: u64,
     if_pruned: Grade,
-) -> Vec<Finding> {
+) -> Vec<Vec<Finding>> {
+    let each = join_all(urls.iter().map(|url| check_one(url, rules, empty_slots, if_pruned))).await;
+    if each.iter().all(|findings| findings.iter().any(|found| found.reason.is_some())) {
+        return each;
+    }
+    // The node goes on with the client that works.
+    let as_spare = |found: Finding, url: &Url| {
+        let (name, why) = (SafeUrl::from(url.clone()).to_string(), found.detail.clone());
+        let reason = found.reason.is_some().then_some(Reason::SpareExecutionClientDown { name, why });
+        found.because(reason)
+    };
+    let spares = each.into_iter().zip(urls);
+    spares.map(|(findings, url)| findings.into_iter().map(|found| as_spare(found, url)).collect()).collect()
+}
+
+fn unavailable(detail: &str) -> Reason {
+    Reason::ExecutionUnavailable { detail: format!("execution client {detail}") }
+}
+
+async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned: Grade) -> Vec<Finding> {
     let client = match Probe::connect(url, rules, CLIENT_TIMEOUT).await {
         Ok(client) => client,
         Err(error) => {
             let advice = "check that the execution client is on this network, and that execution.urls has its JSON-RPC port";
-            return vec![Grade::Failed.of("execution client", error, advice)];
+            return vec![Grade::Failed.of("execution client", error, advice).failed_because(unavailable)];
         }
     };
     let Probe { name, syncing, lags, head, head_time, latency, .. } = &client;
@@ -40,13 +62,17 @@ pub(crate) async fn check(
         format!("{name}: block {head}, {age} s old, {syncing}"),
         "unless the chain itself has stalled, let the execution client sync, and check its beacon node",
     );
+    let detail = format!("execution client {}", sync.detail);
     if *lags {
-        return vec![sync, Grade::Skipped.of("execution history", name, "let the client sync")];
+        return vec![
+            sync.because(Reason::ExecutionBehind { detail }),
+            Grade::Skipped.of("execution history", name, "let the client sync"),
+        ];
     }
     let history = history(&client, rules, if_pruned).await;
     let has_receipts = client.has_receipts().await;
     vec![
-        sync,
+        sync.because((age > timing.stale_after.as_secs()).then_some(Reason::NoNewBlocks { detail })),
         Grade::at_most(latency.as_millis(), 500, 5_000).of(
             "execution latency",
             format!("{name}: {}", millis(*latency)),
@@ -71,13 +97,15 @@ async fn history(client: &Probe, rules: &NetworkRules, if_pruned: Grade) -> Find
             let detail = format!(
                 "{name}: has logs only from block {oldest} on, but the contract's first block is {first}"
             );
-            return if_pruned.of(what, detail, client.advice_on_history().await);
+            return if_pruned.of(what, detail, client.advice_on_history().await).failed_because(unavailable);
         }
         Ok(_) => client.read_first_block(rules).await,
         Err(error) => Err(error),
     };
     let read = read.map(|()| format!("{name}: has the contract's first block, {first}"));
-    Grade::Failed.on_error(what, read, "check that the client answers eth_getLogs and eth_getBlockReceipts")
+    Grade::Failed
+        .on_error(what, read, "check that the client answers eth_getLogs and eth_getBlockReceipts")
+        .failed_because(unavailable)
 }
 
 /// One of `execution.history_urls`.
@@ -115,18 +143,19 @@ pub(super) async fn registration(
         match Box::pin(lookup).await {
             Ok(Some(terms)) => {
                 let detail = format!("operator {}, owned by {}", terms.id, terms.owner);
-                return Grade::Failed.when(terms.is_removed).of(
-                    what,
-                    detail,
-                    "the operator was removed from the contract: register a new key",
-                );
+                return Grade::Failed
+                    .when(terms.is_removed)
+                    .of(what, detail, "the operator was removed from the contract: register a new key")
+                    .because(Reason::OperatorRemoved);
             }
             Ok(None) => {
-                return Grade::Warning.of(
-                    what,
-                    "this key is not registered",
-                    "run `capstan operator register`, or check operator.key_file",
-                );
+                return Grade::Warning
+                    .of(
+                        what,
+                        "this key is not registered",
+                        "run `capstan operator register`, or check operator.key_file",
+                    )
+                    .because(Reason::OperatorUnregistered);
             }
             Err(error) => problem = error.to_string(),
         }

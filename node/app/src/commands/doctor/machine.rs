@@ -6,9 +6,11 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use daemon::control::Process;
+use daemon::disks;
+use health::{Disk, Reason};
 
 use super::processor;
-use super::report::{Finding, Grade, millis};
+use super::report::{Finding, Grade, millis, whole_millis};
 use crate::commands::check;
 
 const MIB: u64 = 1024 * 1024;
@@ -17,20 +19,23 @@ const WRITES: u64 = 15;
 /// `node` is the running node's process.
 pub(crate) fn check(data_dir: &Path, node: Option<Process>) -> Vec<Finding> {
     let disk = check::nearest_folder(data_dir);
-    let untested = |what, error: io::Error| Grade::Skipped.of(what, error, "run this as the node's user");
     let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
-    vec![
-        Grade::Failed.on_error(
-            "data folder",
-            check::data_folder(data_dir),
-            "run this as the node's user, who must own data_dir",
-        ),
-        disk_speed(disk).unwrap_or_else(|error| untested("disk speed", error)),
-        disk_space(disk).unwrap_or_else(|error| untested("disk space", error)),
-        memory(read),
-        processor::check(read),
-        open_files(node),
-    ]
+    let space: Vec<_> = disks::measure(disk).into_iter().map(disk_space).collect();
+    let full = space.iter().find(|found| matches!(found.reason, Some(Reason::DiskFull { .. })));
+    let speed = disk_speed(disk).unwrap_or_else(|error| {
+        let untested = Grade::Skipped.of("disk speed", error, "run this as the node's user");
+        untested.explained_by(full.and_then(|found| found.code.as_deref()))
+    });
+    let folder = Grade::Failed.on_error(
+        "data folder",
+        check::data_folder(data_dir),
+        "run this as the node's user, who must own data_dir",
+    );
+    [folder, speed]
+        .into_iter()
+        .chain(space)
+        .chain([memory(read), processor::check(read), open_files(node)])
+        .collect()
 }
 
 /// Every vote waits for two durable writes.
@@ -44,21 +49,21 @@ fn disk_speed(folder: &Path) -> io::Result<Finding> {
     times.sort_unstable();
     let median = times.get(times.len() / 2).copied().unwrap_or_default();
     let detail = format!("a durable write takes {}", millis(median));
-    Ok(Grade::at_most(median.as_millis(), 20, 200).of(
-        "disk speed",
-        detail,
-        "every signature waits for the disk: put data_dir on a local SSD",
-    ))
+    let advice = "every signature waits for the disk: put data_dir on a local SSD";
+    let found = Grade::at_most(median.as_millis(), 20, 200).of("disk speed", detail, advice);
+    Ok(found.failed_because(|_| Reason::DiskSlow { millis: whole_millis(median) }))
 }
 
-fn disk_space(folder: &Path) -> io::Result<Finding> {
-    let disk = rustix::fs::statvfs(folder)?;
-    let free = disk.f_bavail.saturating_mul(disk.f_frsize) / MIB;
-    Ok(Grade::at_least(free, 10 * 1024, 1024).of(
-        "disk space",
-        format!("{free} MiB free"),
-        "keep 10 GiB free: a full disk stops all signing",
-    ))
+/// It warns well before the node does, since the databases have yet to grow.
+fn disk_space(disk: Disk) -> Finding {
+    let (what, advice) = ("disk space", "keep 10 GiB free: a full disk stops all signing");
+    let Some(free) = disk.space.map(|space| space.free_bytes / MIB) else {
+        return Grade::Skipped.of(what, "not reported by this file system", advice);
+    };
+    let place = if disk.holds_data { "" } else { " for the slashing protection database" };
+    Grade::at_least(free, 10 * 1024, 1024)
+        .of(what, format!("{free} MiB free{place}"), advice)
+        .because(disk.reason())
 }
 
 fn memory(read: impl Fn(&str) -> String) -> Finding {
@@ -90,6 +95,21 @@ fn open_files(node: Option<Process>) -> Finding {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_disk_has_the_code_that_the_node_would_give_it() {
+        let found = [0, 1_500, 5_000, 50_000].map(|free| {
+            let space = Some(health::Space { free_bytes: free * MIB, total_bytes: 100_000 * MIB });
+            let found =
+                disk_space(Disk { path: "data".into(), space, holds_data: true, holds_history: true });
+            (found.grade, found.code)
+        });
+        let (full, low) = (Some("disk_full".to_owned()), Some("disk_low".to_owned()));
+        assert_eq!(
+            found,
+            [(Grade::Failed, full), (Grade::Warning, low), (Grade::Warning, None), (Grade::Ok, None)]
+        );
+    }
 
     #[test]
     fn the_limit_of_a_container_counts_as_its_memory() {

@@ -1,6 +1,8 @@
 //! `capstan doctor`: tests the machine and everything outside that duties depend on.
 
 pub(super) mod beacon_node;
+mod committees;
+mod diagnosis;
 pub(super) mod execution;
 pub(super) mod gas_limit;
 pub(super) mod machine;
@@ -24,8 +26,10 @@ use daemon::events::EventSettings;
 use daemon::setup::{execution_urls, operator_public_key, rules};
 use daemon::tasks::ceremonies;
 use futures::future::join_all;
+use health::Role;
 
-use self::report::{Finding, Grade, Report};
+use self::diagnosis::Diagnosis;
+use self::report::{Finding, Grade};
 use super::check;
 use crate::commands::node_args::load_config;
 use crate::exit::{Exit, reported};
@@ -41,7 +45,8 @@ const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
 Checks disk, memory, CPU, open files, keys, execution clients, beacon nodes, forks, clock and the
 registration, and says what to do about each problem. If the node is running, also checks its
 readiness, lag, peers, committees and inbound reachability; a node that is not ready fails the
-check. Run this command as the node's user; it changes nothing.
+check. Ends with the first cause, the same that `capstan status` names. Run this command as the
+node's user; it changes nothing.
 
 Example:
   capstan doctor --config capstan.toml
@@ -87,7 +92,8 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             "the node will not start: fix the file, or remove the setting that names it",
         ),
     );
-    if !matches!(key, Ok(None)) {
+    let role = if matches!(key, Ok(None)) { Role::Observer } else { Role::Operator };
+    if role == Role::Operator {
         let (what, advice) = ("slashing protection", "see BACKUP.md in the manual");
         checks.extend(look_for_history(&config.data_dir).transpose().map(|found| match found {
             Ok(why) => Grade::Warning.of(what, why, advice),
@@ -112,8 +118,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         // A node that has read the history needs it again only if it loses its registry.
         let if_pruned = if has_read { Grade::Warning } else { Grade::Failed }
             .when(history.is_empty() && config.checkpoint.sources.is_empty());
-        let mut findings =
-            join_all(urls.iter().map(|url| execution::check(url, &rules, empty_slots, if_pruned))).await;
+        let mut findings = execution::check(&urls, &rules, empty_slots, if_pruned).await;
         findings.push(
             join_all(
                 history.iter().filter_map(|url| Some(execution::check_history(url.parse().ok()?, &rules))),
@@ -147,10 +152,9 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
         None => without_node(&config),
     });
 
-    let report =
-        Report { grade: checks.iter().map(|finding| finding.grade).max().unwrap_or(Grade::Ok), checks };
-    out.result(&report, &report)?;
-    if report.grade == Grade::Failed {
+    let diagnosis = Diagnosis::new(checks, status.as_ref(), role);
+    out.result(&diagnosis, &diagnosis)?;
+    if diagnosis.report.grade == Grade::Failed {
         Err(reported(Exit::Failed, "checks failed, see above"))
     } else {
         Ok(())

@@ -1,40 +1,77 @@
 //! What the running node says of itself. The doctor has no opinion of its own here, so it cannot disagree with `capstan status`.
 
-use api::Status;
+use api::{Cause, Status};
+use health::{Code, Fault, Reason, Urgency};
 
 use super::processor::ADVICE;
 use super::report::{Finding, Grade};
+use crate::commands::causes::{is_obstructing, roots, words};
+
+const NOTE: &str = "this does not affect readiness";
 
 pub(super) fn check(status: &Status) -> Vec<Finding> {
-    let state = if status.ready { "ready".to_owned() } else { status.not_ready_because.join("; ") };
-    let readiness = Grade::Failed.when(!status.ready).of(
-        "node",
-        state,
-        "fix the listed problems; `capstan status` shows the progress of the first sync",
+    let millis = status.lag.millis;
+    let lag = Grade::Failed.when(status.lag.is_starved).of(
+        "lag",
+        format!("scheduling delay is {millis} ms"),
+        ADVICE,
     );
-    let lag = format!("scheduling delay is {} ms", status.lag.millis);
-    let lag = Grade::Failed.when(status.lag.is_starved).of("lag", lag, ADVICE);
-    let note = |note| Grade::Warning.of("note", note, "this does not affect readiness");
     let basis = status.registry.completeness.checkpoint.iter().map(|basis| {
-        Grade::Warning.when(basis.is_wrong()).of(
-            "registry",
-            basis.to_string(),
-            "see CHECKPOINTS.md in the manual",
-        )
+        let found = Grade::Warning.when(basis.is_wrong());
+        found
+            .of("registry", basis.to_string(), "see CHECKPOINTS.md in the manual")
+            .coded(Code::CheckpointWrong)
     });
-    [readiness, lag].into_iter().chain(basis).chain(status.notes.iter().map(note)).collect()
+    let mut findings = vec![readiness(status), lag.because(Reason::Overloaded { millis })];
+    findings.extend(basis);
+    let all = &status.causes;
+    if all.is_empty() {
+        // An older node has only sentences.
+        findings.extend(status.notes.iter().map(|note| Grade::Warning.of("note", note, NOTE)));
+    }
+    let is_note =
+        |cause: &&Cause| !cause.is_obstacle && (cause.explained_by.is_some() || !is_obstructing(cause, all));
+    findings.extend(all.iter().filter(is_note).map(|cause| note(cause, all)));
+    findings
+}
+
+/// Names the root causes alone.
+fn readiness(status: &Status) -> Finding {
+    let (what, all) = ("node", &status.causes);
+    if status.ready {
+        return Grade::Ok.of(what, "ready", "");
+    }
+    let Some(first) = all.first() else {
+        let advice = "fix the listed problems; `capstan status` shows the progress of the first sync";
+        return Grade::Failed.of(what, status.not_ready_because.join("; "), advice);
+    };
+    let named: Vec<_> =
+        roots(all).filter(|root| is_obstructing(root, all)).map(|root| root.sentence.as_str()).collect();
+    with_remedy(Grade::Failed.of(what, named.join("; "), ""), first)
+}
+
+/// What is as it should be, such as a new operator without validators, is no warning.
+fn note(cause: &Cause, all: &[Cause]) -> Finding {
+    let is_harmless = cause.fault == Fault::Nobody.name() && cause.urgency == Urgency::None.name();
+    with_remedy(Grade::Warning.when(!is_harmless).of("note", words(cause, all), NOTE), cause)
+}
+
+fn with_remedy(found: Finding, cause: &Cause) -> Finding {
+    let advice = found.advice.is_some().then(|| cause.remedy.clone().into());
+    Finding { code: Some(cause.code.clone()), advice, ..found }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::commands::causes::tests::{full_disk, status_with};
 
     fn graded(status: &Status) -> Vec<(Grade, &'static str)> {
         check(status).into_iter().map(|finding| (finding.grade, finding.what)).collect()
     }
 
     #[test]
-    fn reasons_and_starvation_fail_and_notes_warn() {
+    fn an_older_nodes_reasons_and_starvation_fail_and_its_notes_warn() {
         let ready = Status { ready: true, ..Status::default() };
         assert_eq!(graded(&ready), [(Grade::Ok, "node"), (Grade::Ok, "lag")]);
         let troubled = Status {
@@ -49,5 +86,22 @@ mod tests {
         );
         let details: Vec<_> = check(&troubled).into_iter().map(|finding| finding.detail).collect();
         assert_eq!(details, ["duties fail; no peers", "scheduling delay is 900 ms", "a spare is optimistic"]);
+    }
+
+    #[test]
+    fn a_new_operator_is_not_warned_for_having_no_validators() {
+        let last = |reason| graded(&status_with(vec![reason])).pop().unwrap();
+        assert_eq!(last(Reason::NoValidators), (Grade::Ok, "note"));
+        assert_eq!(last(Reason::RelayFailing { detail: "502".into() }), (Grade::Warning, "note"));
+    }
+
+    #[test]
+    fn a_full_disk_is_not_blamed_on_the_execution_client() {
+        let status = status_with(full_disk());
+        assert!(status.not_ready_because.concat().contains("execution"));
+        let found = check(&status);
+        assert_eq!(found[0].code.as_deref(), Some("disk_full"));
+        assert_eq!(found[0].advice.as_deref(), Some(Code::DiskFull.remedy()));
+        assert!(found.len() == 2 && !format!("{found:?}").contains("execution"), "{found:?}");
     }
 }

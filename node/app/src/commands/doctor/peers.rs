@@ -1,12 +1,13 @@
 //! What only a running node knows: its peers, its committees, and whether others can reach it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use api::{Committee, Committees, Peer, Peers, Status};
-use common::words::{by_count, plural};
+use api::{Committees, Peer, Peers, Status};
+use common::words::plural;
 use daemon::config::P2pSection;
 use daemon::reach::Probed;
+use health::Code;
 use network::is_private;
 
 use super::report::{Finding, Grade};
@@ -28,11 +29,14 @@ pub(super) async fn check(node: &Source, status: &Status, p2p: &P2pSection) -> a
     // That of a host name is in the node's record.
     let stated = || status.peers.addresses.iter().find_map(|address| ip_in(address));
     let external = p2p.external_address.as_ref().and_then(|host| host.ip().or_else(stated));
-    findings.extend([participation(&committees), reachable(&peers, external)]);
+    findings.extend([super::committees::check(&committees), reachable(&peers, external)]);
     if status.validators.mine == 0 {
         excuse_idle(&mut findings);
     }
-    Ok(findings)
+    let is_alone = connected().next().is_none();
+    let coded =
+        |found: Finding| if is_alone && found.code.is_none() { found.coded(Code::NoPeers) } else { found };
+    Ok(findings.into_iter().map(coded).collect())
 }
 
 /// A host name, a trusted peer or the router, before the start.
@@ -51,10 +55,10 @@ fn ip_in(multiaddress: &str) -> Option<IpAddr> {
 
 /// Peers are sought by subnet, and a node without validators is on none: their absence says nothing about its ports.
 fn excuse_idle(findings: &mut [Finding]) {
-    for finding in findings.iter_mut().filter(|finding| finding.advice == Some(OPEN_PORTS)) {
+    for finding in findings.iter_mut().filter(|finding| finding.advice.as_deref() == Some(OPEN_PORTS)) {
         finding.grade = Grade::Skipped;
         finding.advice = Some(
-            "peers look for this node only once it has validators; until then, test p2p.tcp_port from another machine",
+            "peers look for this node only once it has validators; until then, test p2p.tcp_port from another machine".into(),
         );
     }
 }
@@ -68,41 +72,6 @@ pub(crate) fn versions<'a>(peers: impl Iterator<Item = &'a Peer>) -> String {
     }
     let named: Vec<_> = counts.iter().map(|(version, count)| format!("{count} x {version:.60}")).collect();
     if named.is_empty() { "none".to_owned() } else { named.join(", ") }
-}
-
-fn participation(committees: &[Committee]) -> Finding {
-    let what = "committees";
-    if committees.is_empty() {
-        return Grade::Skipped.of(
-            what,
-            "no recent duties",
-            "try again when this operator has active validators",
-        );
-    }
-    let members = committees.iter().flat_map(|committee| &committee.operators);
-    let absent: BTreeSet<_> =
-        members.filter(|one| one.took_part.saturating_mul(2) < one.duties).map(|one| one.operator).collect();
-    let with_quorum = committees.iter().filter(|committee| committee.taking_part >= committee.quorum).count();
-    let grade =
-        Grade::Warning.when(!absent.is_empty()).max(Grade::Failed.when(with_quorum < committees.len()));
-    let who = if absent.is_empty() {
-        "all operators take part".to_owned()
-    } else {
-        format!(
-            "{} {absent:?} {} most duties",
-            by_count(absent.len(), "operator", "operators"),
-            by_count(absent.len(), "misses", "miss")
-        )
-    };
-    grade.of(
-        what,
-        format!(
-            "{with_quorum} of {} {} a quorum; {who}",
-            committees.len(),
-            by_count(with_quorum, "has", "have")
-        ),
-        "contact these operators; `capstan duties --failed` has the details",
-    )
 }
 
 /// A peer that dialled in proves the TCP port. One with a private address proves it only for a node that announces a private address itself.
@@ -134,20 +103,5 @@ mod tests {
         assert_eq!(grade("outbound", "203.0.113.7", ""), Grade::Warning);
         assert_eq!(grade("inbound", "10.0.0.2", ""), Grade::Warning);
         assert_eq!(grade("inbound", "10.0.0.2", "10.0.0.1"), Grade::Ok);
-    }
-
-    #[test]
-    fn absent_operators_are_named_and_a_lost_quorum_fails() {
-        let absent = api::Member { operator: 7, duties: 10, took_part: 1, ..api::Member::default() };
-        let with = |taking_part| {
-            participation(&[Committee {
-                quorum: 3,
-                taking_part,
-                operators: vec![absent.clone()],
-                ..Committee::default()
-            }])
-        };
-        assert_eq!([with(3).grade, with(2).grade], [Grade::Warning, Grade::Failed]);
-        assert!(with(3).detail.contains("{7}"));
     }
 }

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use daemon::config::NodeConfig;
 use daemon::tasks::remote_signer::ConfiguredSigner;
+use health::Reason;
 use types::NetworkRules;
 
-use super::report::{Finding, Grade, millis};
+use super::report::{Finding, Grade, millis, whole_millis};
 
 /// A vote waits for up to five round trips.
 const GOOD: Duration = Duration::from_millis(20);
@@ -18,21 +19,28 @@ pub(super) async fn check(
     status: Option<&api::Status>,
 ) -> Vec<Finding> {
     const ADVICE: &str = "this operator cannot sign without its remote signer";
-    let Some(signer) = ConfiguredSigner::read(config, rules).transpose() else { return Vec::new() };
-    let (found, round_trip) = match async { signer?.probe().await }.await {
-        Ok(answer) => answer,
+    let signer = match ConfiguredSigner::read(config, rules) {
+        Ok(Some(signer)) => signer,
+        Ok(None) => return Vec::new(),
         Err(error) => return vec![Grade::Failed.of("signer", error, ADVICE)],
+    };
+    let address = signer.address();
+    let down = |problem: &str| Reason::SignerDown { address, problem: problem.to_owned() };
+    let (found, round_trip) = match signer.probe().await {
+        Ok(answer) => answer,
+        Err(error) => {
+            let reason = down(&error.root_cause().to_string());
+            return vec![Grade::Failed.of("signer", error, ADVICE).because(reason)];
+        }
     };
     // The running node also knows whether the chain fits.
     let seen = status.and_then(|status| status.signer.as_ref());
     let problem = seen.and_then(|seen| seen.problem.as_ref());
     let mut findings = vec![
-        Grade::Failed.on_error("signer", problem.map_or(Ok(found), Err), ADVICE),
-        Grade::at_most(round_trip, GOOD, BEARABLE).of(
-            "signer delay",
-            millis(round_trip),
-            "move the signer closer to the node",
-        ),
+        Grade::Failed.on_error("signer", problem.map_or(Ok(found), Err), ADVICE).failed_because(down),
+        Grade::at_most(round_trip, GOOD, BEARABLE)
+            .of("signer delay", millis(round_trip), "move the signer closer to the node")
+            .failed_because(|_| Reason::SignerSlow { millis: whole_millis(round_trip) }),
     ];
     if let Some(seen) = seen {
         let shares = format!("{} loaded, {} missing", seen.shares_loaded, seen.shares_missing);

@@ -4,6 +4,7 @@ use crypto::rsa::OperatorPublicKey;
 use daemon::config::StandbySection;
 use daemon::tasks::standby_group::probe;
 use futures::future::join_all;
+use standby::StandbyError;
 use types::NetworkRules;
 use url::Url;
 
@@ -29,10 +30,14 @@ pub(super) async fn check(
     let answers = join_all(section.etcd_urls.iter().map(ask)).await;
     let (members, grade) =
         (answers.len(), if answers.iter().any(Result::is_ok) { Grade::Warning } else { Grade::Failed });
-    let mut findings: Vec<_> = answers
-        .into_iter()
-        .map(|answer| grade.on_error("etcd", answer, "no machine can sign without an etcd quorum"))
-        .collect();
+    let finding = |answer: anyhow::Result<String>| {
+        // A node goes on as long as one member answers.
+        let error = answer.as_ref().err().filter(|_| grade == Grade::Failed);
+        let reason = error.and_then(anyhow::Error::downcast_ref).map(StandbyError::reason);
+        grade.on_error("etcd", answer, "no machine can sign without an etcd quorum").because(reason)
+    };
+    let mut findings: Vec<_> = answers.into_iter().map(finding).collect();
+    let of_etcd = findings.iter().find_map(|found| found.code.clone());
     if members < MIN_MEMBERS {
         findings.push(Grade::Warning.of("etcd members", members, "list three members in standby.etcd_urls"));
     }
@@ -52,7 +57,9 @@ pub(super) async fn check(
                 active.unwrap_or("no machine"),
                 standby.spare()
             );
-            grade.of("standby", detail, "`capstan status` lists the machines and why they are not eligible")
+            grade
+                .of("standby", detail, "`capstan status` lists the machines and why they are not eligible")
+                .explained_by(of_etcd.as_deref())
         }
         None => Grade::Skipped.of(
             "standby",

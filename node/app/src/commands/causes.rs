@@ -1,0 +1,81 @@
+//! A node's causes in words, the same for `capstan status` and `capstan doctor`.
+
+use std::fmt;
+
+use api::Cause;
+use health::{Code, Fault, Urgency};
+use types::text::printable;
+
+/// The causes that nothing explains, the first cause first.
+pub(super) fn roots(all: &[Cause]) -> impl Iterator<Item = &Cause> {
+    all.iter().filter(|cause| cause.explained_by.is_none())
+}
+
+/// What follows from a root cause. Of several with one code, the first stands for all.
+fn consequences<'a>(root: &'a Cause, all: &'a [Cause]) -> impl Iterator<Item = &'a Cause> {
+    let is_first = roots(all).find(|one| one.code == root.code) == Some(root);
+    all.iter().filter(move |cause| is_first && cause.explained_by.as_ref() == Some(&root.code))
+}
+
+/// Whether a root cause makes the node unready, by itself or by what follows from it.
+pub(super) fn is_obstructing(root: &Cause, all: &[Cause]) -> bool {
+    root.is_obstacle || consequences(root, all).any(|cause| cause.is_obstacle)
+}
+
+/// Whether a person may have to act on a root cause.
+pub(super) fn needs_remedy(root: &Cause, all: &[Cause]) -> bool {
+    is_obstructing(root, all) || root.urgency != Urgency::None.name()
+}
+
+/// A consequence's own sentence ends with advice. Where that is about another party than its cause, only what is the matter is said.
+pub(super) fn words<'a>(cause: &'a Cause, all: &[Cause]) -> &'a str {
+    let root = roots(all).find(|root| cause.explained_by.as_ref() == Some(&root.code));
+    let misleads = root.is_some_and(|root| root.fault != cause.fault && cause.fault != Fault::Nobody.name());
+    match cause.code.parse::<Code>() {
+        Ok(code) if misleads => code.meaning(),
+        Ok(_) | Err(_) => &cause.sentence,
+    }
+}
+
+/// Writes a root cause after `lead`, then its remedy and its consequences.
+pub(super) fn write(f: &mut fmt::Formatter<'_>, lead: &str, root: &Cause, all: &[Cause]) -> fmt::Result {
+    // Peers and servers choose parts of this text, and must not steer the terminal.
+    let mut line = |text: String| writeln!(f, "{}", printable(&text, " ", usize::MAX));
+    line(format!("{lead} {} [{}]", root.sentence, root.code))?;
+    if needs_remedy(root, all) {
+        line(format!("    -> {}", root.remedy))?;
+    }
+    consequences(root, all)
+        .try_for_each(|cause| line(format!("    and so: {} [{}]", words(cause, all), cause.code)))
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use health::{Awaited, Disk, Reason, RegistryAge, Role, Space, judge};
+
+    /// The status of a node that has these reasons.
+    pub(crate) fn status_with(reasons: Vec<Reason>) -> api::Status {
+        let report = judge(reasons, Role::Operator);
+        api::Status {
+            ready: report.is_ready(),
+            not_ready_because: report.obstacles().map(|cause| cause.sentence.clone()).collect(),
+            notes: report.notes().map(|cause| cause.sentence.clone()).collect(),
+            causes: daemon::view::causes(&report),
+            ..api::Status::default()
+        }
+    }
+
+    /// What a full disk leads to. The sentence about the registry advises another execution client.
+    pub(crate) fn full_disk() -> Vec<Reason> {
+        let space = Some(Space { free_bytes: 0, total_bytes: 1 << 30 });
+        vec![
+            Reason::RegistryTooOld {
+                age: RegistryAge { seconds: Some(900), limit_seconds: 384, awaited: Awaited::Tip },
+            },
+            Reason::HistoryFailed { why: Some("No space left on device".into()) },
+            Reason::DiskFull {
+                disk: Disk { path: "data".into(), space, holds_data: true, holds_history: true },
+            },
+        ]
+    }
+}

@@ -1,0 +1,120 @@
+//! The doctor's verdict: its findings, which of them follow from another, and the first cause.
+
+use std::fmt::{self, Display};
+
+use api::{Cause, Status};
+use health::{Code, Role, judge};
+use serde::Serialize;
+
+use super::report::{Finding, Grade, Report};
+use crate::commands::causes;
+
+/// What `capstan doctor` prints.
+#[derive(Serialize)]
+pub(super) struct Diagnosis {
+    #[serde(flatten)]
+    pub report: Report,
+    /// The running node's; of a stopped or an older node, those that the checks have found.
+    causes: Vec<Cause>,
+}
+
+impl Diagnosis {
+    pub(super) fn new(checks: Vec<Finding>, status: Option<&Status>, role: Role) -> Self {
+        let reasons = checks.iter().filter_map(|finding| finding.reason.clone()).collect();
+        let found = daemon::view::causes(&judge(reasons, role));
+        // An older node has sentences without causes.
+        let is_told =
+            |status: &&Status| !status.causes.is_empty() || (status.ready && status.notes.is_empty());
+        let causes = status.filter(is_told).map_or_else(|| found.clone(), |status| status.causes.clone());
+        let place = |finding: Finding| {
+            let finding = refined(finding, &causes);
+            let same = causes.iter().chain(&found).find(|cause| finding.code.as_ref() == Some(&cause.code));
+            finding.explained_by(same.and_then(|cause| cause.explained_by.as_deref()))
+        };
+        Self { report: Report::of(checks.into_iter().map(place).collect()), causes }
+    }
+}
+
+/// The doctor sees only that a client's newest block is old. A running node knows whether the chain has a newer one.
+fn refined(finding: Finding, causes: &[Cause]) -> Finding {
+    let is_named = |code: &Code| causes.iter().any(|cause| cause.code == code.name());
+    match [Code::ExecutionStalled, Code::ChainHalted].into_iter().find(is_named) {
+        Some(code) if finding.code.as_deref() == Some(Code::NoNewBlocks.name()) => {
+            Finding { advice: Some(code.remedy().into()), ..finding.coded(code) }
+        }
+        Some(_) | None => finding,
+    }
+}
+
+impl Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.report.fmt(f)?;
+        let all = &self.causes;
+        // A failure that no node would start with, such as a key that does not open, has no code and comes before any note.
+        let has_worse =
+            self.report.checks.iter().any(|found| found.grade == Grade::Failed && found.code.is_none());
+        let is_named = |first: &&Cause| {
+            causes::is_obstructing(first, all) || (causes::needs_remedy(first, all) && !has_worse)
+        };
+        let Some(first) = all.first().filter(is_named) else { return Ok(()) };
+        writeln!(f)?;
+        causes::write(f, "first cause:", first, all)?;
+        let mut others = causes::roots(all).skip(1).filter(|root| causes::is_obstructing(root, all));
+        others.try_for_each(|root| causes::write(f, "also:", root, all))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use health::{Awaited, ClockOffset, Reason, RegistryAge};
+
+    use super::*;
+    use crate::commands::causes::tests::{full_disk, status_with};
+
+    fn old_head() -> Finding {
+        let found = Grade::Failed.of("execution client", "3600 s old", "let the execution client sync");
+        found.because(Reason::NoNewBlocks { detail: "no new block".into() })
+    }
+
+    #[test]
+    fn without_a_node_that_tells_them_the_causes_come_from_the_checks() {
+        let offset = ClockOffset { ahead_millis: 3_600_000, error_millis: 5 };
+        let older = Status { not_ready_because: vec!["something".into()], ..Status::default() };
+        for status in [None, Some(&older)] {
+            let clock =
+                Grade::Failed.of("clock", "", "").because(Reason::ClockOff { offset, slot_millis: 12_000 });
+            let diagnosis = Diagnosis::new(vec![old_head(), clock], status, Role::Operator);
+            assert_eq!(diagnosis.causes[0].code, "clock_off");
+            assert_eq!(diagnosis.report.checks[0].explained_by.as_deref(), Some("clock_off"));
+            let text = diagnosis.to_string();
+            assert!(
+                text.contains("\nfirst cause: this machine's clock") && !text.contains("client sync"),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_running_nodes_causes_are_taken_as_they_are() {
+        let status = status_with([full_disk(), vec![Reason::NoPeers]].concat());
+        let diagnosis = Diagnosis::new(Vec::new(), Some(&status), Role::Operator);
+        assert_eq!(diagnosis.causes, status.causes);
+        let text = diagnosis.to_string();
+        assert!(text.contains("first cause: the disk is full") && text.contains("also: no other"), "{text}");
+
+        let idle = status_with(vec![Reason::NoValidators]);
+        assert_eq!(Diagnosis::new(Vec::new(), Some(&idle), Role::Operator).to_string(), "");
+    }
+
+    #[test]
+    fn an_old_head_gets_the_code_that_the_node_has_for_it() {
+        for (awaited, code) in
+            [(Awaited::StalledClient, "execution_stalled"), (Awaited::Block, "chain_halted")]
+        {
+            let age = RegistryAge { seconds: Some(3_600), limit_seconds: 384, awaited };
+            let status = status_with(Vec::from_iter(age.reason()));
+            let diagnosis = Diagnosis::new(vec![old_head()], Some(&status), Role::Operator);
+            assert_eq!(diagnosis.report.checks[0].code.as_deref(), Some(code));
+        }
+    }
+}
