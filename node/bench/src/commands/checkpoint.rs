@@ -225,7 +225,8 @@ async fn until(node: &Node, mut fits: impl FnMut(&Value) -> bool) -> Result<Valu
             return Ok(status);
         }
         let why = &status["not_ready_because"];
-        let is_lost = why.to_string().contains("no checkpoint was loaded");
+        let is_lost = (status["not_ready_codes"].as_array().into_iter().flatten())
+            .any(|code| code == health::Code::CheckpointMissing.name());
         ensure!(began.elapsed() < PATIENCE && !is_lost, "a node does not get on: {why}");
         sleep(POLL).await;
     }

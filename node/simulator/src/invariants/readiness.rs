@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use health::{Reason, Report, Role, judge};
 use store::HistoryTable;
 use types::Epoch;
 
@@ -62,24 +63,29 @@ pub fn look(must_be_ready: bool) {
     if !world::with(|world| world.here().conduct.is_none() && world.here().process.is_some()) {
         return;
     }
-    let obstacles = obstacles();
-    let is_ready = obstacles.is_empty();
+    let report = report();
+    let is_ready = report.is_ready();
     let overdue = world::with(|world| world.overdue_cause(is_ready));
     require!(!is_ready || overdue.is_none(), Invariant::Readiness, "ready in spite of {overdue:?}");
-    require!(is_ready || !must_be_ready, Invariant::Readiness, "not ready again: {obstacles:?}");
+    let obstacles: Vec<_> = report.obstacles().map(|cause| &cause.sentence).collect();
+    require!(is_ready || !must_be_ready, Invariant::Readiness, "not ready again: {:?}", obstacles);
 }
 
-/// As `app` adds them up.
-fn obstacles() -> Vec<String> {
+/// The product's verdict on what its conductor, the beacon node and the signer report.
+fn report() -> Report {
     let (overview, signer, is_beacon_ready) = world::with(|world| {
         let is_ready = world.beacon_status().is_ready();
         let process = world.here().process.as_ref().expect("it runs");
         (process.conductor.overview(), process.remote_signer.as_ref().map(Arc::clone), is_ready)
     });
-    let mut obstacles = overview.status().obstacles(1);
-    obstacles.extend((!is_beacon_ready).then(|| "the beacon node".to_owned()));
-    obstacles.extend(signer.is_some_and(|signer| !signer.is_ready()).then(|| "the signer".to_owned()));
-    obstacles
+    let mut reasons = overview.status().reasons(1);
+    reasons.extend(
+        (!is_beacon_ready).then(|| Reason::BeaconUnavailable { detail: "the beacon node".to_owned() }),
+    );
+    let is_signer_down = signer.is_some_and(|signer| !signer.is_ready());
+    let down = || Reason::SignerDown { address: "its host".to_owned(), problem: "not ready".to_owned() };
+    reasons.extend(is_signer_down.then(down));
+    judge(reasons, Role::Operator)
 }
 
 impl World {

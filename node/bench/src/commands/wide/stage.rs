@@ -184,9 +184,8 @@ impl Stage {
 
 /// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else may be in its way.
 fn is_ready(status: &Value) -> bool {
-    let sits_out =
-        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were reactivated"));
-    status["not_ready_because"].as_array().is_some_and(|obstacles| obstacles.iter().all(sits_out))
+    let sits_out = |code: &Value| code == health::Code::SittingOut.name();
+    status["not_ready_codes"].as_array().is_some_and(|codes| codes.iter().all(sits_out))
 }
 
 fn reaches(count: &Value, least: usize) -> bool {
