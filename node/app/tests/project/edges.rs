@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
 const WORDS: &[&str] = &["contracts-abi", "types"];
-const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg"];
+const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg", "health"];
 const ROOMS: &[&str] = &[
     "common",
     "keyshares",
@@ -49,6 +49,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("duty", vec!["types", "crypto", "qbft"]),
         ("validation", vec!["types"]),
         ("dkg", vec!["types", "crypto"]),
+        ("health", vec!["types"]),
         ("common", vec!["types"]),
         ("keyshares", vec!["types", "crypto", "common"]),
         ("checkpoint", vec!["common", "contracts-abi", "keyshares", "types"]),
@@ -61,6 +62,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
             [
                 WORDS,
                 &["crypto", "dkg", "common", "keyshares", "checkpoint", "execution", "beacon", "api-client"],
+                &["health"],
             ]
             .concat(),
         ),
@@ -81,9 +83,9 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("beacon", vec!["common", "types"]),
         ("network", vec!["common", "types"]),
         ("journal", vec!["types", "store"]),
-        ("events", vec!["common", "types", "store", "registry", "journal"]),
+        ("events", vec!["common", "types", "health", "store", "registry", "journal"]),
         ("operator", conductor),
-        ("standby", vec!["common", "types", "crypto", "store", "vault", "operator"]),
+        ("standby", vec!["common", "types", "health", "crypto", "store", "vault", "operator"]),
         ("signer", vec!["common", "types", "crypto", "store", "vault", "registry", "operator"]),
         ("api", api),
         ("daemon", everything.clone()),

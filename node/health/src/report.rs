@@ -1,0 +1,177 @@
+//! The sum of all reasons: whether the node is ready, and what to name first.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use types::{CommitteeId, OperatorId};
+
+use crate::reasons::further;
+use crate::{Code, Fitness, Reason, Role};
+
+/// Of a code that strangers can multiply, so many reasons are named. One more cause counts the rest.
+const NAMED: usize = 3;
+
+/// A reason among the others.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Cause {
+    /// Its kind.
+    pub code: Code,
+    /// For people.
+    pub sentence: String,
+    /// Whether it makes the node unready; otherwise it is a note.
+    pub is_obstacle: bool,
+    /// The root cause that it follows from, which stands before it in the report. `None` if it is a root cause itself.
+    pub explained_by: Option<Code>,
+    /// What it means for a standby group.
+    pub fitness: Fitness,
+    /// The operators that it blames.
+    pub operators: Vec<OperatorId>,
+    /// The committee that it is about.
+    pub committee: Option<CommitteeId>,
+}
+
+impl Cause {
+    /// One that a tool has found by its own tests, and tells in its own words. It means nothing to a standby group.
+    #[must_use]
+    pub const fn new(code: Code, sentence: String, role: Role) -> Self {
+        Self {
+            code,
+            sentence,
+            is_obstacle: code.is_obstacle(role),
+            explained_by: None,
+            fitness: Fitness::Eligible,
+            operators: Vec::new(),
+            committee: None,
+        }
+    }
+}
+
+/// The health of a node.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Report {
+    /// First the root causes of obstacles, then the obstacles that follow from them, then the root causes among the notes, then all other
+    /// notes. Within each of these, the most urgent first.
+    pub causes: Vec<Cause>,
+}
+
+impl Report {
+    /// As [`judge`], for causes of which only the code is known.
+    #[must_use]
+    pub fn of(mut causes: Vec<Cause>) -> Self {
+        causes.sort_by_key(|cause| cause.code);
+        let roots = roots(&causes, |cause| cause.code, |_, _| true);
+        arrange(causes, &roots, |_| None)
+    }
+
+    /// Whether there is no obstacle.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        self.obstacles().next().is_none()
+    }
+
+    /// Whether a reason of this kind is among them.
+    #[must_use]
+    pub fn has(&self, code: Code) -> bool {
+        self.causes.iter().any(|cause| cause.code == code)
+    }
+
+    /// What makes the node unready.
+    pub fn obstacles(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.iter().filter(|cause| cause.is_obstacle)
+    }
+
+    /// All the rest.
+    pub fn notes(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.iter().filter(|cause| !cause.is_obstacle)
+    }
+
+    /// What a standby group is told: another machine might not suffer from it.
+    pub fn unfit(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.iter().filter(|cause| cause.fitness > Fitness::Eligible)
+    }
+
+    /// The worst of all.
+    #[must_use]
+    pub fn fitness(&self) -> Fitness {
+        self.causes.iter().map(|cause| cause.fitness).max().unwrap_or_default()
+    }
+}
+
+/// Sorts reasons into a report. Their order matters only among those of one code, where the most important belong first.
+///
+/// A reason that another explains is marked, never dropped, and only while that other one holds.
+#[must_use]
+pub fn judge(mut reasons: Vec<Reason>, role: Role) -> Report {
+    reasons.sort_by_key(Reason::code);
+    reasons.dedup();
+    let cause = |reason: &Reason| Cause {
+        fitness: reason.fitness(),
+        operators: reason.operators(),
+        committee: reason.committee().map(|committee| committee.id),
+        ..Cause::new(reason.code(), String::new(), role)
+    };
+    let roots = roots(&reasons, Reason::code, Reason::explains);
+    // Of hundreds of committees only a few are named, so only those are put into words.
+    arrange(reasons.iter().map(cause).collect(), &roots, |place| reasons.get(place).map(Reason::to_string))
+}
+
+/// For each of these, which are ordered by code, the place of its root cause: its own if nothing explains it.
+fn roots<T>(all: &[T], code: fn(&T) -> Code, fits: fn(&T, &T) -> bool) -> Vec<usize> {
+    let mut roots: Vec<usize> = Vec::with_capacity(all.len());
+    for kind in all.chunk_by(|one, other| code(one) == code(other)) {
+        // Chosen once for a code, since there may be many committees.
+        let may_explain = |earlier: &T| kind.first().is_some_and(|first| code(earlier).explains(code(first)));
+        let candidates: Vec<(&T, usize)> =
+            all.iter().zip(roots.iter().copied()).filter(|(earlier, _)| may_explain(earlier)).collect();
+        for one in kind {
+            let root = candidates
+                .iter()
+                .find(|(earlier, _)| fits(earlier, one))
+                .map_or(roots.len(), |(_, root)| *root);
+            roots.push(root);
+        }
+    }
+    roots
+}
+
+/// Puts causes with these [`roots`] in the order of a report. `words` may give the sentence of the one at a place.
+fn arrange(causes: Vec<Cause>, roots: &[usize], words: impl Fn(usize) -> Option<String>) -> Report {
+    let codes: Vec<Code> = causes.iter().map(|cause| cause.code).collect();
+    let of_obstacles: BTreeSet<usize> =
+        causes.iter().zip(roots).filter(|(cause, _)| cause.is_obstacle).map(|(_, root)| *root).collect();
+    let mark = |(place, (cause, root)): (usize, (Cause, &usize))| {
+        let explained_by = codes.get(*root).copied().filter(|_| *root != place);
+        (cause.is_obstacle || of_obstacles.contains(&place), place, Cause { explained_by, ..cause })
+    };
+    let mut ranked: Vec<(bool, usize, Cause)> = causes.into_iter().zip(roots).enumerate().map(mark).collect();
+    ranked.sort_by_key(|(leads, _, cause)| {
+        (!leads, cause.explained_by.is_some(), Reverse(cause.code.urgency()))
+    });
+
+    let (mut totals, mut seen) = (BTreeMap::new(), BTreeMap::new());
+    for code in &codes {
+        count(&mut totals, *code);
+    }
+    let fold = |(_, place, mut cause): (bool, usize, Cause)| {
+        let beyond = count(&mut seen, cause.code).saturating_sub(NAMED);
+        let unnamed = totals.get(&cause.code).map_or(0, |total| total.saturating_sub(NAMED));
+        match further(cause.code, unnamed).filter(|_| beyond > 0) {
+            None => {
+                cause.sentence = words(place).unwrap_or(cause.sentence);
+                Some(cause)
+            }
+            // The first of the rest stands for all of it. It is a root cause if any of them is.
+            Some(sentence) => {
+                (beyond == 1).then(|| Cause { sentence, operators: Vec::new(), committee: None, ..cause })
+            }
+        }
+    };
+    Report { causes: ranked.into_iter().filter_map(fold).collect() }
+}
+
+/// Counts one more, and returns how many there are now.
+fn count(counts: &mut BTreeMap<Code, usize>, code: Code) -> usize {
+    let count = counts.entry(code).or_default();
+    *count = count.saturating_add(1);
+    *count
+}

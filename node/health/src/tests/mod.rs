@@ -1,0 +1,6 @@
+//! What holds for all codes, for known causes, and for what is written down.
+
+mod causes;
+mod examples;
+mod properties;
+mod written;
