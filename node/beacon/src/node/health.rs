@@ -305,6 +305,11 @@ impl Health {
         Some(self.last_failure.clone().unwrap_or_else(|| otherwise.into()))
     }
 
+    /// Whether it has neither told its sync state nor failed yet.
+    pub fn is_awaited(&self) -> bool {
+        self.sync.is_none() && self.last_failure.is_none() && !matches!(self.identity, Identity::Refused(_))
+    }
+
     fn why_unfit(&self, sync: SyncState) -> Option<String> {
         // A node whose verified head still moves has an execution client, whatever it says.
         let stands_still = self.offline_head >= Some(sync.head_slot) || sync.distance > STALLED;

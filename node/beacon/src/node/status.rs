@@ -34,6 +34,8 @@ pub struct NodeStatus {
     pub version: Option<String>,
     /// Why it cannot serve duties now; `None` when it can.
     pub not_ready_because: Option<String>,
+    /// It is not ready only because its first answers are still to come.
+    pub is_awaited: bool,
     /// The newest head seen at it.
     pub head_slot: Option<Slot>,
     /// It reports to be syncing; `None` while unknown.
@@ -60,6 +62,36 @@ pub struct NodeStatus {
     pub lacks_events: bool,
 }
 
+/// A trouble of one node that stops no duty.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Note {
+    /// Its kind.
+    pub trouble: Trouble,
+    /// The node, what is wrong, and what to do.
+    pub text: String,
+}
+
+/// What a [`Note`] is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Trouble {
+    /// It lacks a fork.
+    Outdated,
+    /// Its execution client is offline or has not verified the head.
+    Optimistic,
+    /// Its `Date` header contradicts its blocks.
+    WrongDate,
+    /// It reports a block of the future.
+    FutureBlock,
+    /// Its event stream misses heads.
+    NoEvents,
+    /// It has no relay.
+    NoRelay,
+    /// Its relay fails.
+    RelayFailing,
+    /// It does not take the fee recipients.
+    RecipientsRefused,
+}
+
 impl NodeStatus {
     pub(crate) fn of(node: &Node, best_head: Option<Slot>, supervision: &Supervision) -> Self {
         let score = supervision.may_ask(node).then(|| node.score(best_head));
@@ -76,6 +108,7 @@ impl NodeStatus {
             name: node.name.clone(),
             version: health.version.clone(),
             not_ready_because,
+            is_awaited: health.is_awaited(),
             head_slot: health.head_slot,
             syncing: health.sync.map(|sync| !sync.is_synced()),
             optimistic: health.sync.map(|sync| sync.optimistic || sync.execution_offline),
@@ -126,17 +159,31 @@ impl Status {
     /// Trouble that stops no duty: a spare node that is optimistic or lacks a fork, a wrong `Date`, a block of the future, no events, no relay
     /// or a failing one, refused fee recipients.
     #[must_use]
-    pub fn notes(&self) -> Vec<String> {
+    pub fn notes(&self) -> Vec<Note> {
         let (is_ready, mut notes) = (self.is_ready(), Vec::new());
         for node in &self.nodes {
-            let spare = node.outdated.clone().or_else(|| node.execution_problem()).filter(|_| is_ready);
-            let problems = spare.into_iter().chain(node.date_problem()).chain(self.future_block(node));
             let refused = node.fee_recipients_refused.as_ref();
-            let problems = problems
-                .chain(node.lacks_events.then(|| NO_EVENTS.to_owned()))
-                .chain(node.relay.problem())
-                .chain(refused.map(|why| format!("fee recipients refused ({why}): {WRONG_RECIPIENT}")));
-            notes.extend(problems.map(|problem| format!("beacon node {}: {problem}", node.name)));
+            let problems = [
+                (Trouble::Outdated, node.outdated.clone().filter(|_| is_ready)),
+                (
+                    Trouble::Optimistic,
+                    node.execution_problem().filter(|_| is_ready && node.outdated.is_none()),
+                ),
+                (Trouble::WrongDate, node.date_problem()),
+                (Trouble::FutureBlock, self.future_block(node)),
+                (Trouble::NoEvents, node.lacks_events.then(|| NO_EVENTS.to_owned())),
+                (
+                    if node.relay == RelayState::None { Trouble::NoRelay } else { Trouble::RelayFailing },
+                    node.relay.problem(),
+                ),
+                (
+                    Trouble::RecipientsRefused,
+                    refused.map(|why| format!("fee recipients refused ({why}): {WRONG_RECIPIENT}")),
+                ),
+            ];
+            notes.extend(problems.into_iter().filter_map(|(trouble, problem)| {
+                Some(Note { trouble, text: format!("beacon node {}: {}", node.name, problem?) })
+            }));
         }
         notes
     }

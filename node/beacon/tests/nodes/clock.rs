@@ -36,7 +36,7 @@ async fn a_date_that_the_chain_contradicts_is_set_aside_until_it_fits_again() {
         let status = nodes.status();
         assert!(status.is_ready() && status.nodes[0].clock.is_none(), "{status:?}");
         assert!(status.nodes[0].wrong_date.unwrap().ahead_micros > 7_000_000_000);
-        assert!(status.notes()[0].contains("wrong Date header"), "{:?}", status.notes());
+        assert!(status.notes()[0].text.contains("wrong Date header"), "{:?}", status.notes());
         node.date_ahead(0);
         for _ in 0..20 {
             nodes.finality().await.unwrap();
@@ -70,7 +70,9 @@ async fn the_only_node_with_a_block_of_the_future_is_named() {
         node.on(PATH_SYNCING, report(head, 0, &[]));
     }
     let nodes = probed(&[&sound, &ahead], 1).await;
-    let named = || nodes.status().notes().into_iter().find(|note| note.contains("future block"));
+    let named = || {
+        nodes.status().notes().into_iter().map(|note| note.text).find(|text| text.contains("future block"))
+    };
     assert!(named().unwrap().contains(&ahead.url));
     ahead.on(PATH_SYNCING, report(100, 0, &[]));
     next_report(&ahead).await;

@@ -205,7 +205,8 @@ async fn a_silent_stream_is_followed_by_one_with_the_other_topics_and_then_by_a_
         node.seen(PATH_EVENTS).iter().any(|seen| !seen.query.contains("head_v2"))
     })
     .await;
-    until("it is noted", async || nodes.status().notes().iter().any(|note| note.contains("no events"))).await;
+    until("it is noted", async || nodes.status().notes().iter().any(|note| note.text.contains("no events")))
+        .await;
     until("an event ends the note", async || {
         node.offer_event(&head(1_000_000));
         !nodes.status().nodes[0].lacks_events

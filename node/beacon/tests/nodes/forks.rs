@@ -37,7 +37,7 @@ fn assert_duties_go_on(nodes: &BeaconNodes, old: &FakeNode) {
         "{notice}"
     );
     assert!(
-        status.is_ready() && status.notes()[0].contains(&format!("{}: not upgraded", old.url)),
+        status.is_ready() && status.notes()[0].text.contains(&format!("{}: not upgraded", old.url)),
         "{status:?}"
     );
 }

@@ -130,7 +130,7 @@ async fn a_node_that_is_denied_its_fee_recipients_is_shown_and_told_until_it_has
         let nodes = connect(&[&good, &denied], MOMENT).await;
         nodes.prepare_proposers(&ALL).await.unwrap();
         until("it is shown", async || refused(&nodes, &denied) == Some(format!("HTTP {status}: no"))).await;
-        assert!(nodes.status().notes().iter().any(|note| note.contains("fee recipients refused")));
+        assert!(nodes.status().notes().iter().any(|note| note.text.contains("fee recipients refused")));
         denied.wait_for(PATH_PREPARE, 3).await;
         denied.on(PATH_PREPARE, Answer::ok(""));
         until("it has them", async || refused(&nodes, &denied).is_none()).await;

@@ -73,7 +73,10 @@ async fn the_newer_head_of_an_optimistic_node_is_not_voted_for_nor_waited_for() 
     assert!(status.is_ready() && status.nodes[0].score.unwrap().0 < 1_000_000, "it does not lag: {status:?}");
     assert_eq!((status.nodes[0].optimistic, status.nodes[1].optimistic), (Some(false), Some(true)));
     let notes = status.notes();
-    assert!(notes.len() == 1 && notes[0].contains(&format!("{}: optimistic", optimistic.url)), "{notes:?}");
+    assert!(
+        notes.len() == 1 && notes[0].text.contains(&format!("{}: optimistic", optimistic.url)),
+        "{notes:?}"
+    );
     nodes.prepare_proposers(&[(types::ValidatorIndex(1), types::Address::ZERO)]).await.ok();
     optimistic.wait_for("/eth/v1/validator/prepare_beacon_proposer", 1).await;
 }
@@ -261,7 +264,7 @@ async fn with_only_an_optimistic_node_readiness_is_gone_and_stays_so() {
             !status.is_ready() && why.starts_with("optimistic") && why.contains("finish syncing"),
             "{why}"
         );
-        assert_eq!(status.notes(), [""; 0], "it is no mere note");
+        assert_eq!(status.notes(), [], "it is no mere note");
         next_report(&node).await;
     }
 }
@@ -294,7 +297,7 @@ async fn an_offline_execution_client_ends_readiness_unless_verified_blocks_still
     node.on(PATH_SYNCING, report(19, 0, &["el_offline"]));
     next_report(&node).await;
     let status = nodes.status();
-    assert!(status.is_ready() && status.notes()[0].contains("execution client offline"), "{status:?}");
+    assert!(status.is_ready() && status.notes()[0].text.contains("execution client offline"), "{status:?}");
     node.on(PATH_SYNCING, report(19, 40, &["el_offline"]));
     next_report(&node).await;
     assert!(!nodes.status().is_ready());

@@ -71,7 +71,7 @@ async fn a_node_without_a_relay_is_a_note_and_is_not_asked_again_at_once() {
     }
     assert_eq!(node.seen(REGISTER).len(), 1);
     let status = nodes.status();
-    assert!(status.is_ready() && status.notes()[0].contains("no relay"), "{status:?}");
+    assert!(status.is_ready() && status.notes()[0].text.contains("no relay"), "{status:?}");
 }
 
 #[tokio::test]

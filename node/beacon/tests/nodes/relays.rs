@@ -40,7 +40,10 @@ async fn a_working_relay_does_not_hide_the_failing_one_of_another_node() {
     assert_eq!(relay(&nodes, &good), RelayState::Working);
     until("it is failing", async || is_failing(&nodes, &bad)).await;
     let notes = nodes.status().notes();
-    assert!(notes.len() == 1 && notes[0].contains(&bad.url) && notes[0].contains(DEAD), "{notes:?}");
+    assert!(
+        notes.len() == 1 && notes[0].text.contains(&bad.url) && notes[0].text.contains(DEAD),
+        "{notes:?}"
+    );
 }
 
 #[tokio::test]

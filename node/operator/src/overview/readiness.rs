@@ -1,234 +1,283 @@
-//! Whether the conductor can do its duties, and if not, why: the nearest cause first. `deploy/TROUBLESHOOTING.md` has the same for operators.
+//! What the guards have found, as reasons. [`health`] knows what each means, and which explains which.
+
+use duty::{DutyPhase, FailureReason};
+use health::{Failures, Reason};
+use journal::Party;
 
 use super::Status;
 use crate::safety::doppelganger::Observation;
-use crate::safety::guards::LIVENESS_FLAGS;
-use crate::safety::quorum_watch::Shortage;
-
-/// Committees that are named as having no quorum.
-const NAMED: usize = 3;
-
-/// Why a connected node still does no duties after its search.
-const IN_VAIN: &str = "duplicate instance check is inconclusive, so duties are paused: no connected peer relays messages from this operator's committees";
-
-/// Who is in the doppelganger check, in words.
-fn observed(open: Observation) -> impl Iterator<Item = String> {
-    let watched = format!(
-        "{} validators are in the doppelganger check (safety.doppelganger) and sign nothing slashable yet; {} of them are live, \
-         elsewhere or through their committee",
-        open.watched, open.alive
-    );
-    let unanswered =
-        open.is_unanswered.then(|| format!("no beacon node reports validator liveness: {LIVENESS_FLAGS}"));
-    std::iter::once(watched).chain(unanswered)
-}
+use crate::safety::slowness::Slow;
 
 impl Status {
-    /// What keeps the node from its duties, with so many peers connected. Empty if nothing does.
+    /// Every obstacle and note of the conductor, with so many peers connected.
     #[must_use]
-    pub fn obstacles(&self, peers: usize) -> Vec<String> {
-        let mut why = self.obstacles_of_shares();
-        why.extend(self.unknown());
-        why.extend(
-            self.observation
-                .filter(|open| open.watched > self.watched_newcomers)
-                .into_iter()
-                .flat_map(observed),
-        );
-        why.extend(
-            self.clock.obstacle().or_else(|| self.behind_the_chain()).or_else(|| self.behind_the_committee()),
-        );
-        why.extend(self.silent_until.map(|slot| {
-            format!("silent until slot {slot}: this operator already sent messages for that slot while its clock was ahead; check that time synchronisation runs, and wait")
-        }));
-        why.extend(self.registry_age.problem());
-        why.extend(self.lag.problem());
+    pub fn reasons(&self, peers: usize) -> Vec<Reason> {
+        let mut reasons = self.of_shares();
+        reasons.extend(self.unknown());
+        reasons.extend(self.of_time());
+        reasons.extend(self.registry_age.reason());
+        reasons.extend(self.lag.reason().or_else(|| self.strained()));
+        reasons.extend(self.of_network(peers));
+        reasons.extend(self.slow());
+        reasons.extend(self.failing());
+        reasons.extend(self.held_up());
+        reasons.extend(self.committee_reasons());
+        reasons
+    }
+
+    fn of_shares(&self) -> Vec<Reason> {
+        let Observation { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
+        let is_checking = watched > self.watched_newcomers;
+        let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
+        // A share may be both blocked and watched.
+        let silent = waiting.saturating_add(blocked).max(if is_checking { watched } else { 0 });
+        let are_most_silent = silent > self.own_validators / 2;
+        let found = [
+            (self.stopped_shares > 0 || self.history_failure.is_some())
+                .then(|| Reason::HistoryFailed { why: self.history_failure.clone() }),
+            (waiting > 0).then_some(Reason::SharesWaiting { count: waiting, are_most_silent }),
+            (blocked > 0).then_some(if blocked <= self.open_sources {
+                Reason::JustifiedEpochUnknown { count: blocked, are_most_silent }
+            } else {
+                Reason::WatermarksAhead { count: blocked, are_most_silent }
+            }),
+            (self.open_sources > 0).then_some(Reason::JustifiedEpochAwaited { count: self.open_sources }),
+            self.sits_out.then_some(Reason::SittingOut),
+            (watched > 0).then_some(if is_checking {
+                Reason::DoppelgangerCheck { watched, alive, are_most_silent }
+            } else {
+                Reason::DoppelgangerNewcomers { watched, alive }
+            }),
+            (watched > 0 && is_unanswered).then_some(if is_checking {
+                Reason::LivenessUnknown
+            } else {
+                Reason::NewcomersLivenessUnknown
+            }),
+            (self.held_after_moves > 0)
+                .then_some(Reason::MovedValidatorsWait { count: self.held_after_moves }),
+        ];
+        found.into_iter().flatten().collect()
+    }
+
+    fn unknown(&self) -> Vec<Reason> {
+        let mut reasons = Vec::new();
+        match (self.unknown_validators, self.validators_failure.clone()) {
+            (count @ 1.., Some(why)) => return vec![Reason::ValidatorsUnknown { count, why }],
+            (_, why) => reasons.extend(why.map(|why| Reason::ValidatorsNotRefreshed { why })),
+        }
+        reasons.extend(self.unknown_duties.map(|kind| Reason::DutiesRefused { kind }));
+        reasons.extend((!self.duties_known).then_some(Reason::DutiesUnknown));
+        reasons
+    }
+
+    /// Of the three witnesses against the clock, the best one.
+    fn of_time(&self) -> impl Iterator<Item = Reason> {
+        let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
+            .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
+            .filter(|_| !self.clock.is_unfit());
+        let silent = self.silent_until.map(|slot| Reason::SilentUntil { slot });
+        [self.clock.reason(self.slot_millis), behind, silent].into_iter().flatten()
+    }
+
+    fn of_network(&self, peers: usize) -> impl Iterator<Item = Reason> {
         // A node that searches for another copy of itself is not there under its own name yet.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
         // Peers are sought by subnet. A node without validators is on none, and needs no peers.
-        if self.own_validators > 0 && peers == 0 {
-            why.push("no other operator's node is connected: check this machine's network, that a bootnode answers, and that the [p2p] ports are open to the internet".to_owned());
-        }
-        if self.own_validators > 0 && peers > 0 && self.searches_in_vain && self.silent_until.is_none() {
-            why.push(IN_VAIN.to_owned());
-        }
-        why.extend(self.failing());
-        why.extend(self.shortages());
-        why
+        let needs_peers = self.own_validators > 0;
+        let is_in_vain = needs_peers && peers > 0 && self.searches_in_vain && self.silent_until.is_none();
+        let is_starting = self.searching.is_some() && !self.searches_in_vain;
+        let alone = if is_starting { Reason::SeekingPeers } else { Reason::NoPeers };
+        let found = [
+            (needs_peers && peers == 0).then_some(alone),
+            is_in_vain.then_some(Reason::DuplicateCheckInconclusive),
+            is_starting.then_some(Reason::DuplicateCheck),
+        ];
+        found.into_iter().flatten()
     }
 
-    /// What an operator should know, though it does not keep this node from its duties.
-    #[must_use]
-    pub fn notes(&self) -> Vec<String> {
-        let mut notes = Vec::new();
-        if let Some(reason) = self.results.reason_elsewhere {
-            let (failed, judged) = (self.results.failed_elsewhere, self.results.judged);
-            let missing: Vec<_> = self.results.missing.iter().map(ToString::to_string).collect();
-            let whom = if missing.is_empty() {
-                "`capstan duty` shows who was late".to_owned()
-            } else {
-                format!("contact operators {}", missing.join(", "))
-            };
-            notes.push(format!("other operators hold up duties: {failed} of the last {judged} attestations failed or were late, most often for {reason}; {whom}"));
-        }
-        // No obstacle: anybody can register a committee with dead operators. The one with the most validators is named.
-        if let Some(largest) = self.shortages_elsewhere.iter().max_by_key(|one| one.validators) {
-            notes.push(match self.shortages_elsewhere.len().saturating_sub(1) {
-                0 => largest.to_string(),
-                more => format!("{largest}; {more} more committees have no quorum"),
-            });
-        }
-        // No obstacle: anybody can register a validator that never passes, because it runs elsewhere.
-        let of_newcomers =
-            self.observation.filter(|open| (1..=self.watched_newcomers).contains(&open.watched));
-        notes.extend(of_newcomers.into_iter().flat_map(observed));
-        // No obstacle: any owner can move a validator here, and another machine would wait as well.
-        if let count @ 1.. = self.held_after_moves {
-            notes.push(format!("{count} {}", crate::safety::handover::WAITING));
-        }
-        if self.open_sources > 0 {
-            let count = self.open_sources;
-            notes.push(format!(
-                "justified epoch not known: until the synced beacon nodes answer finality_checkpoints and agree, {count} newly activated shares cannot attest if the chain stops justifying epochs"
-            ));
-        }
-        if let (Some(failure), 0) = (&self.validators_failure, self.unknown_validators) {
-            notes.push(format!(
-                "validators cannot be looked up, so exits and slashings are not seen: {failure}"
-            ));
-        }
-        notes
+    /// A machine that is not starved may still be busy enough to be why duties are late.
+    fn strained(&self) -> Option<Reason> {
+        let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
+        Some(Reason::Overloaded { millis: slow.millis })
     }
 
-    /// The committees without a quorum, in words.
-    pub fn shortages(&self) -> impl Iterator<Item = String> {
-        let unnamed = self.shortages.len().saturating_sub(NAMED);
-        let more = (unnamed > 0).then(|| format!("{unnamed} more committees have no quorum"));
-        self.shortages.iter().take(NAMED).map(Shortage::to_string).chain(more)
+    fn slow(&self) -> Option<Reason> {
+        let Slow { party, millis } = self.results.slow?;
+        match party {
+            Party::BeaconNode => Some(Reason::BeaconNodeSlow { millis }),
+            Party::RemoteSigner => Some(Reason::SignerSlow { millis }),
+            Party::Disk => Some(Reason::DiskSlow { millis }),
+            Party::Etcd => Some(Reason::EtcdSlow { millis }),
+            Party::Cpu => None,
+        }
     }
 
-    fn behind_the_chain(&self) -> Option<String> {
-        self.chain_ahead.map(|slot| {
-            format!("this machine's clock is behind the chain, which has a block at slot {slot}: check that time synchronisation runs")
-        })
+    fn failures(&self, failed: u64, commonest: FailureReason) -> Failures {
+        let (judged, last) = (self.results.judged, self.results.last_failed);
+        Failures { failed, judged, commonest: commonest.name(), last }
     }
 
-    fn behind_the_committee(&self) -> Option<String> {
-        self.committee_ahead.map(|slot| {
-            format!("this machine's clock is behind the other operators, who attest in slot {slot}: check that time synchronisation runs")
-        })
-    }
-
-    fn obstacles_of_shares(&self) -> Vec<String> {
-        let mut why = Vec::new();
-        if self.stopped_shares > 0 || self.history_failure.is_some() {
-            let cause = self.history_failure.as_deref().unwrap_or("see the log");
-            why.push(format!("the slashing protection database could not be written ({cause}): fix the disk, and signing resumes automatically"));
-        }
-        if let count @ 1.. = self.waiting_shares {
-            why.push(format!(
-                "{count} shares are waiting to be activated: this machine's clock and the beacon nodes disagree about the time; check that both are synced"
-            ));
-        }
-        if (1..=self.open_sources).contains(&self.blocked_shares) {
-            why.push(format!(
-                "justified epoch not known: {} shares cannot attest on this chain until the synced beacon nodes answer finality_checkpoints and agree; the log names the node",
-                self.blocked_shares
-            ));
-        } else if let count @ 1.. = self.blocked_shares {
-            why.push(format!(
-                "slashing protection watermarks are ahead of the chain: {count} shares have a source or target watermark above the \
-                 chain's current attestations; check that the beacon node follows the right chain, then see \"Watermarks ahead of the \
-                 chain\" in SLASHING-PROTECTION.md"
-            ));
-        }
-        if self.sits_out {
-            why.push("the shares were reactivated and attest from the next epoch, in case they already attested elsewhere in this epoch: wait".to_owned());
-        }
-        why
-    }
-
-    fn unknown(&self) -> Option<String> {
-        if let (count @ 1.., Some(failure)) = (self.unknown_validators, &self.validators_failure) {
-            return Some(format!(
-                "{count} validators cannot be looked up, so their duties are not known: check the beacon node and any gateway in front of it ({failure})"
-            ));
-        }
-        if !self.duties_known {
-            return Some("the duties of this epoch are not known yet".to_owned());
-        }
-        self.unknown_duties
-            .map(|kind| format!("the {kind} duties are not known: no beacon node returns them; see the log"))
-    }
-
-    fn failing(&self) -> Option<String> {
-        let (reason, failed, judged) = (self.results.reason?, self.results.failed_here, self.results.judged);
-        let advice = if reason.is_own() {
-            format!("{} {}", reason.meaning(), reason.advice())
-        } else {
-            "This node was slow: check its CPU, the disk of its slashing protection database, and its remote signer if it has one.".to_owned()
+    fn failing(&self) -> Option<Reason> {
+        let reason = self.results.reason?;
+        let failures = self.failures(self.results.failed_here, reason);
+        let advice = match (reason.is_own(), self.results.slow) {
+            (true, _) => format!("{} {}", reason.meaning(), reason.advice()),
+            (false, Some(_)) => "This node was slow: `capstan duty` shows the measured times.".to_owned(),
+            (false, None) => {
+                "What delayed them is not known: `capstan duty` shows the measured times.".to_owned()
+            }
         };
-        Some(format!(
-            "duties fail at this node: {failed} of the last {judged} attestations failed or were late, most often for {reason}. {advice}"
-        ))
+        Some(if matches!(reason.phase(), DutyPhase::Beacon | DutyPhase::Submission) {
+            Reason::BeaconNodeFailsDuties { failures, advice }
+        } else if reason == FailureReason::SignerFailed {
+            Reason::SignerFailsDuties { failures, advice }
+        } else {
+            Reason::DutiesFailing { failures, advice }
+        })
+    }
+
+    fn held_up(&self) -> Option<Reason> {
+        let failures = self.failures(self.results.failed_elsewhere, self.results.reason_elsewhere?);
+        Some(if self.results.missing.is_empty() {
+            Reason::DutiesHeldUp { failures }
+        } else {
+            Reason::OthersHoldUpDuties { failures, operators: self.results.missing.clone() }
+        })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use duty::FailureReason;
+    use health::Fitness::{Barred, Eligible, Impaired, Unable};
+    use health::{Code, Report, Role, judge};
     use types::{OperatorId, Slot};
 
     use super::*;
+    use crate::safety::clock_offset::ClockState;
     use crate::safety::freshness::RegistryAge;
     use crate::safety::lag::Lag;
     use crate::safety::results::Results;
 
     fn ready() -> Status {
-        let mut registry_age = RegistryAge::default();
-        (registry_age.seconds, registry_age.limit_seconds) = (Some(1), 384);
-        Status { duties_known: true, own_validators: 2, registry_age, ..Status::default() }
+        let registry_age = RegistryAge { seconds: Some(1), limit_seconds: 384, ..RegistryAge::default() };
+        Status {
+            duties_known: true,
+            own_validators: 4,
+            registry_age,
+            slot_millis: 12_000,
+            ..Status::default()
+        }
+    }
+
+    fn report(status: &Status, peers: usize) -> Report {
+        judge(status.reasons(peers), Role::Operator)
+    }
+
+    fn failing(reason: FailureReason, slow: Option<Party>) -> Status {
+        let slow = slow.map(|party| Slow { party, millis: 1_500 });
+        let results = Results { judged: 8, failed_here: 4, reason: Some(reason), slow, ..Results::default() };
+        Status { results, ..ready() }
+    }
+
+    fn clock(ahead: i64) -> Status {
+        Status { clock: ClockState { ahead_millis: Some(ahead), error_millis: 5, is_off: true }, ..ready() }
+    }
+
+    fn watching(watched: usize, is_unanswered: bool) -> Status {
+        Status { observation: Some(Observation { watched, alive: 0, is_unanswered }), ..ready() }
     }
 
     #[test]
-    fn each_cause_of_its_own_makes_the_node_not_ready_and_is_named() {
-        assert_eq!(ready().obstacles(3), Vec::<String>::new());
-        let failing =
-            |reason| Results { judged: 8, failed_here: 4, reason: Some(reason), ..Results::default() };
-        let refused = Some("405 Method Not Allowed".to_owned());
-        for (status, words) in [
+    fn each_cause_of_its_own_makes_the_node_not_ready_is_its_only_root_and_has_its_fitness() {
+        use FailureReason::{NoAttestationData, NotDecided, OwnValueRefused, SignerFailed};
+        assert_eq!(report(&ready(), 3), Report::default());
+        let (refused, starved) =
+            (Some("405".to_owned()), Lag { millis: 900, is_strained: true, is_starved: true });
+        for (status, code, fitness) in [
+            (failing(OwnValueRefused, None), Code::DutiesFailing, Impaired),
+            (failing(NotDecided, None), Code::DutiesFailing, Impaired),
+            (failing(NoAttestationData, None), Code::BeaconNodeFailsDuties, Impaired),
+            (failing(SignerFailed, None), Code::SignerFailsDuties, Impaired),
+            (failing(NoAttestationData, Some(Party::BeaconNode)), Code::BeaconNodeSlow, Impaired),
+            (failing(NotDecided, Some(Party::RemoteSigner)), Code::SignerSlow, Impaired),
+            (failing(NotDecided, Some(Party::Disk)), Code::DiskSlow, Impaired),
+            (failing(NotDecided, Some(Party::Etcd)), Code::EtcdSlow, Impaired),
+            (failing(NotDecided, Some(Party::Cpu)), Code::Overloaded, Impaired),
+            (Status { lag: starved, ..failing(NotDecided, Some(Party::Cpu)) }, Code::Overloaded, Impaired),
             (
-                Status { results: failing(FailureReason::OwnValueRefused), ..ready() },
-                "4 of the last 8 attestations",
+                Status { unknown_validators: 2, validators_failure: refused, ..ready() },
+                Code::ValidatorsUnknown,
+                Unable,
             ),
-            (Status { results: failing(FailureReason::NotDecided), ..ready() }, "was slow"),
+            (Status { unknown_duties: Some("proposer"), ..ready() }, Code::DutiesRefused, Impaired),
             (
-                Status { lag: Lag { millis: 900, is_strained: true, is_starved: true }, ..ready() },
-                "wait 900 ms",
+                Status { unknown_duties: Some("attester"), duties_known: false, ..ready() },
+                Code::DutiesRefused,
+                Unable,
             ),
-            (Status { unknown_validators: 2, validators_failure: refused, ..ready() }, "405"),
-            (Status { unknown_duties: Some("proposer"), ..ready() }, "proposer duties are not known"),
-            (Status { blocked_shares: 2, ..ready() }, "ahead of the chain"),
-            (Status { blocked_shares: 2, open_sources: 2, ..ready() }, "justified epoch not known"),
-            (Status { sits_out: true, ..ready() }, "attest from the next epoch"),
-            (Status { waiting_shares: 1, ..ready() }, "waiting to be activated"),
-            (Status { history_failure: Some("No space left".to_owned()), ..ready() }, "No space left"),
-            (Status { chain_ahead: Some(Slot(78)), ..ready() }, "behind the chain"),
-            (Status { committee_ahead: Some(Slot(78)), ..ready() }, "behind the other operators"),
-            (Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() }, "until slot 77"),
+            (Status { duties_known: false, ..ready() }, Code::DutiesUnknown, Unable),
+            (Status { blocked_shares: 2, ..ready() }, Code::WatermarksAhead, Impaired),
+            (Status { blocked_shares: 3, ..ready() }, Code::WatermarksAhead, Unable),
+            (Status { blocked_shares: 2, open_sources: 2, ..ready() }, Code::JustifiedEpochUnknown, Impaired),
+            (Status { sits_out: true, ..ready() }, Code::SittingOut, Eligible),
+            (Status { waiting_shares: 1, ..ready() }, Code::SharesWaiting, Impaired),
+            (Status { history_failure: Some("full".to_owned()), ..ready() }, Code::HistoryFailed, Unable),
+            (Status { stopped_shares: 1, ..ready() }, Code::HistoryFailed, Unable),
+            (watching(1, false), Code::DoppelgangerCheck, Impaired),
+            (watching(4, false), Code::DoppelgangerCheck, Unable),
+            (watching(4, true), Code::LivenessUnknown, Unable),
+            (Status { chain_ahead: Some(Slot(78)), ..clock(-30_000) }, Code::ClockOff, Unable),
+            (clock(12_001), Code::ClockOff, Barred),
+            (Status { chain_ahead: Some(Slot(78)), ..ready() }, Code::ClockBehindChain, Unable),
+            (Status { committee_ahead: Some(Slot(78)), ..ready() }, Code::ClockBehindCommittee, Eligible),
+            (
+                Status { silent_until: Some(Slot(77)), searches_in_vain: true, ..ready() },
+                Code::SilentUntil,
+                Unable,
+            ),
+            (Status { searches_in_vain: true, ..ready() }, Code::DuplicateCheckInconclusive, Unable),
+            (Status { registry_age: RegistryAge::default(), ..ready() }, Code::RegistryTooOld, Unable),
         ] {
-            let why = status.obstacles(3);
-            assert!(why.len() == 1 && why[0].contains(words), "{words}: {why:?}");
+            let report = report(&status, 3);
+            let roots = report.causes.iter().filter(|cause| cause.explained_by.is_none());
+            let roots: Vec<_> = roots.map(|cause| cause.code).collect();
+            assert_eq!(
+                (report.is_ready(), roots, report.fitness()),
+                (false, vec![code], fitness),
+                "{report:?}"
+            );
         }
     }
 
     #[test]
-    fn what_other_operators_cause_is_a_note() {
-        let missing = vec![OperatorId(3), OperatorId(4)];
-        let results =
-            Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
-        let status = Status { results, ..ready() };
-        assert_eq!(status.obstacles(3), Vec::<String>::new());
-        assert!(status.notes()[0].ends_with("no_proposal; contact operators 3, 4"), "{:?}", status.notes());
+    fn peers_are_needed_for_validators_and_count_while_the_node_searches() {
+        assert!(report(&ready(), 0).has(Code::NoPeers));
+        assert!(report(&Status { own_validators: 0, ..ready() }, 0).is_ready());
+        let searching = |peers| report(&Status { searching: Some(peers), ..ready() }, 0);
+        assert_eq!(searching(0).causes[0].code, Code::SeekingPeers);
+        assert!(
+            report(&Status { searching: Some(0), searches_in_vain: true, ..ready() }, 0).has(Code::NoPeers)
+        );
+        assert!(searching(1).is_ready() && searching(1).has(Code::DuplicateCheck));
+    }
+
+    #[test]
+    fn what_other_operators_or_owners_cause_is_a_note() {
+        let held_up = |missing| {
+            let results =
+                Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
+            Status { results, ..ready() }
+        };
+        for (status, code) in [
+            (held_up(vec![OperatorId(3)]), Code::OthersHoldUpDuties),
+            (held_up(Vec::new()), Code::DutiesHeldUp),
+            (Status { watched_newcomers: 3, ..watching(3, false) }, Code::DoppelgangerNewcomers),
+            (Status { watched_newcomers: 3, ..watching(3, true) }, Code::NewcomersLivenessUnknown),
+            (Status { held_after_moves: 1, ..ready() }, Code::MovedValidatorsWait),
+            (clock(200), Code::ClockDrifting),
+        ] {
+            let report = report(&status, 3);
+            assert_eq!((report.is_ready(), report.causes[0].code, report.fitness()), (true, code, Eligible));
+        }
     }
 }

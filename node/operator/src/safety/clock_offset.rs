@@ -13,6 +13,7 @@
 use std::time::Duration;
 
 use beacon::ClockOffset;
+use health::Reason;
 
 /// Beyond this, alert: a clock is wrong.
 const ALARM: Duration = Duration::from_millis(100);
@@ -79,23 +80,29 @@ impl ClockState {
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
     }
 
-    /// The problem, where it is so big that the node is not fit for its duties.
+    /// Whether it is so far off that the node is not fit for its duties.
     #[must_use]
-    pub fn obstacle(&self) -> Option<String> {
-        let ahead = Duration::from_millis(self.ahead_millis?.unsigned_abs());
-        self.problem().filter(|_| ahead > UNFIT)
+    pub fn is_unfit(&self) -> bool {
+        self.is_off
+            && self.ahead_millis.is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > UNFIT)
     }
 
-    /// What to do about it, where it is off.
+    /// By how much, where it is off.
     #[must_use]
-    pub fn problem(&self) -> Option<String> {
-        let ahead = self.ahead_millis.filter(|_| self.is_off)?;
-        let (far, way) = (ahead.unsigned_abs(), if ahead > 0 { "ahead of" } else { "behind" });
-        Some(format!(
-            "this machine's clock is {far} ms {way} that of the beacon nodes (give or take {} ms): check that time synchronisation \
-             (chrony, systemd-timesyncd) runs on this machine and on the beacon nodes",
-            self.error_millis
-        ))
+    pub fn problem(&self) -> Option<health::ClockOffset> {
+        let ahead_millis = self.ahead_millis.filter(|_| self.is_off)?;
+        Some(health::ClockOffset { ahead_millis, error_millis: self.error_millis })
+    }
+
+    /// The reason, where it is off.
+    #[must_use]
+    pub fn reason(&self, slot_millis: u64) -> Option<Reason> {
+        let offset = self.problem()?;
+        Some(if self.is_unfit() {
+            Reason::ClockOff { offset, slot_millis }
+        } else {
+            Reason::ClockDrifting { offset }
+        })
     }
 }
 
@@ -141,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_problem_says_which_way_and_what_to_do() {
-        let text = |ahead| ClockState::default().after(&[offset(ahead, 12)]).problem().unwrap();
+        let text = |ahead| ClockState::default().after(&[offset(ahead, 12)]).problem().unwrap().to_string();
         assert!(text(-200).contains("200 ms behind") && text(-200).contains("12 ms"), "{}", text(-200));
         assert!(text(2_000).contains("2000 ms ahead of") && text(2_000).contains("chrony"));
     }
@@ -149,10 +156,10 @@ mod tests {
     #[test]
     fn a_small_offset_is_an_alarm_and_a_big_one_stands_in_the_way() {
         let state = |ahead, error| ClockState::default().after(&[offset(ahead, error)]);
-        assert!(state(-400, 5).problem().is_some() && state(-400, 5).obstacle().is_none());
-        assert_eq!(state(-501, 5).obstacle(), state(-501, 5).problem());
-        assert_eq!(state(600, 550).obstacle(), None, "it is not certain that it is off at all");
-        assert_eq!(ClockState::default().obstacle(), None);
+        assert!(state(-400, 5).problem().is_some() && !state(-400, 5).is_unfit());
+        assert!(state(-501, 5).is_unfit());
+        assert!(!state(600, 550).is_unfit(), "it is not certain that it is off at all");
+        assert!(!ClockState::default().is_unfit());
     }
 
     #[test]

@@ -18,6 +18,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use health::{Awaited, RegistryAge};
 use registry::{Problem, RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{Address, PublicKeyBytes, Slot};
@@ -27,94 +28,6 @@ use crate::safety::handover::Handovers;
 
 /// Slots that the limit must leave beyond the follow distance: that of a block to be proposed, and two without a block before it.
 const LEAST_ROOM: u64 = 3;
-
-/// What a registry that is too old waits for.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Awaited {
-    /// The contract is not read to its head.
-    #[default]
-    History,
-    /// The execution client fails, syncs or is behind what was read.
-    Client,
-    /// Our own database or vault.
-    Storage,
-    /// The execution client has newer blocks, which are not read.
-    Tip,
-    /// The network's follow distance leaves no room in the limit.
-    Settings,
-    /// The execution client answers, and lacks a block that a beacon node has.
-    StalledClient,
-    /// Neither the execution client nor a beacon node has a newer block.
-    Block,
-    /// The execution client has no newer block, and no beacon node tells whether there is one.
-    BlockOrClient,
-}
-
-impl Awaited {
-    const fn advice(self) -> &'static str {
-        match self {
-            Self::History => "the registry is still syncing; wait",
-            Self::Client => {
-                "the execution client is failing or behind; fix it, or add another one to execution.urls"
-            }
-            Self::Storage => "this node cannot store registry updates; see the log",
-            Self::Tip => {
-                "the execution client's newest blocks are not being read; if this persists, see the log, or add another client to execution.urls"
-            }
-            Self::Settings => {
-                "the follow distance exceeds the limit; lower follow_distance in the network file, or raise the limit"
-            }
-            Self::StalledClient => {
-                "the execution client is stalled (a beacon node has a newer block); fix it, or add another one to execution.urls"
-            }
-            Self::Block => {
-                "neither the execution client nor the beacon nodes have a newer block: the chain has halted, or they are disconnected \
-                 from it. Check their peers; signing resumes with the next block"
-            }
-            Self::BlockOrClient => {
-                "the execution client has no newer block; if a beacon node has one, the execution client is stalled, otherwise signing \
-                 resumes with the chain's next block"
-            }
-        }
-    }
-}
-
-/// How old the registry is, and how old it may be, for validators that do not leave.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct RegistryAge {
-    /// Seconds from the last block that was read to the start of the current slot; `None` until the contract was read to its head.
-    pub seconds: Option<u64>,
-    /// Beyond this no vote and no block is signed. After a block that is early in its epoch it is less than the setting, by the follow
-    /// distance at most.
-    pub limit_seconds: u64,
-    /// Why it is no younger.
-    pub awaited: Awaited,
-}
-
-impl RegistryAge {
-    /// Whether no vote and no block is signed.
-    #[must_use]
-    pub fn is_too_old(&self) -> bool {
-        self.seconds.is_none_or(|seconds| seconds > self.limit_seconds)
-    }
-
-    /// What to do about it, where it is too old.
-    #[must_use]
-    pub fn problem(&self) -> Option<String> {
-        let limit = self.limit_seconds;
-        let age = match self.seconds {
-            _ if !self.is_too_old() => return None,
-            Some(seconds) => format!(
-                "the registry's last synced block is {seconds} s old, more than {limit} s (safety.registry_max_age_s)"
-            ),
-            None => "the registry is not synced to the chain head".to_owned(),
-        };
-        Some(format!(
-            "{age}, so no attestations or blocks are signed, because validators may have moved to other operators: {}",
-            self.awaited.advice()
-        ))
-    }
-}
 
 /// Tells the slot of the newest block that a beacon node knows.
 type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;

@@ -133,17 +133,13 @@ impl Book {
     fn tell(&mut self, validator: PublicKeyBytes, is_held: bool) {
         if is_held && !self.is_told {
             self.is_told = true;
-            tracing::warn!(%validator, "{WAITING}");
+            tracing::warn!(%validator, "{}", health::MOVED_WAIT);
         } else if !is_held && self.is_told && self.held().next().is_none() {
             self.is_told = false;
             tracing::info!("moved validators no longer wait for the chain");
         }
     }
 }
-
-/// For the log and the status.
-pub(crate) const WAITING: &str = "moved validators wait for the chain: it lacks blocks or does not justify, so their former operators may \
-     still sign on another branch. Check that your clients follow the right chain; signing begins by itself when it has recovered";
 
 /// The waits of all validators. Clones share them.
 #[derive(Clone)]

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use health::Reason;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::ledger::journal_writer::JournalWriter;
@@ -47,13 +48,10 @@ impl Lag {
         }
     }
 
-    /// What to do about it, where the node is starved.
+    /// The reason, where the node is starved.
     #[must_use]
-    pub fn problem(&self) -> Option<String> {
-        let millis = self.millis;
-        self.is_starved.then(|| {
-            format!("this machine is overloaded: tasks wait {millis} ms for the CPU; give the node more CPU, or stop other workloads")
-        })
+    pub fn reason(&self) -> Option<Reason> {
+        self.is_starved.then_some(Reason::Overloaded { millis: self.millis })
     }
 }
 
@@ -71,7 +69,7 @@ pub(crate) async fn measure(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
             .push_front(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_sub(pause));
         let lag = Lag::of(&samples, slot_millis);
         journal.hold_back(lag.is_strained);
-        match (guards.set_lag(lag).is_starved, lag.problem()) {
+        match (guards.set_lag(lag).is_starved, lag.reason()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
             (true, None) => tracing::info!(lag_millis = lag.millis, "this machine is no longer overloaded"),
             (true, Some(_)) | (false, None) => {}
@@ -87,9 +85,9 @@ mod tests {
     fn one_pause_is_no_starvation_and_a_lasting_wait_is() {
         let lag = |samples: &[u64]| Lag::of(&samples.iter().copied().collect(), 12_000);
         assert_eq!(lag(&[2; SAMPLES]), Lag { millis: 2, is_strained: false, is_starved: false });
-        assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).problem().is_none());
+        assert!(lag(&[200; SAMPLES]).is_strained && lag(&[200; SAMPLES]).reason().is_none());
         assert!(!lag(&[125; SAMPLES]).is_strained && !lag(&[500; SAMPLES]).is_starved);
         assert!(!lag(&[600_000]).is_starved);
-        assert!(lag(&[600; SAMPLES]).problem().unwrap().contains("wait 600 ms"));
+        assert!(lag(&[600; SAMPLES]).reason() == Some(Reason::Overloaded { millis: 600 }));
     }
 }

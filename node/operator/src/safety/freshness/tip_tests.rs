@@ -199,7 +199,7 @@ fn epochs_as_short_as_the_follow_distance_need_a_longer_limit_and_are_told_so() 
     let node = Node::new("minimal", 8, None);
     assert_eq!(covered_per_mille(&node, &full), 875, "no block for the first slot of an epoch");
     node.read(71, 79);
-    let problem = node.freshness.age_in(Slot(80)).problem().unwrap();
+    let problem = node.freshness.age_in(Slot(80)).reason().unwrap().to_string();
     assert!(problem.contains("lower follow_distance"), "{problem}");
 
     let thin: Vec<u64> = (0..800).step_by(3).collect();
@@ -215,7 +215,7 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
         node.read(280, 340);
         node.registry.send_modify(change);
         let age = node.freshness.clone().with_newest_block(move || newest.map(Slot)).age_in(Slot(380));
-        (age.awaited, age.problem().unwrap().contains("execution.urls"))
+        (age.awaited, age.reason().unwrap().to_string().contains("execution.urls"))
     };
     let stale = Problem::HeadStale { url: String::new(), age_seconds: 480 };
     for problem in [None, Some(stale)] {
@@ -236,7 +236,7 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
 fn a_registry_that_is_recent_enough_has_no_problem() {
     let node = Node::new("mainnet", 8, None);
     node.read(332, 340);
-    assert_eq!(node.freshness.age_in(Slot(341)).problem(), None);
+    assert_eq!(node.freshness.age_in(Slot(341)).reason(), None);
 }
 
 #[test]
