@@ -1,15 +1,21 @@
 //! `GET /v1/status`: readiness, and a summary of each part of the node.
 
+mod causes;
+mod names;
 mod parts;
 mod subnets;
+mod upcoming;
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use self::causes::{Cause, Disk};
+pub use self::names::OperatorNames;
 pub use self::parts::*;
 pub use self::subnets::{SubnetProblem, TroubledSubnet};
+pub use self::upcoming::{SyncPeriod, Upcoming, UpcomingProposal};
 
 /// `GET /v1/status`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -22,6 +28,12 @@ pub struct Status {
     pub ready: bool,
     /// Why the node is not ready, as text; empty if it is ready.
     pub not_ready_because: Vec<String>,
+    /// The code of each entry of `not_ready_because`, in the same order.
+    #[serde(default)]
+    pub not_ready_codes: Vec<String>,
+    /// Every obstacle and note with its code and remedy. The first is the one to act on: a root cause stands before its consequences.
+    #[serde(default)]
+    pub causes: Vec<Cause>,
     /// Notices that do not affect readiness: single validators, other operators' failures, a fallback beacon node.
     #[serde(default)]
     pub notes: Vec<String>,
@@ -55,6 +67,9 @@ pub struct Status {
     /// Why writes to the journal fail, which delays duty records and events; null if writes succeed.
     #[serde(default)]
     pub journal_failure: Option<String>,
+    /// Free space where the node writes.
+    #[serde(default)]
+    pub disks: Vec<Disk>,
     /// Gossip messages refused since the node started, by validation rule.
     #[serde(default)]
     pub refused: BTreeMap<String, u64>,
@@ -78,6 +93,18 @@ pub struct Status {
     /// Slots per epoch on this network.
     #[serde(default)]
     pub slots_per_epoch: u64,
+    /// The length of a slot, in milliseconds; 0 until the chain is known.
+    #[serde(default)]
+    pub slot_millis: u64,
+    /// The start of slot 0, in Unix seconds; 0 until the chain is known.
+    #[serde(default)]
+    pub genesis_time: u64,
+    /// Coming proposals and sync committee duties.
+    #[serde(default)]
+    pub upcoming: Upcoming,
+    /// What this node's operator calls the operators of its committees.
+    #[serde(default)]
+    pub operator_names: OperatorNames,
 }
 
 /// The node's operator identity.

@@ -1,13 +1,26 @@
-//! What readiness rests on beside the clients: the results of duties, the processor and the databases. In the status and as metrics.
+//! The causes of the status, and what readiness rests on beside the clients: the results of duties, the processor, the databases and their disks.
 
-use api_client::Status;
+use api_client::{Cause, Disk, Status};
 use prometheus_client::registry::Registry;
 
-use crate::series::{by, count, gauge, gauges};
+use crate::series::{Labels, by, count, gauge, gauges, signed_gauges};
 
-/// The same as metrics. Each is there from the start, so that an alert sees its first change.
+/// As metrics. Each but `cause` is there from the start, so that an alert sees its first change.
 pub(crate) fn register(registry: &mut Registry, status: &Status) {
     let Status { results, lag, validators, .. } = status;
+    let help = "Present obstacles and notes, by code (TROUBLESHOOTING.md); is_root is false for one that only follows from another";
+    signed_gauges(
+        registry,
+        "cause",
+        help,
+        status.causes.iter().map(|cause| (labels(cause, &status.causes), 1)),
+    );
+    let of_disks = |bytes: fn(&Disk) -> Option<u64>| {
+        by("holds", status.disks.iter().filter_map(|disk| Some((&disk.holds, bytes(disk)?))))
+    };
+    let help = "Free space on the file system of the data directory, and on that of the slashing protection database if it is another";
+    gauges(registry, "disk_free_bytes", help, of_disks(|disk| disk.free_bytes));
+    gauges(registry, "disk_size_bytes", "Size of these file systems", of_disks(|disk| disk.total_bytes));
     let rows = [
         ("judged", results.judged),
         ("failed_here", results.failed_here),
@@ -47,5 +60,48 @@ pub(crate) fn register(registry: &mut Registry, status: &Status) {
         ),
     ] {
         gauge(registry, name, help, value);
+    }
+}
+
+/// Equal for all causes of one code, so that they are one series.
+fn labels(cause: &Cause, all: &[Cause]) -> Labels {
+    let is_root = all.iter().any(|other| other.code == cause.code && other.explained_by.is_none());
+    vec![
+        ("code", cause.code.clone()),
+        ("fault", cause.fault.clone()),
+        ("stops", cause.stops.clone()),
+        ("urgency", cause.urgency.clone()),
+        ("is_obstacle", cause.is_obstacle.to_string()),
+        ("is_root", is_root.to_string()),
+    ]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_code_is_one_series_and_a_root_if_any_of_its_causes_is() {
+        let cause = |code: &str, root: Option<&str>| Cause {
+            code: code.to_owned(),
+            explained_by: root.map(str::to_owned),
+            ..Cause::default()
+        };
+        let status = Status {
+            causes: vec![cause("a", None), cause("b", Some("a")), cause("b", None), cause("c", Some("a"))],
+            disks: vec![
+                Disk { holds: "data".to_owned(), free_bytes: Some(7), ..Disk::default() },
+                Disk { holds: "history".to_owned(), ..Disk::default() },
+            ],
+            ..Status::default()
+        };
+        let (mut registry, mut text) = (Registry::default(), String::new());
+        register(&mut registry, &status);
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        let series = |name: &str| text.lines().filter(|line| line.starts_with(name)).collect::<Vec<_>>();
+        let roots: Vec<_> =
+            series("cause{").iter().map(|line| line.ends_with("is_root=\"true\"} 1")).collect();
+        assert_eq!(roots, [true, true, false], "{text}");
+        assert_eq!(series("disk_free_bytes"), ["disk_free_bytes{holds=\"data\"} 7"], "not known is not 0");
     }
 }

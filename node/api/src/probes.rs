@@ -21,6 +21,8 @@ pub(crate) struct Liveness {
 pub(crate) struct Readiness {
     pub ready: bool,
     pub not_ready_because: Vec<String>,
+    /// The code of each entry of `not_ready_because`, in the same order.
+    pub not_ready_codes: Vec<String>,
 }
 
 pub(crate) async fn liveness<V>(_: Node<V>, _: IgnoredParams) -> Result<Json<Liveness>, Refusal> {
@@ -28,8 +30,8 @@ pub(crate) async fn liveness<V>(_: Node<V>, _: IgnoredParams) -> Result<Json<Liv
 }
 
 pub(crate) async fn readiness<V: NodeView>(node: Node<V>, _: IgnoredParams) -> Result<Readiness, Refusal> {
-    let Status { ready, not_ready_because, .. } = node.view.status().await;
-    Ok(Readiness { ready, not_ready_because })
+    let Status { ready, not_ready_because, not_ready_codes, .. } = node.view.status().await;
+    Ok(Readiness { ready, not_ready_because, not_ready_codes })
 }
 
 impl IntoResponse for Readiness {

@@ -11,6 +11,7 @@ use api_client::checkpoints::{Offer, Offers, Source, Sources};
 use checkpoint::{Archive, CheckpointError};
 use common::files;
 use futures::future::BoxFuture;
+use health::Reason;
 use registry::{CheckpointSource, Completeness, Finding, Follower, Registry, ShareFault, UnprovenShares};
 use types::{NetworkRules, Root};
 use url::Url;
@@ -80,11 +81,11 @@ impl Checkpoints {
     }
 
     /// What an operator should know of the checkpoint and its sources.
-    pub(crate) fn notes(&self, registry: &api::RegistryStatus) -> Vec<String> {
-        let mut notes = self.fetcher.warnings.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let wrong = registry.completeness.checkpoint.iter().filter(|basis| basis.is_wrong());
-        notes.extend(wrong.map(|basis| format!("the registry {basis}")));
-        notes
+    pub(crate) fn reasons(&self, registry: &Registry, rules: &NetworkRules) -> Vec<Reason> {
+        let wrong = basis(&registry.completeness().borrow(), rules).filter(api::Basis::is_wrong);
+        let wrong = wrong.map(|basis| Reason::CheckpointWrong { detail: format!("the registry {basis}") });
+        let warnings = self.fetcher.warnings.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        warnings.into_iter().map(|detail| Reason::CheckpointWarning { detail }).chain(wrong).collect()
     }
 
     /// Those for the API, if they are served.
@@ -99,16 +100,12 @@ fn rests_on_checkpoint(known: &Completeness) -> bool {
 }
 
 /// Why the operator signs nothing, if that is because all its shares wait for the audit.
-pub(crate) fn obstacle(registry: &Registry) -> Option<String> {
+pub(crate) fn obstacle(registry: &Registry) -> Option<Reason> {
     let (known, set) = (*registry.completeness().borrow(), registry.set());
     let basis = known.checkpoint.filter(|_| rests_on_checkpoint(&known) && set.own_operator.is_some())?;
     let may_wait = !basis.signs_unproven && !basis.is_operator_new && set.own_active().next().is_none();
     let waits = |key| set.share_fault(key) == Some(ShareFault::Unproven);
-    (may_wait && set.validators().keys().any(waits)).then(|| {
-        "all shares are waiting for the checkpoint audit: set execution.history_urls to a client with old blocks, or \
-         checkpoint.trust_shares (CHECKPOINTS.md)"
-            .to_owned()
-    })
+    (may_wait && set.validators().keys().any(waits)).then_some(Reason::CheckpointAudit)
 }
 
 /// The checkpoint of a registry, for the status.

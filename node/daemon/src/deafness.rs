@@ -7,9 +7,11 @@ mod tests;
 mod trouble;
 mod watch;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
+use health::Reason;
 use network::{NetworkHandle, Topic};
 use operator::{Overview, SlotClock};
 use tokio::task::spawn_blocking;
@@ -17,9 +19,6 @@ use tokio_util::sync::CancellationToken;
 
 use self::trouble::Trouble;
 use self::watch::{Facts, Watch};
-
-/// Subnets that have a note of their own.
-const NAMED: usize = 3;
 
 /// What the last look has found, the gravest first.
 #[derive(Debug, Clone, Default)]
@@ -31,19 +30,27 @@ impl Deafness {
         self.0.load().iter().map(Trouble::status).collect()
     }
 
-    /// Runs until the node stops.
+    /// One for each troubled subnet.
+    pub(crate) fn reasons(&self) -> Vec<Reason> {
+        self.0.load().iter().map(Trouble::reason).collect()
+    }
+
+    /// Runs until the node stops. It also tells the operator whose silence means nothing: where it is deaf, and what is `acknowledged`.
     pub(crate) async fn run(
         self,
         clock: SlotClock,
         network: NetworkHandle,
         overview: Arc<ArcSwapOption<Overview>>,
+        acknowledged: Arc<ArcSwap<BTreeSet<types::CommitteeId>>>,
         stop: CancellationToken,
     ) -> anyhow::Result<()> {
         let mut watch = Watch::new(Arc::clone(&clock.rules().network));
         while stop.run_until_cancelled(clock.sleep_into_next_slot()).await.is_some() {
             let now = clock.slot();
             let (fork, overview) = (clock.rules().network.fork_at(now), overview.load_full());
-            let hearing = spawn_blocking(move || overview.map(|overview| overview.hearing(fork))).await?;
+            overview.iter().for_each(|overview| overview.acknowledge(acknowledged.load_full()));
+            let asked = overview.clone();
+            let hearing = spawn_blocking(move || asked.map(|overview| overview.hearing(fork))).await?;
             // A network that has stopped is on no topic.
             let peers = network.topics().await.unwrap_or_default();
             let facts = hearing.into_iter().flatten().map(|(subnet, hearing)| {
@@ -51,6 +58,12 @@ impl Deafness {
                 Facts { topic, hearing, peers: peers.get(&topic).copied().unwrap_or_default() }
             });
             let look = watch.look(now, facts);
+            let deaf = look.troubles.iter().filter(|one| one.code() == api::SubnetProblem::Deaf);
+            let deaf: BTreeSet<_> = deaf.map(|one| one.topic.subnet).collect();
+            let is_alone = *network.connected().borrow() == 0;
+            if let Some(overview) = overview {
+                overview.note_deafness(fork, |subnet| is_alone || deaf.contains(&subnet));
+            }
             self.replace(look.troubles);
             if !look.seek.is_empty() {
                 let subnets: Vec<_> = look.seek.iter().map(|topic| topic.subnet.get()).collect();
@@ -80,13 +93,4 @@ impl Deafness {
             );
         }
     }
-}
-
-/// What the status notes.
-pub(crate) fn notes(troubled: &[api::TroubledSubnet]) -> Vec<String> {
-    let unnamed = troubled.len().saturating_sub(NAMED);
-    let more = (unnamed > 0).then(|| {
-        format!("troubled subnets not named here: {unnamed}; see peers.troubled_subnets in /v1/status")
-    });
-    troubled.iter().take(NAMED).map(|one| one.detail.clone()).chain(more).collect()
 }

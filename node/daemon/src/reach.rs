@@ -4,7 +4,8 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use futures::future::{OptionFuture, join_all};
-use network::{Family, Host, PeerId, Place, Reach, Resolver, TrustedPeer, Upnp, is_private};
+use health::Reason;
+use network::{Family, Host, PeerId, Place, Reach, Resolver, TrustedPeer, Upnp};
 use tokio::net::TcpStream;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -64,12 +65,8 @@ async fn knock(trusted: &TrustedPeer) -> Result<String, String> {
 }
 
 async fn router(listen: IpAddr) -> Result<String, String> {
-    match Upnp::LOCAL_NETWORK.probe(listen).await? {
-        outer if is_private(outer) => {
-            Err(format!("the router's external address {outer} is private: the router is behind another NAT"))
-        }
-        outer => Ok(format!("found a router with external address {outer}")),
-    }
+    let outer = Upnp::LOCAL_NETWORK.probe(listen).await?;
+    Ok(format!("found a router with external address {outer}"))
 }
 
 /// The part of the status.
@@ -93,24 +90,18 @@ pub(crate) fn status(
     }
 }
 
-/// What the status notes. None of it keeps a node from being ready.
-pub(crate) fn notes(reach: &Reach) -> Vec<String> {
-    let missing: Vec<_> = reach
-        .trusted
+/// None of them keeps a node from being ready.
+pub(crate) fn reasons(reach: &Reach) -> Vec<Reason> {
+    let missing = reach.trusted.iter().filter_map(|one| Some((one.peer, one.problem.as_ref()?)));
+    let named: Vec<_> = missing.clone().take(NAMED).map(|(peer, why)| format!("{peer} ({why})")).collect();
+    let (missing, trusted) = (missing.count(), reach.trusted.len());
+    let missing = (missing > 0).then_some(Reason::TrustedPeersMissing { named, missing, trusted });
+    reach
+        .problems
         .iter()
-        .filter_map(|one| Some(format!("{} ({})", one.peer, one.problem.as_ref()?)))
-        .collect();
-    let note = (!missing.is_empty()).then(|| {
-        let named: Vec<_> = missing.iter().take(NAMED).map(String::as_str).collect();
-        let rest = if missing.len() > NAMED { ", ..." } else { "" };
-        format!(
-            "trusted peers not connected, {} of {}: {}{rest}",
-            missing.len(),
-            reach.trusted.len(),
-            named.join(", ")
-        )
-    });
-    reach.problems.iter().cloned().chain(note).collect()
+        .map(|problem| Reason::AddressProblem { detail: problem.clone() })
+        .chain(missing)
+        .collect()
 }
 
 #[cfg(test)]
@@ -127,10 +118,10 @@ mod tests {
             problem: problem.map(str::to_owned),
         };
         let mut reach = Reach { trusted: vec![one(None)], ..Reach::default() };
-        assert!(notes(&reach).is_empty());
+        assert_eq!(reasons(&reach), []);
         reach.trusted.extend([Some("refused"); 9].map(one));
         reach.problems.push("UPnP".into());
-        let notes = notes(&reach);
+        let notes: Vec<_> = reasons(&reach).iter().map(Reason::to_string).collect();
         assert_eq!((notes.len(), notes[1].matches("(refused)").count()), (2, NAMED));
         assert!(notes[1].contains("9 of 10"), "{notes:?}");
     }

@@ -1,15 +1,12 @@
-//! Whether the node can do its duties, and if not, why: the nearest cause first. What concerns single validators is a note: anybody can register a
-//! validator with a share that nobody can use, and an owner may let a cluster run dry.
+//! The states of the registry, of forks and of validators as reasons. The crates that find them do not know [`health`].
 
 use api::Validator;
+use beacon::{ForkNotice, ForkProblem};
+use health::Reason;
 use registry::Problem;
 
 /// Validators that are named in one note.
 const NAMED: usize = 3;
-
-/// Why a node that has just started does no duties yet.
-pub(crate) const SEARCHING: &str =
-    "checking for a duplicate instance of this operator for one slot; duties start in the next slot";
 
 /// What is known of our operator on the contract.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,108 +19,86 @@ pub(crate) enum Registration {
     Unseen,
 }
 
-impl Registration {
-    /// What to do about it, if it is not registered.
-    pub(crate) const fn obstacle(self) -> Option<&'static str> {
-        match self {
-            Self::Registered => None,
-            Self::Removed => Some(
-                "this operator was removed from the contract, and its key cannot be registered again: create a new key (`capstan \
-                 operator key new`), register it, and start a node with it in a new data directory",
-            ),
-            Self::Unseen => Some(
-                "this operator's key is not registered on the contract (yet): run `capstan operator register`. If the contract reports \
-                 that the operator already exists, the operator was removed and needs a new key",
-            ),
-        }
-    }
-}
-
-/// The obstacles that are known once the chain is: registry, registration and duties.
-pub(crate) fn obstacles(
+/// What is known once the chain is: registry, registration and duties.
+pub(crate) fn of_duties(
     problem: Option<&Problem>,
     registration: Registration,
     conductor: Option<&operator::Status>,
     peers: usize,
-) -> Vec<String> {
+) -> Vec<Reason> {
     // At work, the registry's age tells whether a chain without blocks stops anything.
     let problem =
         problem.filter(|problem| conductor.is_none() || !matches!(problem, Problem::HeadStale { .. }));
-    let mut why: Vec<String> = problem.map(registry_obstacle).into_iter().collect();
-    // While the contract is not read to its head, nothing is known about a registration that is not seen yet.
-    let unregistered = registration.obstacle().filter(|_| problem.is_none());
-    match (unregistered, conductor) {
-        (Some(unregistered), _) => why.push(unregistered.to_owned()),
-        (None, Some(conductor)) => why.extend(conductor.obstacles(peers)),
-        (None, None) if problem.is_none() => why.push("preparing duties".to_owned()),
-        (None, None) => {}
+    let conducted = conductor.map(|conductor| conductor.reasons(peers));
+    match (problem, registration) {
+        // While the contract is not read to its head, nothing is known about a registration that is not seen yet.
+        (Some(problem), _) => [vec![of_registry(problem)], conducted.unwrap_or_default()].concat(),
+        (None, Registration::Removed) => vec![Reason::OperatorRemoved],
+        (None, Registration::Unseen) => vec![Reason::OperatorUnregistered],
+        (None, Registration::Registered) => conducted.unwrap_or_else(|| vec![Reason::Preparing]),
     }
-    why
 }
 
-/// The registry's problem with what to do about it, where that is not waiting.
-fn registry_obstacle(problem: &Problem) -> String {
+fn of_registry(problem: &Problem) -> Reason {
+    let detail = problem.to_string();
     match problem {
-        Problem::Unreachable { .. } | Problem::NotUsable { .. } => {
-            format!(
-                "{problem}: check that a client in execution.urls is running, reachable and on the right chain"
-            )
+        Problem::Unreachable { .. } | Problem::NotUsable { .. } => Reason::ExecutionUnavailable { detail },
+        Problem::ClientSyncing { .. } | Problem::ClientBehind { .. } => Reason::ExecutionBehind { detail },
+        Problem::HeadStale { .. } => Reason::NoNewBlocks { detail },
+        Problem::Inconsistent { .. } => Reason::ExecutionInconsistent { detail },
+        Problem::Starting | Problem::Syncing | Problem::FromSnapshot => Reason::RegistrySyncing { detail },
+        Problem::Checkpoint { .. } => Reason::CheckpointMissing { detail },
+        Problem::Internal { .. } => Reason::RegistryStorageFailed { detail },
+    }
+}
+
+/// What a fork means now.
+#[must_use]
+pub fn fork_reason(fork: &ForkNotice) -> Reason {
+    let has_begun = operator::unix_millis() / 1_000 >= fork.begins_at && fork.forbids(fork.epoch);
+    let detail = fork.to_string();
+    match (fork.is_urgent(), &fork.problem) {
+        (false, ForkProblem::NodeLeftOut { .. }) => Reason::BeaconNodeOutdated { detail },
+        (false, _) => Reason::ForkAhead { detail },
+        (true, ForkProblem::Unknown | ForkProblem::Changed { .. }) => {
+            Reason::ForkUnsupported { detail, has_begun }
         }
-        Problem::Starting
-        | Problem::ClientSyncing { .. }
-        | Problem::ClientBehind { .. }
-        | Problem::HeadStale { .. }
-        | Problem::Inconsistent { .. }
-        | Problem::Syncing
-        | Problem::FromSnapshot
-        | Problem::Checkpoint { .. }
-        | Problem::Internal { .. } => problem.to_string(),
+        (true, ForkProblem::NodeLeftOut { .. } | ForkProblem::NodesDiffer { .. }) => {
+            Reason::ForkDisputed { detail, has_begun }
+        }
     }
 }
 
-/// What keeps an observer from seeing. A committee without a quorum does not: it is what the observer is there to tell.
-pub(crate) fn observer_obstacles(
-    problem: Option<&Problem>,
-    observer: Option<&operator::Status>,
-    peers: usize,
-) -> Vec<String> {
-    let own = observer.map(|status| operator::Status { shortages: Vec::new(), ..status.clone() });
-    obstacles(problem, Registration::Registered, own.as_ref(), peers)
+/// All of them notes: anybody can register a validator with a share that nobody can use, and an owner may let a cluster run dry.
+pub(crate) fn of_validators(validators: &[Validator], is_at_work: bool) -> Vec<Reason> {
+    let mut slashed = validators.iter().filter(|one| one.is_slashed_here());
+    let first_slashed = slashed.next().map(|one| one.public_key.clone());
+    let found =
+        [
+            first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
+            in_state(validators, "share_unusable")
+                .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
+            in_state(validators, "liquidated")
+                .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),
+            (is_at_work && validators.iter().all(|one| one.state == "removed"))
+                .then_some(Reason::NoValidators),
+        ];
+    found.into_iter().flatten().collect()
 }
 
-/// What an observer has to tell of its committees.
-pub(crate) fn observer_notes(observer: &operator::Status) -> impl Iterator<Item = String> {
-    let none = (observer.own_validators == 0)
-        .then(|| "no validator on the contract matches [observer] yet".to_owned());
-    observer.shortages().chain(none)
-}
-
-/// What an operator should know of the validators although the node is ready.
-pub(crate) fn notes(validators: &[Validator], is_at_work: bool) -> Vec<String> {
-    let is_assigned = |one: &&Validator| one.state != "removed";
-    if !validators.iter().any(|one| is_assigned(&one)) {
-        let none = "no validator is assigned to this operator: there is nothing to do yet";
-        return is_at_work.then(|| none.to_owned()).into_iter().collect();
-    }
-    ["share_unusable", "liquidated"].into_iter().filter_map(|state| note(validators, state)).collect()
-}
-
-/// Names those in a state that only their owner can change.
-fn note(validators: &[Validator], state: &str) -> Option<String> {
-    let of_state: Vec<_> = validators.iter().filter(|one| one.state == state).collect();
-    let first = of_state.first()?;
-    let named: Vec<_> = of_state.iter().take(NAMED).map(|one| one.public_key.as_str()).collect();
-    let more = match of_state.len().saturating_sub(named.len()) {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
-    Some(format!("{state}: {}{more} (the first: {})", named.join(", "), first.because))
+/// The first keys, how many more there are, and why the first is in this state.
+fn in_state(validators: &[Validator], state: &str) -> Option<(Vec<String>, usize, String)> {
+    let mut all = validators.iter().filter(|one| one.state == state).peekable();
+    let because = all.peek()?.because.clone();
+    let named = all.by_ref().take(NAMED).map(|one| one.public_key.clone()).collect();
+    Some((named, all.count(), because))
 }
 
 #[cfg(test)]
 mod tests {
+    use health::{Code, Fitness};
+
     use super::*;
-    use operator::{Observation, Shortage};
 
     fn ready() -> operator::Status {
         let registry_age =
@@ -136,72 +111,82 @@ mod tests {
         }
     }
 
-    fn shortage(number: u8) -> Shortage {
-        Shortage {
-            committee: types::CommitteeId([number; 32]),
-            validators: 2,
-            silent: vec![types::OperatorId(3), types::OperatorId(4)],
-            since: types::Slot(9),
-        }
+    fn codes(reasons: &[Reason]) -> Vec<Code> {
+        reasons.iter().map(Reason::code).collect()
     }
 
     #[test]
     fn a_node_is_ready_if_it_can_do_its_duties() {
         use Registration::{Registered, Removed, Unseen};
-        assert_eq!(obstacles(None, Registered, Some(&ready()), 3), Vec::<String>::new());
         let why = |registration, conductor: Option<&operator::Status>, peers| {
-            let why = obstacles(None, registration, conductor, peers);
-            assert_eq!(why.len(), 1, "{why:?}");
-            why.into_iter().next().unwrap()
+            codes(&of_duties(None, registration, conductor, peers))
         };
-        assert!(why(Unseen, None, 0).contains("capstan operator register"));
-        assert!(
-            why(Removed, None, 0).contains("needs a new key")
-                || why(Removed, None, 0).contains("create a new key")
-        );
-        assert!(why(Removed, Some(&ready()), 0).contains("create a new key"), "also while it runs");
-        assert!(why(Registered, None, 0).contains("preparing duties"));
-        assert!(why(Registered, Some(&ready()), 0).contains("no other operator"));
-        let observation = Observation { watched: 2, alive: 0, is_unanswered: true };
-        let unanswered = operator::Status { observation: Some(observation), ..ready() };
-        let all = obstacles(None, Registered, Some(&unanswered), 2);
-        assert!(all.len() == 2 && all[1].contains("--track-liveness"), "{all:?}");
-        let searching = |peers| operator::Status { searching: Some(peers), ..ready() };
-        assert!(why(Registered, Some(&searching(0)), 0).contains("no other operator"));
-        assert_eq!(obstacles(None, Registered, Some(&searching(1)), 0), Vec::<String>::new());
-        let in_vain = operator::Status { searches_in_vain: true, ..searching(1) };
-        assert!(why(Registered, Some(&in_vain), 0).contains("duties are paused"));
-        let short = operator::Status { shortages: vec![shortage(1)], ..ready() };
-        assert!(why(Registered, Some(&short), 2).contains("operators 3, 4"));
-        let many = operator::Status { shortages: (0..5).map(shortage).collect(), ..ready() };
-        let all = obstacles(None, Registered, Some(&many), 2);
-        assert_eq!((all.len(), all[3].as_str()), (4, "2 more committees have no quorum"));
-    }
-
-    #[test]
-    fn a_node_without_validators_is_ready_without_peers() {
-        let idle = operator::Status { own_validators: 0, ..ready() };
-        assert_eq!(obstacles(None, Registration::Registered, Some(&idle), 0), Vec::<String>::new());
+        assert_eq!(why(Registered, Some(&ready()), 3), []);
+        assert_eq!(why(Unseen, None, 0), [Code::OperatorUnregistered]);
+        assert_eq!(why(Removed, None, 0), [Code::OperatorRemoved]);
+        assert_eq!(why(Removed, Some(&ready()), 0), [Code::OperatorRemoved], "also while it runs");
+        assert_eq!(why(Registered, None, 0), [Code::Preparing]);
+        assert_eq!(why(Registered, Some(&ready()), 0), [Code::NoPeers]);
     }
 
     #[test]
     fn nothing_is_said_of_a_registration_before_the_contract_was_read() {
-        let why = obstacles(Some(&Problem::Syncing), Registration::Unseen, None, 0);
-        assert_eq!(why, ["syncing registry history"]);
+        let why = of_duties(Some(&Problem::Syncing), Registration::Unseen, None, 0);
+        assert_eq!(why, [Reason::RegistrySyncing { detail: "syncing registry history".to_owned() }]);
     }
 
     #[test]
-    fn notes_name_what_an_owner_must_mend() {
-        let validator = |number: usize, state: &str| Validator {
+    fn a_client_without_new_blocks_counts_only_until_the_registry_has_an_age() {
+        let stale = Problem::HeadStale { url: "http://el".to_owned(), age_seconds: 99 };
+        let why = |conductor| codes(&of_duties(Some(&stale), Registration::Registered, conductor, 3));
+        let at_work = ready();
+        assert_eq!((why(None), why(Some(&at_work))), (vec![Code::NoNewBlocks], vec![]));
+    }
+
+    #[test]
+    fn a_fork_that_cannot_be_followed_impairs_a_day_before_and_disables_once_it_has_begun() {
+        let now = operator::unix_millis() / 1_000;
+        let judged = |begins_at, problem: &ForkProblem| {
+            let fork = ForkNotice {
+                fork: "x".to_owned(),
+                epoch: types::Epoch(9),
+                begins_at,
+                problem: problem.clone(),
+            };
+            let reason = fork_reason(&fork);
+            (reason.code(), reason.fitness())
+        };
+        let (far, near) = (now + 200_000, now + 3_600);
+        let differ = ForkProblem::NodesDiffer { said: String::new() };
+        let left_out =
+            |are_most| ForkProblem::NodeLeftOut { nodes: String::new(), is_short: false, are_most };
+        assert_eq!(judged(far, &ForkProblem::Unknown), (Code::ForkAhead, Fitness::Eligible));
+        assert_eq!(judged(near, &ForkProblem::Unknown), (Code::ForkUnsupported, Fitness::Impaired));
+        assert_eq!(judged(now, &ForkProblem::Unknown), (Code::ForkUnsupported, Fitness::Unable));
+        assert_eq!(judged(now, &differ), (Code::ForkDisputed, Fitness::Unable));
+        assert_eq!(judged(now, &left_out(true)), (Code::ForkDisputed, Fitness::Impaired));
+        assert_eq!(judged(now, &left_out(false)), (Code::BeaconNodeOutdated, Fitness::Eligible));
+    }
+
+    fn notes(validators: &[Validator], is_at_work: bool) -> Vec<String> {
+        of_validators(validators, is_at_work).iter().map(Reason::to_string).collect()
+    }
+
+    fn validator(number: usize, state: &str) -> Validator {
+        Validator {
             public_key: format!("0x{number:02}"),
             state: state.to_owned(),
             because: format!("cause {number}"),
             ..Validator::default()
-        };
-        assert!(notes(&[], true)[0].contains("no validator is assigned"));
-        assert!(notes(&[validator(1, "removed")], true)[0].contains("no validator is assigned"));
-        assert_eq!(notes(&[], false), Vec::<String>::new());
-        assert_eq!(notes(&[validator(1, "ready"), validator(2, "exiting")], true), Vec::<String>::new());
+        }
+    }
+
+    #[test]
+    fn notes_name_what_an_owner_must_mend() {
+        assert_eq!(of_validators(&[], true), [Reason::NoValidators]);
+        assert_eq!(of_validators(&[validator(1, "removed")], true), [Reason::NoValidators]);
+        assert_eq!(of_validators(&[], false), []);
+        assert_eq!(of_validators(&[validator(1, "ready"), validator(2, "exiting")], true), []);
         let all: Vec<_> = (1..=5).map(|number| validator(number, "liquidated")).collect();
         let all = [vec![validator(9, "share_unusable")], all].concat();
         let expected = [
@@ -209,6 +194,15 @@ mod tests {
             "liquidated: 0x01, 0x02, 0x03 and 2 more (the first: cause 1)",
         ];
         assert_eq!(notes(&all, true), expected);
+    }
+
+    #[test]
+    fn a_slashing_is_a_note_until_the_validator_is_removed() {
+        let slashed = |number, state| Validator { slashed: true, ..validator(number, state) };
+        let all =
+            [slashed(1, "removed"), validator(2, "exiting"), slashed(3, "exiting"), slashed(4, "liquidated")];
+        assert_eq!(of_validators(&all[..2], true), []);
+        assert!(notes(&all, true)[0].starts_with("slashed: 0x03 and 1 more;"));
     }
 
     #[test]

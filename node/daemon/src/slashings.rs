@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use anyhow::{Context, bail, ensure};
-use common::words::plural;
+use health::Reason;
 use operator::{AssignedValidator, Cause, Overview};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
@@ -20,9 +20,6 @@ use types::{Address, PublicKeyBytes};
 use vault::{Brake, HistoryError, Vault};
 
 use crate::control::Released;
-
-/// Owners that get a note of their own; `safety.brake` of the status has all.
-const NAMED: usize = 3;
 
 /// What is known of slashings.
 #[derive(Default)]
@@ -120,29 +117,15 @@ impl Slashings {
 }
 
 /// Notes, not obstacles: one owner must not make the node unready for the others.
-pub(crate) fn notes(brake: &api::SlashingBrake) -> Vec<String> {
-    let stopped = |api::StoppedOwner { owner, validators, .. }: &api::StoppedOwner| {
-        format!(
-            "slashing brake engaged: no attestations or blocks are signed here for {} of the owner {owner}; when nothing else signs with its \
-             keys, run `capstan release-brake {owner}`",
-            plural(*validators, "validator")
-        )
+pub(crate) fn reasons(brake: &api::SlashingBrake) -> Vec<Reason> {
+    let stopped = |one: &api::StoppedOwner| Reason::SlashingBrake {
+        owner: one.owner.clone(),
+        validators: one.validators,
     };
-    let mut notes: Vec<_> = brake.stopped.iter().take(NAMED).map(stopped).collect();
-    if let more @ 1.. = brake.stopped.len().saturating_sub(NAMED) {
-        notes.push(format!(
-            "slashing brake engaged for {}: see `capstan status --json`",
-            plural(more, "more owner")
-        ));
-    }
-    if let Some(first) = brake.unconfirmed.first() {
-        notes.push(format!(
-            "slashing not confirmed, so it engages no brake: a beacon node reports it for {}, such as {first}, and neither signatures nor \
-             another beacon node prove it; check a block explorer and the beacon nodes",
-            plural(brake.unconfirmed.len(), "validator")
-        ));
-    }
-    notes
+    let count = brake.unconfirmed.len();
+    let unconfirmed =
+        brake.unconfirmed.first().map(|first| Reason::SlashingUnconfirmed { first: first.clone(), count });
+    brake.stopped.iter().map(stopped).chain(unconfirmed).collect()
 }
 
 #[cfg(test)]

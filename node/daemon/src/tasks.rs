@@ -7,5 +7,6 @@ pub(crate) mod observer_task;
 pub(crate) mod operator_task;
 pub mod remote_signer;
 mod schedule_change;
+pub mod spare_clients;
 pub mod standby_group;
 pub(crate) mod takeover;

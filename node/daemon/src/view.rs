@@ -7,14 +7,17 @@ mod beacon_nodes;
 mod contract;
 mod counters;
 mod exits;
-mod health;
 mod owners;
+mod reasons;
 mod remote_signer;
+mod results;
 pub(crate) mod standby_group;
+mod upcoming;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
@@ -33,13 +36,18 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
+pub use self::reasons::causes;
 use crate::checkpoints::{self, Checkpoints};
-use crate::deafness::{self, Deafness};
+use crate::deafness::Deafness;
+use crate::disks;
 use crate::keys::network_key::KeyLock;
+use crate::operator_names::NamesFile;
 use crate::reach;
+pub use crate::readiness::fork_reason;
 use crate::readiness::{self, Registration};
 use crate::slashings::{self, Slashings};
 use crate::tasks::accounting::{Accounting, operator_ids};
+use crate::tasks::spare_clients::SpareClients;
 
 /// The parts of a running node.
 pub struct View {
@@ -67,6 +75,14 @@ pub struct View {
     pub slashings: Arc<Slashings>,
     /// Proposals that turned out to be lost only in the finalized chain.
     pub lost_at_finality: AtomicU64,
+    /// What the operator calls the others.
+    pub operator_names: arc_swap::ArcSwap<NamesFile>,
+    /// The committees that the operator knows to be dead.
+    pub acknowledged: Arc<arc_swap::ArcSwap<std::collections::BTreeSet<types::CommitteeId>>>,
+    /// Where the databases are.
+    pub data_dir: PathBuf,
+    /// What made duties fail last.
+    pub aftermath: Mutex<health::Aftermath>,
     /// On the network key's file.
     pub key_lock: KeyLock,
     /// Cancelled when the node stops.
@@ -97,6 +113,8 @@ pub struct Known {
     pub dropped_traces: crate::traces::Dropped,
     /// The subnets on which gossip does not work.
     pub deafness: Deafness,
+    /// The execution clients that are not in use.
+    pub spare_clients: SpareClients,
     /// The text of own blocks.
     pub graffiti: String,
 }
@@ -153,26 +171,9 @@ impl Known {
             None => Registration::Unseen,
         }
     }
-
-    /// The obstacles in these parts, the nearest cause first.
-    fn obstacles(&self, conductor: Option<&operator::Status>) -> Vec<String> {
-        let problem = self.registry.status().problem;
-        if self.selection.is_observer() {
-            return readiness::observer_obstacles(problem.as_ref(), conductor, self.connected());
-        }
-        let mut why = Vec::from_iter(checkpoints::obstacle(&self.registry));
-        why.extend(readiness::obstacles(problem.as_ref(), self.registration(), conductor, self.connected()));
-        why
-    }
 }
 
 impl View {
-    /// The node's operator, and why it is not ready. Cheaper than the whole status, which describes every validator.
-    pub(crate) fn readiness(&self) -> (Option<OperatorId>, Vec<String>) {
-        let (known, status) = (self.known.load_full(), self.conductor());
-        (known.as_deref().and_then(Known::operator), self.obstacles(known.as_deref(), status.as_ref()))
-    }
-
     /// How the conductor stands, once it runs.
     fn conductor(&self) -> Option<operator::Status> {
         self.overview.load_full().map(|overview| overview.status())
@@ -183,42 +184,28 @@ impl View {
         let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
             return Vec::new();
         };
-        let (set, active) = (known.registry.set(), health::active(conductor, known.selection.is_observer()));
+        let (set, active) = (known.registry.set(), results::active(conductor, known.selection.is_observer()));
         let is_braked = |one: &AssignedValidator| {
             set.validator(&one.public_key).is_some_and(|row| self.slashings.is_braked(row.owner))
         };
-        let describe = |one| {
-            validator(one, &set, if is_braked(&one) { Some(health::BRAKED) } else { active.as_deref() })
+        let describe = |one: AssignedValidator| {
+            let committee = conductor
+                .committees
+                .get(one.committee)
+                .filter(|_| one.cause.condition() != operator::Condition::Removed);
+            let committee_state = committee.map(|committee| committee.health.state.name().to_owned());
+            let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
+            Validator { committee_state, ..validator(one, &set, active) }
         };
         self.slashings.validators(&overview).into_iter().map(describe).collect()
     }
 
-    /// Everything that keeps the node from its duties, the nearest cause first.
-    fn obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
-        let mut why = self.own_obstacles(known, conductor);
-        for obstacle in self.standby.iter().flat_map(|member| member.status().obstacles) {
-            if !why.contains(&obstacle) {
-                why.push(obstacle);
-            }
-        }
-        why.extend(self.log.failure().as_deref().map(health::journal_obstacle));
-        why
-    }
-
-    /// The obstacles that a standby group is told. A dead journal is none: it costs no duty, and the machine that took over might.
-    fn own_obstacles(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<String> {
-        if self.stop.is_cancelled() {
-            return vec!["the node is stopping".to_owned()];
-        }
-        let mut why: Vec<String> = beacon_nodes::obstacle(&self.beacon.status()).into_iter().collect();
-        why.extend(known.and_then(Known::signer_obstacle));
-        let forks = self.beacon.fork_notices();
-        why.extend(forks.iter().filter(|fork| fork.is_urgent()).map(ToString::to_string));
-        match known {
-            Some(known) => why.extend(known.obstacles(conductor)),
-            None => why.push("the node is starting: its beacon chain is not known yet".to_owned()),
-        }
-        why
+    /// The names of this operator and of those in its committees.
+    fn names(&self, known: Option<&Known>) -> api::OperatorNames {
+        let members = self.overview.load().as_deref().map(Overview::operators).unwrap_or_default();
+        self.operator_names
+            .load()
+            .of(members.into_iter().chain(known.and_then(Known::operator)).map(OperatorId::get))
     }
 
     /// Every count of something dropped, by component and reason; zeros are left out.
@@ -242,37 +229,25 @@ impl NodeView for View {
     async fn status(&self) -> Status {
         let (known, conductor, beacon) = (self.known.load_full(), self.conductor(), self.beacon.status());
         let known = known.as_deref();
-        let why = self.obstacles(known, conductor.as_ref());
         let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
-        let mut notes = Vec::from_iter(health::slashing_note(&validators));
         let brake = self.slashings.status(&validators);
-        notes.extend(slashings::notes(&brake));
-        notes.extend(self.key_lock.conflict());
-        notes.extend(known.iter().flat_map(|known| reach::notes(&known.network.reach().borrow())));
+        let mut reasons = self.reasons(known, conductor.as_ref());
+        reasons.extend(readiness::of_validators(&validators, is_at_work));
+        reasons.extend(slashings::reasons(&brake));
+        let report = self.judged(reasons);
         let troubled = known.map(|known| known.deafness.troubled()).unwrap_or_default();
-        notes.extend(deafness::notes(&troubled));
-        notes.extend(self.standby.iter().filter_map(|member| member.status().note));
-        notes.extend(readiness::notes(&validators, is_at_work));
-        notes.extend(conductor.iter().flat_map(operator::Status::notes).chain(beacon.notes()));
-        if conductor
-            .as_ref()
-            .is_some_and(|conductor| conductor.searching.is_some() && !conductor.searches_in_vain)
-        {
-            notes.push(readiness::SEARCHING.to_owned());
-        }
-        let is_observer = self.fingerprint.is_none();
-        notes.extend(conductor.iter().filter(|_| is_observer).flat_map(readiness::observer_notes));
         let (status, registry) =
             (conductor.unwrap_or_default(), known.map(Known::registry).unwrap_or_default());
-        notes.extend(known.iter().flat_map(|known| known.checkpoints.notes(&registry)));
         Status {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             network: self.network_name.clone(),
-            ready: why.is_empty(),
-            not_ready_because: why,
-            notes,
-            is_observer,
+            ready: report.is_ready(),
+            not_ready_because: report.obstacles().map(|cause| cause.sentence.clone()).collect(),
+            not_ready_codes: report.obstacles().map(|cause| cause.code.to_string()).collect(),
+            causes: causes(&report),
+            notes: report.notes().map(|cause| cause.sentence.clone()).collect(),
+            is_observer: self.fingerprint.is_none(),
             operator: OperatorStatus {
                 id: known.and_then(Known::operator).map(OperatorId::get),
                 public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
@@ -297,11 +272,12 @@ impl NodeView for View {
                 running: status.balance.running,
                 not_selected: status.balance.not_selected,
             },
-            results: health::results(&status.results),
+            results: results::status(&status.results),
             failed_proposals: status.failed_proposals,
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
             journal_failure: self.log.failure(),
+            disks: disks::measure(&self.data_dir).into_iter().map(disks::status).collect(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
             safety: safety(&status, self.overview.load().as_deref(), brake),
@@ -310,6 +286,10 @@ impl NodeView for View {
             forks: self.beacon.fork_notices().iter().map(fork).collect(),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
             slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
+            slot_millis: known.map_or(0, |known| known.clock.rules().network.slot_millis()),
+            genesis_time: known.map_or(0, |known| known.clock.start_of(Slot(0)) / 1_000),
+            upcoming: self.overview.load().as_deref().map(upcoming::status).unwrap_or_default(),
+            operator_names: self.names(known),
         }
     }
 
@@ -324,7 +304,7 @@ impl NodeView for View {
     async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
         // A beacon node that is behind knows nothing of the newest deposits.
         if let Some(obstacle) = beacon_nodes::obstacle(&self.beacon.status()) {
-            return Err(obstacle);
+            return Err(obstacle.to_string());
         }
         // Connections belong to the runtime that opens them, and duties may use these next.
         let (beacon, keys) = (self.stakes.clone(), keys.to_vec());
@@ -342,6 +322,10 @@ impl NodeView for View {
             .load_full()
             .map(|known| known.clusters(self.overview.load().as_deref()))
             .unwrap_or_default()
+    }
+
+    fn committees(&self) -> Arc<health::committee::Committees> {
+        self.overview.load().as_ref().map(|overview| overview.committees().1).unwrap_or_default()
     }
 
     fn owners(&self) -> Vec<api::Owner> {
@@ -429,7 +413,7 @@ impl NodeView for View {
             )
         };
         Problems {
-            beacon: beacon_nodes::obstacle(&self.beacon.status()),
+            beacon: beacon_nodes::obstacle(&self.beacon.status()).map(|reason| reason.to_string()),
             execution: problem.as_ref().filter(is_of_client).map(ToString::to_string),
             registry: problem.as_ref().map(ToString::to_string),
         }

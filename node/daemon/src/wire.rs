@@ -34,6 +34,7 @@ use crate::events::{self, EventSettings};
 use crate::keys::network_key::KeyLock;
 use crate::lifecycle::Tasks;
 use crate::lock_wait::when_free;
+use crate::operator_names::NamesFile;
 use crate::ports::Ports;
 use crate::rewards;
 use crate::setup::{Setup, key_text};
@@ -44,6 +45,7 @@ use crate::tasks::journal_upkeep;
 use crate::tasks::observer_task::Observing;
 use crate::tasks::operator_task::{OperatorParts, run_operator};
 use crate::tasks::remote_signer::{self, ConfiguredSigner};
+use crate::tasks::spare_clients::SpareClients;
 use crate::tasks::standby_group;
 use crate::traces::{self, Exporter, Receivers};
 use crate::view::standby_group::Candidate;
@@ -98,6 +100,7 @@ async fn start_tasks(
     let ceremonies = ceremonies::certificate(&setup.config.dkg)?;
     let event_settings = EventSettings::read(&setup.config)?;
     let receivers = Receivers::read(&setup.config.traces)?;
+    let names = NamesFile::load(setup.config.api.operator_names_file.as_deref(), &NamesFile::default());
     let signer = ConfiguredSigner::read(&setup.config, &setup.rules)?;
     let member = standby_group::member(&setup)?;
     let Databases { journal, history, history_at_start, chain, is_in_group } =
@@ -127,6 +130,10 @@ async fn start_tasks(
         standby: member.clone(),
         slashings: Arc::new(Slashings::new(setup.config.safety.slashing_brake && key.is_some())),
         lost_at_finality: 0.into(),
+        acknowledged: Arc::new(arc_swap::ArcSwap::from_pointee(setup.config.committees.acknowledged())),
+        operator_names: arc_swap::ArcSwap::from_pointee(names),
+        data_dir: setup.config.data_dir.clone(),
+        aftermath: std::sync::Mutex::default(),
         key_lock,
         stop: stop.clone(),
     });
@@ -225,7 +232,16 @@ async fn start_tasks(
     }
     let (accounting, deafness) = (Accounting::default(), crate::deafness::Deafness::default());
     tasks.open("subnet watch", STOP_TIMEOUT, |stop| {
-        deafness.clone().run(clock.clone(), network.clone(), Arc::clone(&view.overview), stop)
+        let (overview, acknowledged) = (Arc::clone(&view.overview), Arc::clone(&view.acknowledged));
+        deafness.clone().run(clock.clone(), network.clone(), overview, acknowledged, stop)
+    });
+    let spare_clients = SpareClients::default();
+    tasks.open("spare execution clients", STOP_TIMEOUT, |stop| {
+        let watch = spare_clients.clone().watch(execution_urls.clone(), Arc::clone(&setup.rules), registry.clone());
+        async move {
+            Box::pin(stop.run_until_cancelled(watch)).await;
+            Ok(())
+        }
     });
     view.known.store(Some(Arc::new(Known {
         clock,
@@ -239,6 +255,7 @@ async fn start_tasks(
         checkpoints,
         dropped_traces,
         deafness,
+        spare_clients,
         graffiti: setup.config.proposals.graffiti.clone(),
     })));
 

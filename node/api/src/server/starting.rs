@@ -19,7 +19,12 @@ pub(super) fn patience(path: &str) -> Duration {
 pub(super) fn answer(path: &str) -> Response {
     match path {
         "/livez" => Json(Liveness { alive: true }).into_response(),
-        "/readyz" => Readiness { ready: false, not_ready_because: vec![STARTING.to_owned()] }.into_response(),
+        "/readyz" => Readiness {
+            ready: false,
+            not_ready_because: vec![STARTING.to_owned()],
+            not_ready_codes: vec![health::Code::Starting.to_string()],
+        }
+        .into_response(),
         _ => Refusal::new(StatusCode::SERVICE_UNAVAILABLE, STARTING).into_response(),
     }
 }

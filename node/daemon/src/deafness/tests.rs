@@ -146,15 +146,17 @@ fn dead_committees_on_every_subnet_cost_few_searches_and_notes_and_a_deaf_one_co
     assert_eq!(sought, [99, 0, 1, 2, 99, 3, 4, 5]);
     let deafness = Deafness::default();
     deafness.replace(watch.look(Slot(24), all(24)).troubles);
-    let notes = notes(&deafness.troubled());
+    let report = health::judge(deafness.reasons(), health::Role::Operator);
+    let notes: Vec<_> = report.notes().map(|note| &note.sentence).collect();
     let begins = [
         "probably deaf on subnet 99:",
         "silence on subnet 0:",
         "silence on subnet 1:",
-        "troubled subnets not named here: 125;",
+        "silence on subnet 2:",
+        "troubled subnets not named here: 124;",
     ];
     assert!(
-        notes.len() == 4 && notes.iter().zip(begins).all(|(note, words)| note.starts_with(words)),
+        notes.len() == 5 && notes.iter().zip(begins).all(|(note, words)| note.starts_with(words)),
         "{notes:?}"
     );
 }

@@ -5,6 +5,7 @@ use std::fmt;
 
 use api::SubnetProblem;
 use common::words::plural;
+use health::Reason;
 use network::{Topic, TopicPeers};
 use types::{OperatorId, Slot};
 
@@ -44,6 +45,17 @@ impl Trouble {
             Problem::Deaf(_) => SubnetProblem::Deaf,
             Problem::Silent(_) => SubnetProblem::Silent,
             Problem::NoMesh => SubnetProblem::NoMesh,
+        }
+    }
+
+    pub(super) fn reason(&self) -> Reason {
+        let detail = self.to_string();
+        match &self.problem {
+            Problem::Deaf(_) => Reason::SubnetDeaf { detail },
+            Problem::Silent(fellows) => {
+                Reason::SubnetSilent { detail, operators: fellows.iter().copied().collect() }
+            }
+            Problem::NoMesh => Reason::SubnetNoMesh { detail },
         }
     }
 

@@ -176,7 +176,7 @@ impl World {
     }
 
     fn notes(&self) -> String {
-        notes(&self.slashings.status(&[])).join("\n")
+        reasons(&self.slashings.status(&[])).iter().map(Reason::to_string).collect::<Vec<_>>().join("\n")
     }
 }
 

@@ -1,7 +1,8 @@
 //! What the node shows of its beacon nodes.
 
 use api::{BeaconNode, BeaconStatus, Relay};
-use beacon::RelayState;
+use beacon::{Note, RelayState, Trouble};
+use health::Reason;
 use types::Slot;
 
 pub(super) fn status(all: &beacon::Status, genesis_validators_root: Option<String>) -> BeaconStatus {
@@ -32,10 +33,47 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
         relay,
         relay_problem,
         fee_recipients_refused: node.fee_recipients_refused.clone(),
+        version: node.version.clone(),
+        head_slot: node.head_slot.map(Slot::get),
+        latency_micros: node.latency_micros,
     }
 }
 
-pub(super) fn obstacle(all: &beacon::Status) -> Option<String> {
+/// Too few can serve duties, or what is wrong with single ones.
+pub(super) fn reasons(all: &beacon::Status) -> Vec<Reason> {
+    let mut reasons: Vec<_> = all.notes().into_iter().map(noted).collect();
+    if let Some(obstacle) = obstacle(all) {
+        reasons.push(obstacle);
+        return reasons;
+    }
+    // Those that are outdated or optimistic have their note.
+    let spares = all
+        .nodes
+        .iter()
+        .filter(|node| !node.is_awaited && node.outdated.is_none() && node.optimistic != Some(true));
+    reasons.extend(spares.filter_map(|node| {
+        Some(Reason::SpareBeaconNodeDown {
+            name: node.name.to_string(),
+            why: node.not_ready_because.clone()?,
+        })
+    }));
+    reasons
+}
+
+fn noted(Note { trouble, text: detail }: Note) -> Reason {
+    match trouble {
+        Trouble::Outdated => Reason::BeaconNodeOutdated { detail },
+        Trouble::Optimistic => Reason::BeaconNodeOptimistic { detail },
+        Trouble::WrongDate => Reason::BeaconNodeWrongDate { detail },
+        Trouble::FutureBlock => Reason::BeaconNodeFutureBlock { detail },
+        Trouble::NoEvents => Reason::BeaconNodeNoEvents { detail },
+        Trouble::NoRelay => Reason::RelayMissing { detail },
+        Trouble::RelayFailing => Reason::RelayFailing { detail },
+        Trouble::RecipientsRefused => Reason::FeeRecipientsRefused { detail },
+    }
+}
+
+pub(super) fn obstacle(all: &beacon::Status) -> Option<Reason> {
     if all.is_ready() {
         return None;
     }
@@ -44,12 +82,23 @@ pub(super) fn obstacle(all: &beacon::Status) -> Option<String> {
         .iter()
         .filter_map(|node| Some(format!("{}: {}", node.name, node.not_ready_because.as_ref()?)));
     let reasons = reasons.collect::<Vec<_>>().join("; ");
-    Some(match all.agreement {
+    let detail = match all.agreement {
         0 | 1 => format!(
             "no beacon node can serve duties ({reasons}): check that a node in beacon.urls is running, reachable and synced"
         ),
         needed => format!(
             "too few beacon nodes can serve duties ({reasons}): check that {needed} nodes in beacon.urls (beacon.agreement) are running, reachable and synced"
         ),
+    };
+    // A node that syncs is optimistic as well, and that is not its execution client's fault.
+    let lacks_execution =
+        |node: &beacon::NodeStatus| node.optimistic == Some(true) && node.syncing == Some(false);
+    let unready = || all.nodes.iter().filter(|node| node.not_ready_because.is_some());
+    Some(if unready().all(|node| node.is_awaited) {
+        Reason::Connecting { detail }
+    } else if unready().all(lacks_execution) {
+        Reason::BeaconOptimistic { detail }
+    } else {
+        Reason::BeaconUnavailable { detail }
     })
 }

@@ -1,5 +1,7 @@
 //! What the node shows of its remote signer.
 
+use health::Reason;
+
 use super::Known;
 
 impl Known {
@@ -21,8 +23,8 @@ impl Known {
         })
     }
 
-    pub(super) fn signer_obstacle(&self) -> Option<String> {
+    pub(super) fn signer_obstacle(&self) -> Option<Reason> {
         let status = self.signer.as_ref()?.status();
-        Some(format!("the signer at {} is down: {}", status.address, status.problem?))
+        Some(Reason::SignerDown { problem: status.problem?.to_string(), address: status.address })
     }
 }
