@@ -132,6 +132,8 @@ pub struct End {
     pub outcome: &'static str,
     /// Why it failed; empty if it did not.
     pub reason: String,
+    /// Whether it failed in a committee that was dead or acknowledged.
+    pub in_dead_committee: bool,
 }
 
 /// All figures since the node started.
@@ -152,9 +154,15 @@ pub struct Figures {
 impl Figures {
     /// Counts a record that has ended.
     pub fn end(&mut self, record: &DutyRecord) {
+        self.end_in(record, false);
+    }
+
+    /// The same, where its committee may be dead.
+    pub fn end_in(&mut self, record: &DutyRecord, is_committee_dead: bool) {
+        let in_dead_committee = is_committee_dead && record.outcome == Outcome::Failed;
         let reason = record.reason.clone().filter(|_| record.outcome == Outcome::Failed);
         let end =
-            End { role: record.role, outcome: record.outcome.name(), reason: reason.unwrap_or_default() };
+            End { role: record.role, outcome: record.outcome.name(), reason: reason.unwrap_or_default(), in_dead_committee };
         count(&mut self.ended, end);
     }
 
@@ -259,7 +267,7 @@ mod tests {
         record.outcome = Outcome::Failed;
         record.reason = Some("not_decided".to_owned());
         figures.end(&record);
-        let of = |outcome, reason: &str| End { role: DutyRole::Attester, outcome, reason: reason.to_owned() };
+        let of = |outcome, reason: &str| End { role: DutyRole::Attester, outcome, reason: reason.to_owned(), in_dead_committee: false };
         assert_eq!(figures.ended, [(of("failed", "not_decided"), 1), (of("submitted", ""), 2)].into());
     }
 }

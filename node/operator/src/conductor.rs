@@ -307,6 +307,7 @@ impl Conductor {
             directory,
             guards,
             freshness,
+            ledger: Arc::clone(&context.ledger),
             stopped: Box::new(move || signer.stopped()),
         };
         let follow = follow(Arc::clone(&context), routes, bell, directories, Ranking::new(serve_last));

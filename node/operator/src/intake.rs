@@ -150,7 +150,7 @@ impl Intake {
         };
         // Preferences are about slots to come, and no sign of life in these.
         let spoken = slot.min(self.context.clock.slot().next());
-        self.context.guards.quorums.hear(committee, &candidate.message.operator_ids, spoken);
+        self.context.guards.quorums.hear_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
         let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(took));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);

@@ -136,6 +136,7 @@ impl Observer {
             directory,
             guards: Arc::clone(&node.guards),
             freshness: node.freshness.clone(),
+            ledger: Arc::clone(&node.ledger),
             stopped: Box::new(HashSet::new),
         };
         let mut tasks = Tasks::default();

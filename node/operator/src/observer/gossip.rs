@@ -50,7 +50,8 @@ impl MessageHandler for Listener {
         if !self.is_own(id) || Probe::of(&message.ssv_message).is_some() {
             return;
         }
-        guards.quorums.hear(candidate.committee, &message.operator_ids, slot);
+        // Preferences are about slots to come, and no sign of life in these.
+        guards.quorums.hear_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
             dry_run.hear(&candidate, &directory.load(), micros);

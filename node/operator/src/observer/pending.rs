@@ -22,6 +22,9 @@ use crate::state::directory::Directory;
 /// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
+/// Slots after which a vote without a decision speaks against its committee.
+const LATE: u64 = 2;
+
 /// Slots in which the blocks of an outage are looked at, before any duty is called missed.
 const CATCHING_UP: u64 = 2;
 
@@ -134,6 +137,10 @@ impl Pending {
                 continue;
             };
             outcome::note_steps(&mut record, signers);
+            let is_open = record.micros.decided.is_none() && record.included.is_none();
+            if is_open && record.role != DutyRole::Proposer && slot.saturating_add(LATE) == now {
+                self.node.guards.quorums.has_not_decided(record.committee_id, slot);
+            }
             let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };
             ledger.note_one(slot, (validator, role), |kept| {
                 kept.micros = journal::Micros { included: kept.micros.included, ..record.micros };

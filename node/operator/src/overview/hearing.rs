@@ -44,10 +44,7 @@ impl Overview {
     pub fn hearing(&self, fork: SsvFork) -> BTreeMap<SubnetId, Hearing> {
         let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
         let spoken = self.verdicts.voices().of(|id| directory.committee(id).is_some());
-        let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
-        if offset > self.clock.rules().network.slot_millis() / 3
-            || self.committee_ahead(&directory, now).is_some()
-        {
+        if self.is_out_of_time(&directory, now) {
             return BTreeMap::new();
         }
         let active_among = |mut open: HashSet<CommitteeId>| {
@@ -64,8 +61,18 @@ impl Overview {
             active
         };
         let order = self.order();
-        let due = watched(self.guards.quorums.due(now), |id| order.of_committee(id));
+        let mut due = watched(self.guards.quorums.due(now), |id| order.of_committee(id));
+        // The silence of an acknowledged committee is no news.
+        let (_, committees) = self.committees();
+        due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
         hearing(&directory, fork, &due, &spoken, active_among)
+    }
+
+    /// Whether our clock is so wrong that timely messages are refused.
+    pub(super) fn is_out_of_time(&self, directory: &Directory, now: Slot) -> bool {
+        let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
+        offset > self.clock.rules().network.slot_millis() / 3
+            || self.committee_ahead(directory, now).is_some()
     }
 }
 

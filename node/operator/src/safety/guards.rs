@@ -1,20 +1,23 @@
 //! What is looked after beside the duties: validators under observation ([`crate::safety::doppelganger`]), our clock ([`crate::safety::clock_offset`]), the
 //! registry's age ([`crate::safety::freshness`]), operators that sign other registrations than we do ([`crate::safety::registration_mismatch`]), how our validators stand
-//! ([`crate::state::condition`]), and whether their committees have a quorum ([`crate::safety::quorum_watch`]). One task, a look at each slot.
+//! ([`crate::state::condition`]), and their committees ([`crate::safety::committee_watch`]). One task, a look at each slot.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
+use health::LIVENESS_FLAGS;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::rules::ChainRules;
-use types::{BeaconDomainType, CommitteeId, OperatorId, PublicKeyBytes, Root, Slot};
+use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 
 use crate::clock::SlotClock;
+use crate::ledger::Ledger;
 use crate::safety::clock_offset::{ClockState, Turn};
+use crate::safety::committee_watch::{CommitteeWatch, Sources};
 use crate::safety::doppelganger::{Question, Tick, Watch};
 use crate::safety::freshness::Freshness;
 use crate::safety::lag::Lag;
@@ -27,9 +30,6 @@ use crate::state::directory::{Directory, OwnValidator};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// Why a beacon node may not answer.
-pub const LIVENESS_FLAGS: &str =
-    "Teku has to be started with --beacon-liveness-tracking-enabled, Grandine with --track-liveness";
 /// How far into the next slot a question about signs of life may be answered (`ssv doppelganger/doppelganger.go`).
 const PATIENCE_MILLIS: u64 = 100;
 
@@ -41,6 +41,7 @@ pub(crate) struct Guards {
     pub recipients: Recipients,
     pub heads: RecentHeads,
     pub quorums: QuorumWatch,
+    pub committees: CommitteeWatch,
     pub conditions: Conditions,
     pub results: ResultWatch,
     clock: ArcSwap<ClockState>,
@@ -148,6 +149,7 @@ pub(crate) struct Monitors {
     pub directory: Arc<ArcSwap<Directory>>,
     pub guards: Arc<Guards>,
     pub freshness: Freshness,
+    pub ledger: Arc<Ledger>,
     /// The shares that stopped because their record could not be written.
     pub stopped: Box<dyn Fn() -> HashSet<PublicKeyBytes> + Send + Sync>,
 }
@@ -155,7 +157,7 @@ pub(crate) struct Monitors {
 impl Monitors {
     /// Runs for ever, slot by slot.
     pub(crate) async fn run(self) {
-        let (mut was_too_old, mut short) = (false, BTreeSet::new());
+        let mut was_too_old = false;
         loop {
             self.look_at_clock();
             was_too_old = self.look_at_registry(was_too_old);
@@ -165,7 +167,7 @@ impl Monitors {
                 self.clock.slot(),
             );
             self.look_at_conditions();
-            short = self.look_at_quorums(&short);
+            self.look_at_committees();
             if let Some(slot) = self.clock.now() {
                 self.look_at_validators(slot).await;
             }
@@ -180,7 +182,7 @@ impl Monitors {
         let state = before.after(&offsets);
         self.guards.clock.store(Arc::new(state));
         match before.turn(state) {
-            Some(Turn::Off) => tracing::error!("{}", state.problem().unwrap_or_default()),
+            Some(Turn::Off) => state.problem().iter().for_each(|offset| tracing::error!("{offset}")),
             Some(Turn::Right) => {
                 tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is correct again");
             }
@@ -192,7 +194,7 @@ impl Monitors {
     fn look_at_registry(&self, was_too_old: bool) -> bool {
         let age = self.freshness.age();
         match (was_too_old, age.is_too_old()) {
-            (false, true) => tracing::error!("{}", age.problem().unwrap_or_default()),
+            (false, true) => tracing::error!("{age}"),
             (true, false) => {
                 tracing::info!(
                     "the registry is up to date again: signing of attestations and blocks resumes"
@@ -210,17 +212,15 @@ impl Monitors {
         self.guards.conditions.look(now, directory.operator.is_none() && !directory.is_observer);
     }
 
-    /// Tells which committees have lost their quorum since the last look, and which have it again.
-    fn look_at_quorums(&self, before: &BTreeSet<CommitteeId>) -> BTreeSet<CommitteeId> {
-        let shortages = self.guards.quorums.shortages(&self.directory.load(), self.clock.slot());
-        for shortage in shortages.iter().filter(|one| !before.contains(&one.committee)) {
-            tracing::warn!("{shortage}");
-        }
-        let now: BTreeSet<_> = shortages.iter().map(|one| one.committee).collect();
-        for committee in before.difference(&now) {
-            tracing::info!(%committee, "the committee has a quorum again, or has no duties left");
-        }
-        now
+    fn look_at_committees(&self) {
+        let sources = Sources {
+            rules: &self.clock.rules().network,
+            directory: &self.directory.load(),
+            statuses: &self.statuses,
+            quorums: &self.guards.quorums,
+            ledger: &self.ledger,
+        };
+        self.guards.committees.look(sources, self.clock.slot());
     }
 
     async fn look_at_validators(&self, slot: Slot) {

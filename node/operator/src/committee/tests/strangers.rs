@@ -123,10 +123,25 @@ impl Joined {
             context.guards.quorums.has_duty(committee, slot);
             if is_submitted {
                 context.guards.quorums.hear(committee, &members(), slot);
+                context.guards.quorums.has_decided(committee, slot);
                 context.ledger.end(slot, ValidatorIndex(index), BeaconRole::Attester, End::Submitted);
             }
         }
         self.ranking.update(context, slot.saturating_add(2)).await;
+    }
+
+    /// The codes of the committees' reasons, so many slots ago.
+    fn judged(&self, ago: u64) -> Vec<health::Code> {
+        let context = &self.world.context;
+        let sources = crate::safety::committee_watch::Sources {
+            rules: &context.clock.rules().network,
+            directory: &context.directory.load(),
+            statuses: &context.statuses,
+            quorums: &context.guards.quorums,
+            ledger: &context.ledger,
+        };
+        context.guards.committees.look(sources, self.world.slot.saturating_sub(ago));
+        self.overview().status().committee_reasons().iter().map(health::Reason::code).collect()
     }
 
     fn rank(&self) -> Rank {
@@ -172,16 +187,38 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_committee_is_a_note_while_other_votes_are_completed() {
-    for is_working in [true, false] {
-        let mut joined = Joined::new().await;
-        for ago in [15, 14, 13] {
-            joined.voted(ago, [is_working, false]).await;
-        }
-        let status = joined.overview().status();
-        let named = |texts: Vec<String>| texts.iter().any(|text| text.contains(&joined.theirs.to_string()));
-        assert_eq!((named(status.notes()), named(status.obstacles(3))), (is_working, !is_working));
+async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_votes() {
+    use health::Code::{CommitteeNoQuorum, NoCommitteeWorks};
+    let mut joined = Joined::new().await;
+    let (context, now) = (Arc::clone(&joined.world.context), joined.world.slot);
+    let theirs = |ago| context.guards.quorums.has_duty(joined.theirs, now.saturating_sub(ago));
+    [20, 19].into_iter().for_each(theirs);
+    assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
+    joined.voted(11, [true, false]).await;
+    assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
+    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
+    context.judge_vote(now, joined.theirs, End::Failed(FailureReason::NoProposal));
+    assert_eq!(context.guards.results.at(now, 8).judged, 0, "its failures say nothing of the node");
+    for ago in [9, 8] {
+        joined.voted(ago, [false, false]).await;
     }
+    assert_eq!(joined.judged(0), [CommitteeNoQuorum, CommitteeNoQuorum, NoCommitteeWorks]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subnet() {
+    let mut joined = Joined::new().await;
+    for ago in [15, 14, 13] {
+        joined.voted(ago, [false, false]).await;
+    }
+    let (context, now) = (&joined.world.context, joined.world.slot);
+    let fork = context.clock.rules().network.fork_at(now);
+    let is_due = || joined.overview().hearing(fork).values().any(|subnet| subnet.due.is_some());
+    assert!(joined.judged(0).contains(&health::Code::NoCommitteeWorks) && is_due());
+    joined.overview().acknowledge(Arc::new([id(), joined.theirs].into()));
+    assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
+    context.judge_vote(now, id(), End::Failed(FailureReason::NoProposal));
+    assert_eq!(context.guards.results.at(now, 8).judged, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -277,9 +314,12 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
             watch.tick(Tick { epoch: Epoch(100), is_last_slot: false }, &[7, 8].map(ValidatorIndex).into());
             cleared.into_iter().for_each(|index| watch.saw_quorum(ValidatorIndex(index)));
             let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
-            let named = |texts: Vec<String>| texts.iter().any(|text| text.contains("doppelganger check"));
+            let report = health::judge(status.reasons(3), health::Role::Operator);
             assert_eq!(
-                (named(status.notes()), named(status.obstacles(3))),
+                (
+                    report.has(health::Code::DoppelgangerNewcomers),
+                    report.has(health::Code::DoppelgangerCheck)
+                ),
                 (is_note, !is_note),
                 "{cleared:?}"
             );

@@ -52,6 +52,7 @@ async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStat
         directory: Arc::new(ArcSwap::from_pointee(directory)),
         guards: Arc::new(Guards::new(Watch::new(true))),
         freshness,
+        ledger: Arc::default(),
         stopped: Box::new(HashSet::new),
     };
     (monitors, node, registry)
@@ -64,7 +65,7 @@ async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     assert_eq!((witness.newest_block, witness.clocks.len()), (Some(Slot(97)), 1));
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);
-    assert!(guards.clock().obstacle().is_some());
+    assert!(guards.clock().is_unfit());
     assert_eq!(guards.recipients.since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
 }
 
@@ -99,11 +100,11 @@ async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_ha
 #[tokio::test]
 async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
     let ((monitors, _node, _registry), log) = (monitors(0).await, Log::start());
-    let (quorums, mut short) = (&monitors.guards.quorums, BTreeSet::new());
+    let quorums = &monitors.guards.quorums;
     (80..100).for_each(|slot| quorums.has_duty(COMMITTEE, Slot(slot)));
     let told = [&[][..], &[2], &[3], &[]].map(|heard| {
         quorums.hear(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
-        short = monitors.look_at_quorums(&short);
+        monitors.look_at_committees();
         (log.count("has no quorum"), log.count("has a quorum again"))
     });
     assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);

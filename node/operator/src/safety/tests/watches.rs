@@ -81,7 +81,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
 fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
     let watch = QuorumWatch::default();
     (0..2).for_each(|_| watch.has_duty(COMMITTEE, Slot(10)));
-    assert_eq!(watch.shortages(&directory(), Slot(30)), []);
+    assert!(watch.judge(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
 }
 
 #[test]

@@ -1,0 +1,125 @@
+//! The health of each committee of ours: judged once in a slot, and read by every view. [`health::committee`] has the definition, and
+//! [`crate::safety::quorum_watch`] the evidence.
+//!
+//! **Bound**: one entry for each committee of ours.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use arc_swap::ArcSwap;
+use health::committee::{Committee, Committees, Health, State};
+use types::{Address, CommitteeId, NetworkRules, Slot};
+
+use crate::ledger::Ledger;
+use crate::safety::quorum_watch::QuorumWatch;
+use crate::state::directory::Directory;
+use crate::state::validator_statuses::ValidatorStatuses;
+
+/// Epochs after the first duty by which every committee with an active validator has had one: a new history sits one out.
+const FIRST_EPOCHS: u64 = 3;
+
+/// What one look rests on.
+#[derive(Clone, Copy)]
+pub(crate) struct Sources<'a> {
+    pub rules: &'a NetworkRules,
+    pub directory: &'a Directory,
+    pub statuses: &'a ValidatorStatuses,
+    pub quorums: &'a QuorumWatch,
+    pub ledger: &'a Ledger,
+}
+
+/// The validators of one committee that are not liquidated.
+#[derive(Default)]
+struct Load {
+    by_owner: BTreeMap<Address, usize>,
+    /// One of them attests, or may.
+    is_active: bool,
+}
+
+/// The latest verdicts.
+#[derive(Debug, Default)]
+pub(crate) struct CommitteeWatch {
+    latest: ArcSwap<(Slot, Arc<Committees>)>,
+    acknowledged: ArcSwap<BTreeSet<CommitteeId>>,
+}
+
+impl CommitteeWatch {
+    /// The slot of the last look, and what it found.
+    pub(crate) fn latest(&self) -> (Slot, Arc<Committees>) {
+        (**self.latest.load()).clone()
+    }
+
+    /// The committees that are known to be dead, from the next look on.
+    pub(crate) fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
+        self.acknowledged.store(committees);
+    }
+
+    /// Judges every committee, and tells the log and the ledger what has changed.
+    pub(crate) fn look(&self, sources: Sources<'_>, now: Slot) {
+        let Sources { rules, directory, quorums, ledger, .. } = sources;
+        let mut loads = loads(sources, now);
+        let is_in_chain = |id, slot| ledger.vote_of(slot, id).is_some_and(|vote| vote.included.is_some());
+        let mut verdicts = quorums.judge(directory, now, |id| loads.contains_key(&id), is_in_chain);
+        let acknowledged = self.acknowledged.load();
+        let all = directory.own_committees().map(|committee| {
+            let Load { by_owner, is_active } = loads.remove(&committee.id).unwrap_or_default();
+            let mut owners: Vec<_> = by_owner.into_iter().collect();
+            owners.sort_by_key(|(_, validators)| Reverse(*validators));
+            let state = if is_active { State::Unknown } else { State::Idle };
+            Committee {
+                id: committee.id,
+                operators: committee.members.clone(),
+                owners: owners.into_iter().map(|(owner, _)| owner).collect(),
+                validators: committee.validators,
+                is_acknowledged: acknowledged.contains(&committee.id),
+                health: verdicts.remove(&committee.id).unwrap_or(Health { state, ..Health::default() }),
+            }
+        });
+        let early = FIRST_EPOCHS.saturating_mul(rules.slots_per_epoch());
+        let is_early = quorums.began().is_none_or(|began| now < began.saturating_add(early));
+        let all = Arc::new(Committees::new(all, is_early));
+        let written_off = all.iter().filter(|one| one.is_written_off());
+        ledger.write_off(written_off.map(|one| (one.id, one.is_acknowledged)), now);
+        let before = self.latest.swap(Arc::new((now, Arc::clone(&all))));
+        tell(&before.1, &all);
+    }
+}
+
+fn loads(Sources { rules, directory, statuses, .. }: Sources<'_>, now: Slot) -> HashMap<CommitteeId, Load> {
+    let (epoch, known) = (rules.epoch_of(now), statuses.all());
+    let mut loads = HashMap::<_, Load>::new();
+    for own in directory.own_validators().filter(|own| !own.liquidated) {
+        let load = loads.entry(own.committee).or_default();
+        let count = load.by_owner.entry(own.owner).or_default();
+        *count = count.saturating_add(1);
+        load.is_active = load.is_active
+            || known
+                .get(&own.public_key)
+                .map_or_else(|| !statuses.is_absent(&own.public_key), |one| one.attests_in(epoch));
+    }
+    loads
+}
+
+/// Tells which committees have begun to fail since the last look, and which have stopped.
+fn tell(before: &Committees, now: &Committees) {
+    let state_in = |all: &Committees, id| all.get(id).map(|one| one.health.state).unwrap_or_default();
+    let failing = now.iter().filter(|one| one.health.state.is_failing());
+    for one in failing.filter(|one| state_in(before, one.id) != one.health.state) {
+        if one.is_acknowledged {
+            tracing::info!(acknowledged = true, "{one}");
+        } else {
+            tracing::warn!("{one}");
+        }
+    }
+    for one in
+        before.iter().filter(|one| one.health.state.is_failing() && !state_in(now, one.id).is_failing())
+    {
+        let committee = one.id;
+        if one.health.state == State::NeverDecides {
+            tracing::info!(%committee, "the committee decides again, or has no duties left");
+        } else {
+            tracing::info!(%committee, "the committee has a quorum again, or has no duties left");
+        }
+    }
+}
