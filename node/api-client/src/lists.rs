@@ -15,6 +15,9 @@ pub struct Validator {
     pub on_beacon_chain: Option<bool>,
     /// The id of the validator's committee, 0x-hex.
     pub committee_id: String,
+    /// The `state` of that committee, as in `/v1/committees`; null after removal.
+    #[serde(default)]
+    pub committee_state: Option<String>,
     /// `ready`, `share_unusable`, `liquidated`, `not_yet_active`, `exiting` or `removed`.
     pub state: String,
     /// The reason for the state, as text.

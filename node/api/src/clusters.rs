@@ -74,7 +74,7 @@ pub struct Cluster {
     pub problem: Option<String>,
     /// Why the last beacon node query failed. The runway may then be much shorter than shown.
     pub stake_problem: Option<String>,
-    /// Each operator's participation in the committee's recent duties; null if there were no duties.
+    /// The committee's health, and each operator's participation in its recent duties; null without an active validator or duties.
     pub committee: Option<Committee>,
 }
 
@@ -122,8 +122,7 @@ pub(crate) async fn answer<V: NodeView>(
     node: Node<V>,
     params: ClustersQuery,
 ) -> Result<Json<Clusters>, Refusal> {
-    let recent = node.recent(node.view.status().await.slot).await?;
-    let committees = &recent.committees.committees;
+    let committees = node.committees().await?.committees;
     let (mut clusters, mut owners) = node.read(|view| Ok((view.clusters(), view.owners()))).await?;
     owners.retain(|one| params.owners.admits_with(|| Value::read(&one.owner).ok()));
     clusters.retain(|one| {

@@ -1,16 +1,16 @@
-//! `GET /v1/committees`: who of each committee takes part in its duties, and how soon.
+//! `GET /v1/committees`: how each committee stands, who takes part in its duties, and how soon.
 
-use std::cmp::Reverse;
+mod metrics;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use health::committee::{self as judged, State};
 use journal::{DutyRecord, Outcome};
-use prometheus_client::registry::Registry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::{CommitteeId, OperatorId, Slot, Thresholds, ValidatorIndex};
 
-use crate::clusters::Cluster;
-use crate::series::{by, gauges, signed, signed_gauges};
+pub(crate) use self::metrics::register;
 
 /// Slots that are looked at: two epochs.
 pub(crate) const SLOTS: u64 = 64;
@@ -22,7 +22,7 @@ pub struct Committees {
     pub from_slot: u64,
     /// The last slot covered.
     pub to_slot: u64,
-    /// Committees with duties in these slots, sorted by id.
+    /// Committees with an active validator, or with duties in these slots, sorted by id.
     pub committees: Vec<Committee>,
 }
 
@@ -31,12 +31,36 @@ pub struct Committees {
 pub struct Committee {
     /// The committee id, 0x-hex.
     pub committee_id: String,
+    /// `working`, `needs_everyone`, `no_quorum`, `never_decides`, `not_heard` (this node may be the deaf one), `unknown` (too few duties so far)
+    /// or `idle` (no active validator).
+    #[serde(default)]
+    pub state: String,
+    /// The state in a few words.
+    #[serde(default)]
+    pub summary: String,
+    /// Operators that take part beyond the quorum, below 0 without one; null if that is not known.
+    #[serde(default)]
+    pub spare: Option<i64>,
+    /// The operators that have sent nothing about the last two attestations, and nothing for 8 slots.
+    #[serde(default)]
+    pub silent: Vec<u64>,
+    /// The slot since which this node has done no duty in the committee; null unless it fails.
+    #[serde(default)]
+    pub since_slot: Option<u64>,
+    /// Whether `committees.acknowledged` names the committee.
+    #[serde(default)]
+    pub acknowledged: bool,
+    /// The owners of the committee's validators, 0x-hex; the one with the most is the first.
+    #[serde(default)]
+    pub owners: Vec<String>,
+    /// The committee's validators on the contract.
+    #[serde(default)]
+    pub registered_validators: u32,
     /// The committee's validators that had duties.
     pub validators: usize,
     /// The number of operators that a duty needs.
     pub quorum: u64,
-    /// Operators that took part in at least half of the duties in the later half of the slot range (or in the whole range, if that half
-    /// had none). Counts all operators while there is no data.
+    /// `quorum` plus `spare`. Counts all operators while that is not known.
     pub taking_part: u64,
     /// The operators, in committee order.
     pub operators: Vec<Member>,
@@ -65,8 +89,6 @@ pub struct Member {
 struct MemberTally {
     duties: u64,
     took_part: u64,
-    newer_duties: u64,
-    newer_took_part: u64,
     bad_signatures: u64,
     last_slot: Option<Slot>,
     lateness_micros: Vec<u64>,
@@ -80,48 +102,84 @@ struct CommitteeTally {
     by_member: BTreeMap<OperatorId, MemberTally>,
 }
 
-/// Committees and operators that the metrics name at most; those that need somebody's attention come first, and of those the established and the large.
-const NAMED: usize = 200;
-
-/// How many operators each committee can still lose, and how much each operator takes part.
-pub(crate) fn register(registry: &mut Registry, all: &Committees, clusters: &[Cluster]) {
-    let spare =
-        |committee: &Committee| signed(committee.taking_part).saturating_sub_unsigned(committee.quorum);
-    let mut committees: Vec<_> = all.committees.iter().filter(|one| one.has_ended_duties()).collect();
-    let established: BTreeSet<_> =
-        clusters.iter().filter(|one| !one.is_behind()).map(|one| &one.committee_id).collect();
-    committees.sort_by_key(|one| {
-        (spare(one).max(0), !established.contains(&one.committee_id), Reverse(one.validators), spare(one))
-    });
-    let rows = committees.iter().take(NAMED).map(|committee| {
-        let members: Vec<_> = committee.operators.iter().map(|member| member.operator.to_string()).collect();
-        let labels = vec![("committee", committee.committee_id.clone()), ("operators", members.join(","))];
-        (labels, spare(committee))
-    });
-    let help =
-        "Participating operators of a committee above the quorum; at 0, one more failure stops the committee";
-    signed_gauges(registry, "committee_spare_operators", help, rows);
-
-    let mut operators: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
-    for member in committees.iter().flat_map(|committee| &committee.operators).filter(|member| !member.own) {
-        let (took_part, duties) = operators.entry(member.operator).or_default();
-        *took_part = took_part.saturating_add(member.took_part);
-        *duties = duties.saturating_add(member.duties);
+impl Committees {
+    /// These statistics with the verdicts of this moment, and with the committees that have a verdict alone.
+    pub(crate) fn with_health(&self, verdicts: &judged::Committees, own: Option<u64>) -> Self {
+        let mut all: BTreeMap<_, _> =
+            self.committees.iter().map(|one| (one.committee_id.clone(), one.clone())).collect();
+        for verdict in verdicts.iter() {
+            let id = verdict.id.to_string();
+            if verdict.health.state != State::Idle || all.contains_key(&id) {
+                all.entry(id).or_insert_with(|| Committee::without_duties(verdict, own)).take(verdict);
+            }
+        }
+        Self { committees: all.into_values().collect(), ..*self }
     }
-    let share = |(took_part, duties): (u64, u64)| took_part.saturating_mul(100) / duties.max(1);
-    let mut shares: Vec<_> =
-        operators.into_iter().map(|(operator, counts)| (share(counts), operator)).collect();
-    shares.sort_unstable();
-    let rows = shares.into_iter().take(NAMED).map(|(percent, operator)| (operator, percent));
-    let help =
-        "An operator's participation in duties shared with this node over the last two epochs, in percent";
-    gauges(registry, "operator_participation_percent", help, by("operator", rows));
 }
 
 impl Committee {
-    /// Whether anything can be said of its operators.
-    fn has_ended_duties(&self) -> bool {
-        self.operators.iter().any(|member| member.duties > 0)
+    /// How it stands. An older node tells only how many take part.
+    #[must_use]
+    pub fn health(&self) -> State {
+        if !self.state.is_empty() {
+            return State::parse(&self.state).unwrap_or_default();
+        }
+        match self.taking_part.checked_sub(self.quorum) {
+            None => State::NoQuorum,
+            Some(0) => State::NeedsEveryone,
+            Some(_) => State::Working,
+        }
+    }
+
+    /// Whether it is acknowledged as dead, and nothing shows otherwise.
+    #[must_use]
+    pub fn is_excused(&self) -> bool {
+        self.acknowledged && !self.health().works()
+    }
+
+    /// The operators that took part in less than `percent` of the duties. None if more did than the committee can spare: then it had an outage,
+    /// or this node heard badly, and the counts do not tell who was the cause.
+    #[must_use]
+    pub fn unreliable(&self, percent: u64) -> Vec<&Member> {
+        let is_weak = |one: &&Member| one.took_part.saturating_mul(100) < one.duties.saturating_mul(percent);
+        let weak: Vec<_> = self.operators.iter().filter(is_weak).collect();
+        let others = self.operators.len().saturating_sub(weak.len());
+        if crate::series::count(others) >= self.quorum { weak } else { Vec::new() }
+    }
+
+    /// One of which nothing is known but its operators.
+    fn of(id: CommitteeId, operators: Vec<Member>) -> Self {
+        let health = judged::Health::default();
+        Self {
+            committee_id: id.to_string(),
+            state: health.state.name().to_owned(),
+            summary: health.to_string(),
+            quorum: Thresholds::of_size(operators.len()).quorum(),
+            taking_part: crate::series::count(operators.len()),
+            operators,
+            ..Self::default()
+        }
+    }
+
+    fn without_duties(verdict: &judged::Committee, own: Option<u64>) -> Self {
+        let member =
+            |id: &OperatorId| Member { operator: id.get(), own: own == Some(id.get()), ..Member::default() };
+        Self::of(verdict.id, verdict.operators.iter().map(member).collect())
+    }
+
+    fn take(&mut self, verdict: &judged::Committee) {
+        let health = &verdict.health;
+        health.state.name().clone_into(&mut self.state);
+        self.summary = health.to_string();
+        self.spare = health.spare;
+        self.silent = health.silent.keys().map(|operator| operator.get()).collect();
+        self.since_slot = health.state.is_failing().then_some(health.since.get());
+        self.acknowledged = verdict.is_acknowledged;
+        self.owners = verdict.owners.iter().map(|owner| format!("{owner:#x}")).collect();
+        self.registered_validators = verdict.validators;
+        if let Some(spare) = health.spare {
+            self.taking_part = self.quorum.saturating_add_signed(spare);
+        }
     }
 }
 
@@ -135,8 +193,8 @@ fn add(count: &mut u64, one: bool) {
 }
 
 impl Tallies {
-    /// Takes the records of one slot; `is_newer` says whether it lies in the newer half.
-    pub(crate) fn take(&mut self, slot: Slot, records: &[DutyRecord], is_newer: bool) {
+    /// Takes the records of one slot.
+    pub(crate) fn take(&mut self, slot: Slot, records: &[DutyRecord]) {
         for record in records.iter().filter(|record| !record.operators.is_empty()) {
             let committee = self.0.entry(record.committee_id).or_default();
             committee.members.clone_from(&record.operators);
@@ -162,8 +220,6 @@ impl Tallies {
                 }
                 add(&mut tally.duties, true);
                 add(&mut tally.took_part, time.is_some());
-                add(&mut tally.newer_duties, is_newer);
-                add(&mut tally.newer_took_part, is_newer && time.is_some());
                 tally.lateness_micros.extend(time.map(|time| time.saturating_sub(first)));
             }
         }
@@ -192,11 +248,6 @@ fn first_heard(record: &DutyRecord) -> BTreeMap<OperatorId, u64> {
 
 impl CommitteeTally {
     fn answer(mut self, id: CommitteeId) -> Committee {
-        let takes_part = |tally: &&MemberTally| match (tally.newer_duties, tally.duties) {
-            (0, duties) => tally.took_part.saturating_mul(2) >= duties,
-            (newer, _) => tally.newer_took_part.saturating_mul(2) >= newer,
-        };
-        let taking_part = self.by_member.values().filter(takes_part).count();
         let own = self.own;
         let operators = self.members.iter().map(|operator| {
             let mut tally = self.by_member.remove(operator).unwrap_or_default();
@@ -210,13 +261,8 @@ impl CommitteeTally {
                 lateness_ms: median(&mut tally.lateness_micros).map(|micros| micros / 1_000),
             }
         });
-        Committee {
-            committee_id: id.to_string(),
-            validators: self.validators.len(),
-            quorum: Thresholds::of_size(self.members.len()).quorum(),
-            taking_part: u64::try_from(taking_part).unwrap_or_default(),
-            operators: operators.collect(),
-        }
+        let operators = operators.collect();
+        Committee { validators: self.validators.len(), ..Committee::of(id, operators) }
     }
 }
 
@@ -231,6 +277,21 @@ mod tests {
     use types::{BeaconRole, CommitteeIndex, Epoch, PublicKeyBytes, ValidatorDuty};
 
     const MEMBERS: [u64; 4] = [2, 3, 5, 9];
+
+    /// A committee of these four. Without a quorum it lacks operators 5 and 9.
+    pub(super) fn verdict(number: u8, state: State) -> judged::Committee {
+        let lacking = if state == State::NoQuorum { &MEMBERS[2..] } else { &[] };
+        let silent = lacking.iter().map(|id| (OperatorId(*id), Slot(1))).collect();
+        let spare = Some(if state == State::NoQuorum { -1 } else { 0 });
+        judged::Committee {
+            id: CommitteeId([number; 32]),
+            operators: MEMBERS.map(OperatorId).to_vec(),
+            owners: vec![types::Address::repeat_byte(0xab)],
+            validators: 1,
+            is_acknowledged: false,
+            health: judged::Health { state, silent, spare, ..judged::Health::default() },
+        }
+    }
 
     /// A duty of operators 2, 3, 5 and 9 in which these were heard, each so many milliseconds into the slot.
     fn record(slot: u64, outcome: Outcome, heard: &[(u64, u64)]) -> DutyRecord {
@@ -251,29 +312,6 @@ mod tests {
     }
 
     #[test]
-    fn hundreds_of_dead_committees_do_not_push_an_established_one_out_of_the_metrics() {
-        let committee = |(number, taking_part): (u64, u64)| Committee {
-            committee_id: format!("0x{number}"),
-            validators: 1,
-            quorum: 3,
-            taking_part,
-            operators: vec![Member { duties: 1, ..Member::default() }],
-        };
-        let committees: Vec<_> =
-            (0..500).map(|number| (number, 1)).chain([(500, 3)]).map(committee).collect();
-        let cluster = |one: &Committee| Cluster {
-            committee_id: one.committee_id.clone(),
-            rank: Some(if one.taking_part == 3 { "established" } else { "unproven" }.into()),
-            ..Cluster::default()
-        };
-        let clusters: Vec<_> = committees.iter().map(cluster).collect();
-        let (mut registry, mut text) = (Registry::default(), String::new());
-        register(&mut registry, &Committees { committees, ..Committees::default() }, &clusters);
-        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
-        assert!(text.contains("\"0x500\"") && text.matches("committee=").count() == NAMED, "{text}");
-    }
-
-    #[test]
     fn who_takes_part_and_how_late() {
         let mut tallies = Tallies::default();
         for slot in 1..=64 {
@@ -284,12 +322,12 @@ mod tests {
             }
             let mut records = vec![record(slot, Outcome::Submitted, &heard)];
             records.push(record(slot, Outcome::NotSelected, &[]));
-            tallies.take(Slot(slot), &records, slot > 32);
+            tallies.take(Slot(slot), &records);
         }
-        tallies.take(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])], true);
+        tallies.take(Slot(65), &[record(65, Outcome::Running, &[(2, 1)])]);
         let mut answer = tallies.answer(Slot(1), Slot(65));
         let committee = answer.committees.remove(0);
-        assert_eq!((committee.validators, committee.quorum, committee.taking_part), (1, 3, 3));
+        assert_eq!((committee.validators, committee.quorum, committee.health()), (1, 3, State::Unknown));
         let told: Vec<_> = committee
             .operators
             .iter()
@@ -307,27 +345,33 @@ mod tests {
     }
 
     #[test]
-    fn a_committee_without_new_duties_is_judged_by_its_older_ones() {
+    fn the_verdict_outweighs_the_statistics_and_a_committee_needs_no_duty_to_be_listed() {
         let mut tallies = Tallies::default();
-        tallies.take(Slot(1), &[record(1, Outcome::Submitted, &[(2, 1), (3, 1), (9, 1)])], false);
-        tallies.take(Slot(64), &[record(64, Outcome::Running, &[])], true);
-        assert_eq!(tallies.answer(Slot(1), Slot(64)).committees[0].taking_part, 3);
-        let mut tallies = Tallies::default();
-        tallies.take(Slot(64), &[record(64, Outcome::Running, &[]), record(64, Outcome::Failed, &[])], true);
-        assert_eq!(tallies.answer(Slot(1), Slot(64)).committees[0].taking_part, 4);
+        tallies.take(Slot(1), &[record(1, Outcome::Submitted, &MEMBERS.map(|id| (id, 1)))]);
+        let all = [(1, State::NoQuorum), (2, State::NoQuorum), (3, State::Idle)];
+        let verdicts = judged::Committees::new(all.map(|(number, state)| verdict(number, state)), false);
+        let answer = tallies.answer(Slot(1), Slot(64)).with_health(&verdicts, Some(3));
+        let told = answer.committees.iter().map(|one| {
+            assert!(one.operators[1].own && one.summary.starts_with("no quorum"), "{one:?}");
+            (one.health(), one.taking_part, one.silent.clone(), one.operators[0].took_part)
+        });
+        assert_eq!(
+            told.collect::<Vec<_>>(),
+            [0, 1].map(|took_part| (State::NoQuorum, 2, vec![5, 9], took_part))
+        );
     }
 
     #[test]
-    fn an_observer_that_hears_nobody_in_failed_duties_knows_that_the_committee_is_down() {
-        for (reason, taking_part) in [("no_proposal", 0), ("node_stopped", 4)] {
+    fn an_observer_counts_failed_duties_in_which_it_hears_nobody() {
+        for (reason, duties) in [("no_proposal", 1), ("node_stopped", 0)] {
             let missed = DutyRecord {
                 own_operator: None,
                 reason: Some(reason.to_owned()),
                 ..record(1, Outcome::Failed, &[])
             };
             let mut tallies = Tallies::default();
-            tallies.take(Slot(1), &[missed], true);
-            assert_eq!(tallies.answer(Slot(1), Slot(1)).committees[0].taking_part, taking_part);
+            tallies.take(Slot(1), &[missed]);
+            assert_eq!(tallies.answer(Slot(1), Slot(1)).committees[0].operators[0].duties, duties);
         }
     }
 
@@ -336,7 +380,7 @@ mod tests {
         let mut tallies = Tallies::default();
         let mut old = record(1, Outcome::Submitted, &[(2, 1)]);
         old.operators.clear();
-        tallies.take(Slot(1), &[old], true);
+        tallies.take(Slot(1), &[old]);
         assert!(tallies.answer(Slot(1), Slot(1)).committees.is_empty());
     }
 }

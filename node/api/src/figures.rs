@@ -46,9 +46,11 @@ pub(crate) fn register(registry: &mut Registry, figures: &Figures) {
 fn register_outcomes(registry: &mut Registry, figures: &Figures) {
     let ended = figures.ended.iter().map(|(end, count)| {
         let role = ("role", end.role.name().to_owned());
-        (vec![role, ("outcome", end.outcome.to_owned()), ("reason", end.reason.clone())], *count)
+        let mut labels = vec![role, ("outcome", end.outcome.to_owned()), ("reason", end.reason.clone())];
+        labels.extend(end.in_dead_committee.then(|| ("dead_committee", true.to_string())));
+        (labels, *count)
     });
-    counters(registry, "capstan_duties_ended", "Finished duties, by role, outcome and reason", ended);
+    counters(registry, "capstan_duties_ended", "Finished duties, by role, outcome and reason; failures of dead or acknowledged committees also have the label dead_committee", ended);
     let included = by("role", figures.included.iter().map(|(role, count)| (role.name(), *count)));
     counters(
         registry,

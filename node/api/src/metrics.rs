@@ -49,13 +49,15 @@ pub(crate) async fn answer<V: NodeView>(node: Node<V>) -> Result<Metrics, Refusa
         register_status(registry, &status);
         crate::peers::register(registry, &status.peers, &counted.parted);
         recent.proposals.register(registry, &status, &counted);
-        validators::register(registry, &view.validators());
+        let assigned = view.validators();
+        validators::register(registry, &assigned);
         let clusters = view.clusters();
         clusters::register(registry, &clusters);
         owners::register(registry, view.owners());
         rewards::register(registry, view.newest_rewards());
         events::register(registry, view.events());
-        committees::register(registry, &recent.committees, &clusters);
+        let judged = recent.committees.with_health(&view.committees(), status.operator.id);
+        committees::register(registry, &judged.committees, &clusters, &assigned);
         let mut text = String::new();
         encode(&mut text, &all).map_err(|_| Refusal::internal("cannot encode the metrics"))?;
         Ok(Metrics(text))

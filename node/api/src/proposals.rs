@@ -4,6 +4,7 @@
 //! from the records, which the journal keeps across a restart.
 
 use api_client::Status;
+use health::committee::{Committee, Committees};
 use journal::{BlockFault, DutyRecord, DutyRole, Outcome};
 use prometheus_client::registry::Registry;
 
@@ -24,11 +25,13 @@ pub(crate) struct MissedProposals {
 }
 
 impl MissedProposals {
-    pub(crate) fn take(&mut self, records: &[DutyRecord]) {
+    pub(crate) fn take(&mut self, records: &[DutyRecord], committees: &Committees) {
         for record in records.iter().filter(|record| record.role == DutyRole::Proposer) {
+            let is_excused = committees.get(record.committee_id).is_some_and(Committee::is_excused);
             let is_lost = record.warnings.iter().any(|name| name == NOT_CANONICAL);
-            let has_failed =
-                record.outcome == Outcome::Failed && record.reason.as_deref() != Some(COMMITTEE_LEFT);
+            let has_failed = record.outcome == Outcome::Failed
+                && record.reason.as_deref() != Some(COMMITTEE_LEFT)
+                && !is_excused;
             self.failed = self.failed.saturating_add(has_failed.into());
             self.lost = self.lost.saturating_add(is_lost.into());
             self.faults.extend(record.block.iter().flat_map(|block| &block.faults));

@@ -34,11 +34,8 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/checkpoint", "Download a checkpoint file", checkpoints::download)
         .get(
             "/v1/committees",
-            "Operator participation in each committee",
-            async |node: Node<V>, NoParams {}| {
-                let slot = node.view.status().await.slot;
-                Ok(Json(node.recent(slot).await?.committees.clone()))
-            },
+            "The health of each committee, and its operators' participation",
+            async |node: Node<V>, NoParams {}| Ok(Json(node.committees().await?)),
         )
         .get("/v1/duties", "The duties of up to 64 slots", duties::answer)
         .get("/v1/slots", "Duty outcome counts for up to 64 slots", slots::answer)

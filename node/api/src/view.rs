@@ -69,6 +69,11 @@ pub trait NodeView: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// The health of this node's committees.
+    fn committees(&self) -> Arc<health::committee::Committees> {
+        Arc::default()
+    }
+
     /// What the owners of this node's validators cost, in any order.
     fn owners(&self) -> Vec<crate::Owner> {
         Vec::new()

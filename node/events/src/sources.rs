@@ -12,7 +12,6 @@ mod readiness;
 mod states;
 mod validators;
 
-pub use attendance::{Absences, Vote};
 pub use brakes::Brake;
 pub use duties::DutyEvents;
 pub use finality::{OpenProposal, Verdict};

@@ -32,6 +32,7 @@ pub(crate) struct Node<V> {
 /// What the records of the last slots say together.
 #[derive(Default)]
 pub(crate) struct Recent {
+    /// Without their health, which may change within a slot.
     pub committees: Committees,
     pub submissions: Submissions,
     pub proposals: MissedProposals,
@@ -78,18 +79,24 @@ impl<V: NodeView> Node<V> {
         let recent = self.read(move |view| Ok(recent_until(view, Slot(slot))?)).await?;
         Ok(Arc::clone(last.insert(Arc::new(recent))))
     }
+
+    /// The committees, as the status of this moment judges them.
+    pub(crate) async fn committees(&self) -> Result<Committees, Refusal> {
+        let status = self.view.status().await;
+        let recent = self.recent(status.slot).await?;
+        Ok(recent.committees.with_health(&self.view.committees(), status.operator.id))
+    }
 }
 
 fn recent_until(view: &impl NodeView, to: Slot) -> Result<Recent, ViewError> {
     let from = to.saturating_sub(committees::SLOTS.saturating_sub(1));
-    let newer = to.saturating_sub(committees::SLOTS / 2);
     let (mut tallies, mut submissions) = (Tallies::default(), Submissions::default());
-    let mut proposals = MissedProposals::default();
+    let (mut proposals, verdicts) = (MissedProposals::default(), view.committees());
     for slot in (from.get()..=to.get()).map(Slot) {
         let records = view.duties(slot)?;
-        tallies.take(slot, &records, slot > newer);
+        tallies.take(slot, &records);
         submissions.take(&records);
-        proposals.take(&records);
+        proposals.take(&records, &verdicts);
     }
     Ok(Recent { committees: tallies.answer(from, to), submissions, proposals })
 }

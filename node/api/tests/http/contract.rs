@@ -53,6 +53,17 @@ impl NodeView for Busy {
         }]
     }
 
+    fn committees(&self) -> std::sync::Arc<health::committee::Committees> {
+        use health::committee::{Committee, Committees, Evidence};
+        let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
+        let heard = [1, 2, 3].map(|id| (OperatorId(id), Slot(64))).into();
+        let evidence = Evidence { heard, decided: Some(Slot(55)), ..Evidence::default() };
+        let health = evidence.judge(&operators, None, Some(Slot(61)), Slot(64));
+        let (id, owners) = (CommitteeId([2; 32]), vec![Address::repeat_byte(0xab)]);
+        let committee = Committee { id, operators, owners, validators: 1, is_acknowledged: false, health };
+        Committees::new([committee], false).into()
+    }
+
     fn owners(&self) -> Vec<api::Owner> {
         let owner = |byte: u8| Address::repeat_byte(byte).to_string().to_lowercase();
         (0..=255)

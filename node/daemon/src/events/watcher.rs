@@ -2,14 +2,13 @@
 //!
 //! The contract is read when it changes, clusters once an epoch, and the rest once a slot. A slot without changes writes nothing.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use api::NodeView;
 use events::sources::{
-    Absences, Brake, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
-    ValidatorState, Vote,
+    Brake, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
+    ValidatorState,
 };
 use events::{EventLog, EventsError};
 use operator::{AssignedValidator, Cause};
@@ -17,29 +16,24 @@ use registry::{Activity, Finalized, ValidatorSet};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
-use types::{CommitteeId, Epoch, OperatorId, Slot};
+use types::{Epoch, OperatorId, Slot};
 
 use super::finality;
 use crate::view::{Known, View};
 
 /// Between two polls while the registry is not open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
-/// Slots after which all messages of a vote have arrived.
-const VOTE_OVER: u64 = 2;
-/// Slots that one poll catches up with, after a suspended machine or a changed clock.
-const CATCH_UP: u64 = 64;
 
 #[derive(Default)]
 struct Watcher {
     activity: Option<watch::Receiver<Option<Activity>>>,
     reported: Option<Activity>,
-    /// The slots of the first and the last poll of the validators.
-    slots: Option<(Slot, Slot)>,
+    /// The slot of the last poll of the validators.
+    polled: Option<Slot>,
+    /// The slot of the committees' verdicts that were reported last.
+    judged: Slot,
     surveyed: Option<Survey>,
-    /// The committees of the surveyed validators.
-    committees: BTreeSet<CommitteeId>,
     runways_of: Option<Epoch>,
-    absences: Absences,
     brakes: Vec<Brake>,
     /// A slashing or a release does not wait for the next slot.
     is_urgent: bool,
@@ -106,8 +100,9 @@ async fn keep_polling(
 }
 
 pub(super) async fn report_readiness(view: &View, events: &ReadinessEvents) -> Result<(), EventsError> {
-    let ((operator, obstacles), failure, events) = (view.readiness(), view.log.failure(), events.clone());
-    view.events.deliveries.log().blocking(move |log| events.report(log, operator, obstacles, failure)).await
+    let (operator, health) = (view.operator(), view.report());
+    let (failure, events) = (view.log.failure(), events.clone());
+    view.events.deliveries.log().blocking(move |log| events.report(log, operator, &health, failure)).await
 }
 
 impl Watcher {
@@ -115,7 +110,7 @@ impl Watcher {
         let Some(known) = view.known.load_full() else { return Ok(()) };
         let (log, now) = (view.events.deliveries.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
-        let is_due = std::mem::take(&mut self.is_urgent) || self.slots.is_none_or(|(_, last)| last != now);
+        let is_due = std::mem::take(&mut self.is_urgent) || self.polled != Some(now);
         let overview = view.overview.load_full().filter(|_| is_due);
         let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_shares() > 0);
         let validators = overview.map(|overview| view.slashings.validators(&overview));
@@ -125,6 +120,7 @@ impl Watcher {
         log.report_contract(&activity, self.reported.take().as_ref(), &set)?;
         self.reported = Some(activity.clone());
         log.report_forks(forks(view, &known))?;
+        self.report_committees(view, log)?;
         let Some(validators) = validators else { return Ok(()) };
         let operator = set.own_operator;
         self.report_validators(log, Survey { validators, set, activity, has_waiting })?;
@@ -142,7 +138,8 @@ impl Watcher {
             log.report_runways(clusters.into_iter().map(runway).collect())?;
             self.runways_of = epoch;
         }
-        self.count_votes(view, log, now)
+        self.polled = Some(now);
+        Ok(())
     }
 
     fn report_validators(&mut self, log: &EventLog, survey: Survey) -> Result<(), EventsError> {
@@ -152,7 +149,6 @@ impl Watcher {
         let Survey { validators, set, activity, has_waiting } = &survey;
         let own: Vec<_> = validators.iter().filter_map(|one| own_validator(one, set, *has_waiting)).collect();
         log.report_validators(set.own_operator, &own, activity)?;
-        self.committees = validators.iter().map(|one| one.committee).collect();
         self.surveyed = Some(survey);
         Ok(())
     }
@@ -172,15 +168,12 @@ impl Watcher {
         Ok(())
     }
 
-    fn count_votes(&mut self, view: &View, log: &EventLog, now: Slot) -> anyhow::Result<()> {
-        let (first, last) = self.slots.unwrap_or((now, now));
-        self.slots = Some((first.min(now), now));
-        for passed in last.max(now.saturating_sub(CATCH_UP)).get().saturating_add(1)..=now.get() {
-            // Of earlier votes this process has heard a part at most.
-            let slot = Slot(passed).saturating_sub(VOTE_OVER);
-            if slot > first {
-                self.absences.report(log, &self.committees, &Vote::among(&view.duties(slot)?))?;
-            }
+    fn report_committees(&mut self, view: &View, log: &EventLog) -> Result<(), EventsError> {
+        let judged = view.overview.load().as_ref().map(|overview| overview.committees());
+        // Before the first look the slot is 0 and there are none: what was reported of them would be forgotten.
+        if let Some((slot, committees)) = judged.filter(|(slot, _)| *slot != self.judged) {
+            log.report_committees(slot, &committees)?;
+            self.judged = slot;
         }
         Ok(())
     }

@@ -1,122 +1,94 @@
-//! Operators that fall silent and come back, and what that means for their committees' quorums.
+//! Operators that fall silent and come back, and what that means for their committees: the changes of [`health::committee`]'s verdicts.
 //!
 //! **Bound**: one entry for each operator of each committee that is watched.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use journal::{DutyRecord, DutyRole};
-use types::{CommitteeId, OperatorId, Slot, Thresholds};
+use health::committee::{Committee, Committees, State};
+use types::{OperatorId, Slot, Thresholds};
 
 use crate::facts::{Attendance, Fact, Quorum};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};
 
-/// Slots from the first missed vote to the one that makes an operator silent: a restart is quicker.
-const SILENT_AFTER_SLOTS: u64 = 8;
-
-/// Who took part in a committee's vote.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Vote {
-    /// Its slot.
-    pub slot: Slot,
-    /// The committee.
-    pub operators: Vec<OperatorId>,
-    /// Those that were heard.
-    pub heard: BTreeSet<OperatorId>,
-}
-
-impl Vote {
-    /// The votes among the records of one slot. This node's own operator is never silent.
-    #[must_use]
-    pub fn among(records: &[DutyRecord]) -> BTreeMap<CommitteeId, Self> {
-        let mut votes = BTreeMap::new();
-        for record in records
-            .iter()
-            .filter(|record| matches!(record.role, DutyRole::Attester | DutyRole::SyncCommittee))
-        {
-            let mut heard =
-                record.operators.iter().copied().filter(|one| record.heard.any_of(*one)).peekable();
-            // An operator that did not even hear itself did not listen. An observer has no records of such slots.
-            let is_observed = record.own_operator.is_none() && !record.operators.is_empty();
-            if is_observed || heard.peek().is_some() {
-                let new = || Self {
-                    slot: record.slot,
-                    operators: record.operators.clone(),
-                    heard: BTreeSet::new(),
-                };
-                votes
-                    .entry(record.committee_id)
-                    .or_insert_with(new)
-                    .heard
-                    .extend(heard.chain(record.own_operator));
-            }
-        }
-        votes
-    }
-}
-
-/// The first of the votes that each operator has missed in a row. Not stored: a node that was off does not know who voted.
-#[derive(Debug, Default)]
-pub struct Absences(BTreeMap<(CommitteeId, OperatorId), Slot>);
-
-impl Absences {
-    /// Reports what the next `votes` change. Committees that are not `watched` are forgotten.
+impl EventLog {
+    /// Reports what the verdicts of `slot` change. Other committees are forgotten. What was reported stands until the opposite is known, so a
+    /// restart or this node's deafness brings nobody back.
     ///
     /// # Errors
     /// The journal failed; the next call reports what this one could not.
-    pub fn report(
-        &mut self,
-        log: &EventLog,
-        watched: &BTreeSet<CommitteeId>,
-        votes: &BTreeMap<CommitteeId, Vote>,
-    ) -> Result<(), EventsError> {
-        self.0.retain(|(committee, _), _| watched.contains(committee));
-        log.update_states("committee", watched.iter().map(|id| (id, id)), |transaction, _, id, silent| {
-            votes.get(id).map_or(Ok(()), |vote| self.count(transaction, *id, vote, silent))
-        })
-    }
-
-    fn count(
-        &mut self,
-        transaction: &mut Transaction<'_>,
-        committee_id: CommitteeId,
-        vote: &Vote,
-        silent: &mut BTreeSet<OperatorId>,
-    ) -> Result<(), EventsError> {
-        let spare_before = spare(vote, silent);
-        for operator in vote.operators.iter().copied() {
-            let (fact, slot, is_news): (fn(_) -> _, _, _) = if vote.heard.contains(&operator) {
-                self.0.remove(&(committee_id, operator));
-                (Fact::OperatorBack, vote.slot, silent.remove(&operator))
-            } else {
-                let since = *self.0.entry((committee_id, operator)).or_insert(vote.slot);
-                (
-                    Fact::OperatorSilent,
-                    since,
-                    since.saturating_add(SILENT_AFTER_SLOTS) <= vote.slot && silent.insert(operator),
-                )
-            };
-            if is_news {
-                let data = Attendance { operator, committee_id, operators: vote.operators.clone(), slot };
-                transaction.report(format_args!("{operator}:{slot}:{committee_id}"), &fact(data))?;
+    pub fn report_committees(&self, slot: Slot, committees: &Committees) -> Result<(), EventsError> {
+        let all = || committees.iter().map(|one| (one.id, one));
+        let mut told = BTreeSet::new();
+        self.update_states("committee", all(), |transaction, _, one, silent: &mut BTreeSet<OperatorId>| {
+            let before = spare(one, silent);
+            // Not the slot of the verdict: nodes that heard the same must give the same id.
+            let changed = report_operators(transaction, one, silent)?.unwrap_or(slot);
+            let now = spare(one, silent);
+            if now != before && now.min(before) <= 0 {
+                told.insert(one.id);
+                report_quorum(transaction, changed, one, silent)?;
             }
-        }
-        let spare = spare(vote, silent);
-        if spare != spare_before && spare.min(spare_before) <= 0 {
-            let fact = if spare > 0 { Fact::QuorumRestored } else { Fact::QuorumAtRisk };
-            let (operators, silent, slot) =
-                (vote.operators.clone(), silent.iter().copied().collect(), vote.slot);
-            transaction.report(
-                format_args!("{slot}:{committee_id}"),
-                &fact(Quorum { committee_id, operators, silent, spare, slot }),
-            )?;
-        }
-        Ok(())
+            Ok(())
+        })?;
+        self.update_states("undecided", all(), |transaction, _, one, was_stuck: &mut bool| {
+            let state = one.health.state;
+            let is_stuck = state == State::NeverDecides || (*was_stuck && !state.works());
+            if std::mem::replace(was_stuck, is_stuck) != is_stuck && !told.contains(&one.id) {
+                report_quorum(transaction, slot, one, &one.health.silent.keys().copied().collect())?;
+            }
+            Ok(())
+        })
     }
 }
 
-fn spare(vote: &Vote, silent: &BTreeSet<OperatorId>) -> i64 {
-    let size = vote.operators.len();
+/// Returns the latest slot of what it reports.
+fn report_operators(
+    transaction: &mut Transaction<'_>,
+    committee: &Committee,
+    silent: &mut BTreeSet<OperatorId>,
+) -> Result<Option<Slot>, EventsError> {
+    let (committee_id, health, mut latest) = (committee.id, &committee.health, None);
+    for operator in committee.operators.iter().copied() {
+        let (fact, slot, is_news): (fn(_) -> _, _, _) =
+            match (health.silent.get(&operator), health.present.get(&operator)) {
+                (Some(slot), _) => (Fact::OperatorSilent, *slot, silent.insert(operator)),
+                (None, Some(slot)) => (Fact::OperatorBack, *slot, silent.remove(&operator)),
+                (None, None) => continue,
+            };
+        if is_news {
+            let data = Attendance { operator, committee_id, operators: committee.operators.clone(), slot };
+            transaction.report(format_args!("{operator}:{slot}:{committee_id}"), &fact(data))?;
+            latest = latest.max(Some(slot));
+        }
+    }
+    Ok(latest)
+}
+
+fn report_quorum(
+    transaction: &mut Transaction<'_>,
+    slot: Slot,
+    committee: &Committee,
+    silent: &BTreeSet<OperatorId>,
+) -> Result<(), EventsError> {
+    let (committee_id, state, spare) = (committee.id, committee.health.state, spare(committee, silent));
+    let fact =
+        if spare > 0 && state != State::NeverDecides { Fact::QuorumRestored } else { Fact::QuorumAtRisk };
+    let data = Quorum {
+        committee_id,
+        operators: committee.operators.clone(),
+        silent: silent.iter().copied().collect(),
+        spare,
+        slot,
+        state: state.name(),
+        acknowledged: committee.is_acknowledged,
+    };
+    transaction.report(format_args!("{slot}:{committee_id}"), &fact(data))?;
+    Ok(())
+}
+
+fn spare(committee: &Committee, silent: &BTreeSet<OperatorId>) -> i64 {
+    let size = committee.operators.len();
     let present = i64::try_from(size.saturating_sub(silent.len())).unwrap_or(i64::MAX);
     present.saturating_sub_unsigned(Thresholds::of_size(size).quorum())
 }

@@ -1,5 +1,6 @@
 //! Duties and changes of state.
 
+use health::committee::{Committee, Committees, Evidence};
 use journal::{BlockFault, BlockRecord, DutyLog, DutyRecord, Flaw, Outcome};
 use registry::{Finalized, ValidatorSet};
 use serde_json::json;
@@ -7,9 +8,7 @@ use types::{Address, CommitteeId, Epoch, OperatorId, PublicKeyBytes, Slot};
 
 use super::contract::activity;
 use super::*;
-use crate::sources::{
-    Absences, ClusterRunway, DutyEvents, OwnValidator, ScheduledFork, ValidatorState, Verdict, Vote,
-};
+use crate::sources::{ClusterRunway, DutyEvents, OwnValidator, ScheduledFork, ValidatorState, Verdict};
 
 const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 
@@ -284,22 +283,36 @@ fn a_failed_proposal_has_an_event_of_its_own() {
     assert_eq!(found[0].id, format!("31337:proposal-missed:1:proposer:5:{COMMITTEE}:7"));
 }
 
+/// Reports operator 1's verdict in `slot`, when operators 2, 3 and 4 were last heard about these slots (0: never).
+fn judged(journal: &Journal, slot: u64, heard: [u64; 3], evidence: Evidence) {
+    let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
+    let others = || operators[1..].iter().copied().zip(heard.map(Slot)).filter(|(_, slot)| *slot > Slot(0));
+    let missed = others().map(|(operator, slot)| (operator, slot.next())).collect();
+    let evidence = Evidence { heard: others().collect(), missed, decided: Some(Slot(1)), ..evidence };
+    let health = evidence.judge(&operators, Some(OperatorId(1)), Some(Slot(slot).saturating_sub(3)), Slot(slot));
+    let committee = Committee {
+        id: COMMITTEE,
+        operators,
+        owners: Vec::new(),
+        validators: 1,
+        is_acknowledged: false,
+        health,
+    };
+    journal.log.report_committees(Slot(slot), &Committees::new([committee], false)).unwrap();
+}
+
 #[test]
 fn an_operator_falls_silent_and_comes_back_across_a_restart() {
-    let votes = |journal: &Journal, votes: &[(u64, &[u64])]| {
-        let mut absences = Absences::default();
-        for (slot, heard) in votes {
-            let mut record = record(*slot, "attester", "submitted");
-            record.heard.commits = heard.iter().map(|one| (OperatorId(*one), 1)).collect();
-            absences.report(&journal.log, &[COMMITTEE].into(), &Vote::among(&[record])).unwrap();
-        }
-    };
     let journal = Journal::new();
-    votes(&journal, &[(1, &[2, 3]), (8, &[2, 3]), (9, &[]), (10, &[2, 3, 4]), (40, &[2, 3])]);
+    judged(&journal, 56, [55, 55, 49], Evidence::default());
+    judged(&journal, 57, [9, 9, 9], Evidence { deaf_at: Some(Slot(56)), ..Evidence::default() });
     assert_eq!(journal.all(), []);
-    votes(&journal, &[(50, &[2, 3]), (58, &[2]), (66, &[2])]);
+    judged(&journal, 58, [57, 57, 49], Evidence::default());
+    judged(&journal, 66, [65, 57, 49], Evidence::default());
     let journal = journal.restarted();
-    votes(&journal, &[(70, &[2]), (80, &[2]), (81, &[2, 3, 4])]);
+    for (slot, heard) in [(71, [70, 0, 0]), (80, [79, 0, 0]), (82, [81; 3])] {
+        judged(&journal, slot, heard, Evidence { first: Slot(70), ..Evidence::default() });
+    }
     let (silent, risk, back) = ("operator.silent", "quorum.at_risk", "operator.back");
     assert_eq!(journal.kinds(), [silent, risk, silent, risk, back, back, "quorum.restored"]);
     let all = journal.all();
@@ -308,9 +321,14 @@ fn an_operator_falls_silent_and_comes_back_across_a_restart() {
 }
 
 #[test]
-fn an_observer_counts_a_vote_in_which_nobody_was_heard() {
-    let votes = Vote::among(&[DutyRecord { own_operator: None, ..record(1, "attester", "running") }]);
-    assert!(votes[&COMMITTEE].heard.is_empty());
+fn a_committee_that_never_decides_is_at_risk_until_it_does() {
+    let journal = Journal::new();
+    for (slot, undecided) in [(20, Some((Slot(10), Slot(18)))), (21, Some((Slot(10), Slot(19)))), (22, None)]
+    {
+        judged(&journal, slot, [19; 3], Evidence { undecided, ..Evidence::default() });
+    }
+    assert_eq!(journal.kinds(), ["quorum.at_risk", "quorum.restored"]);
+    assert_eq!(journal.all()[0].data["state"], "never_decides");
 }
 
 #[test]
@@ -326,11 +344,11 @@ fn runways_forks_and_readiness_are_reported_when_they_change() {
         journal.all().iter().map(|event| event.data["below_days"].clone()).collect::<Vec<_>>(),
         [30, 1, 7]
     );
-    for obstacles in [vec!["starting".into()], vec!["no peers".into()], vec![], vec![]] {
+    for reasons in [vec![health::Reason::Starting], vec![health::Reason::NoPeers], vec![], vec![]] {
         let fork =
             ScheduledFork { name: "a\r\nfork".into(), epoch: Epoch(9), begins_at: u64::MAX, problem: None };
         journal.log.report_forks(vec![fork]).unwrap();
-        journal.log.report_readiness(None, obstacles).unwrap();
+        journal.log.report_readiness(None, &health::judge(reasons, health::Role::Operator)).unwrap();
     }
     assert_eq!(journal.kinds()[3..], ["fork.ahead", "node.not_ready", "node.ready"]);
     assert_eq!(journal.ids()[3], "31337:fork-ahead:a--fork:9");
