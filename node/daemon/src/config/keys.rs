@@ -27,7 +27,7 @@ pub enum Kind {
     Peers,
     /// A list of host names; in variables separated by commas.
     Hosts,
-    /// A list of owners, operators or clusters; in variables separated by commas.
+    /// A list of owners, operators, clusters or committees; in variables separated by commas.
     Observed(Observed),
     /// A list of builders, each an address or a table; in variables addresses separated by commas.
     Builders,
@@ -144,6 +144,7 @@ pub const KEYS: &[Key] = &[
     Key::new("observer.owners", Kind::Observed(Observed::Owners)).or("").flag("observe-owner"),
     Key::new("observer.operators", Kind::Observed(Observed::Operators)).or("").flag("observe-operator"),
     Key::new("observer.clusters", Kind::Observed(Observed::Clusters)).or("").flag("observe-cluster"),
+    Key::new("committees.acknowledged", Kind::Observed(Observed::Committees)).or(""),
     Key::new("proposals.graffiti", Kind::Text).or("capstan").free_text(),
     Key::new("proposals.gas_limit", Kind::Number(1, u64::MAX)),
     Key::new("proposals.builder", YES_NO).or("true"),
@@ -189,6 +190,7 @@ pub const KEYS: &[Key] = &[
     Key::new("api.port", PORT).or("16000").flag("api-port"),
     Key::new("api.allowed_hosts", Kind::Hosts).or(""),
     Key::new("api.token_file", Kind::Path),
+    Key::new("api.operator_names_file", Kind::Path),
     Key::new("metrics.listen", Kind::Ip).or("127.0.0.1"),
     Key::new("metrics.port", PORT),
     Key::new("traces.urls", Kind::Urls(&["http", "https"])).or(""),

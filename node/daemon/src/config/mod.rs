@@ -25,7 +25,7 @@ use std::path::PathBuf;
 
 use network::{Host, TrustedPeer};
 use serde::Deserialize;
-use types::Address;
+use types::{Address, CommitteeId};
 
 pub use self::builders::BuilderSection;
 pub use self::checkpoint::CheckpointSection;
@@ -58,6 +58,9 @@ pub struct NodeConfig {
     /// Whose validators a node without an operator follows.
     #[serde(default)]
     pub observer: ObserverSection,
+    /// What the operator knows of its committees.
+    #[serde(default)]
+    pub committees: CommitteesSection,
     /// What own blocks are like.
     pub proposals: ProposalsSection,
     /// How the operators of a committee come to agree.
@@ -139,6 +142,22 @@ impl OperatorSection {
     #[must_use]
     pub fn served_last(&self) -> BTreeSet<Address> {
         self.serve_last.iter().flat_map(|text| observer::owner(text)).collect()
+    }
+}
+
+/// `[committees]`
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct CommitteesSection {
+    /// Committees known to be dead, each as `1-2-3-4`: shown, but no cause for an alert.
+    pub acknowledged: Vec<String>,
+}
+
+impl CommitteesSection {
+    /// Those that are acknowledged. The entries were checked when the configuration was loaded.
+    #[must_use]
+    pub fn acknowledged(&self) -> BTreeSet<CommitteeId> {
+        self.acknowledged.iter().flat_map(|text| observer::committee(text)).collect()
     }
 }
 
@@ -242,6 +261,8 @@ pub struct ApiSection {
     pub allowed_hosts: Vec<String>,
     /// Bearer token for routes that change something; they are off without it.
     pub token_file: Option<PathBuf>,
+    /// Names of operators for the page and the status, one `7 = Alice` a line.
+    pub operator_names_file: Option<PathBuf>,
 }
 
 /// `[metrics]`: `/metrics`, `/livez` and `/readyz` on an address of their own, besides that of the API.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use operator::Selection;
 use serde::Deserialize;
 use store::DatabaseFile;
-use types::{Address, COMMITTEE_SIZES, OperatorId};
+use types::{Address, COMMITTEE_SIZES, CommitteeId, OperatorId};
 
 /// `[observer]`
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
@@ -29,6 +29,8 @@ pub enum Observed {
     Operators,
     /// An owner and its operators each.
     Clusters,
+    /// The operators of a committee each.
+    Committees,
 }
 
 impl Observed {
@@ -38,6 +40,7 @@ impl Observed {
             Self::Owners => owner(text).map(drop),
             Self::Operators => operator(text).map(drop),
             Self::Clusters => cluster(text).map(drop),
+            Self::Committees => committee(text).map(drop),
         }
     }
 }
@@ -74,6 +77,16 @@ pub(super) fn owner(text: &str) -> Result<Address, String> {
 
 fn operator(text: &str) -> Result<OperatorId, String> {
     text.trim().parse().map(OperatorId).map_err(|_| "expected a numeric operator id".to_owned())
+}
+
+pub(super) fn committee(text: &str) -> Result<CommitteeId, String> {
+    let ids: Result<BTreeSet<_>, _> = text.split(['-', ',']).map(operator).collect();
+    match ids {
+        Ok(ids) if COMMITTEE_SIZES.contains(&ids.len()) => Ok(CommitteeId::of(&Vec::from_iter(ids))),
+        Ok(_) | Err(_) => {
+            Err("expected a committee as 4, 7, 10 or 13 operator ids, such as 1-2-3-4".to_owned())
+        }
+    }
 }
 
 fn cluster(text: &str) -> Result<(Address, BTreeSet<OperatorId>), String> {

@@ -429,6 +429,21 @@ fn owners_are_served_last_however_their_addresses_are_written() {
 }
 
 #[test]
+fn committees_are_acknowledged_by_their_operators_in_any_order() {
+    let folder = tempfile::tempdir().unwrap();
+    let acknowledged = |text: &str| {
+        let environment = [("CAPSTAN__COMMITTEES__ACKNOWLEDGED".to_owned(), text.to_owned())].into();
+        let loaded = load(&Layers { environment, ..layers(folder.path(), FILE) });
+        loaded.map(|loaded| loaded.config.committees.acknowledged()).map_err(|error| error.to_string())
+    };
+    let id = types::CommitteeId::of(&[1, 5, 6, 17].map(types::OperatorId));
+    assert_eq!(acknowledged("1-5-6-17, 17-6-1-5"), Ok([id].into()));
+    for wrong in ["1-5-6", "1-5-6-6", "1-5-6-x", "1"] {
+        assert!(acknowledged(wrong).unwrap_err().contains("such as 1-2-3-4"), "{wrong}");
+    }
+}
+
+#[test]
 fn an_observer_has_its_network_key_in_its_data_folder_unless_it_has_one_already() {
     let (operator, _) = FILE.split_once("[operator]").unwrap();
     let observer = format!("{operator}[observer]\noperators = ['7']\n");

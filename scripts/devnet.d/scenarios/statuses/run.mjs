@@ -8,6 +8,7 @@ import { range } from "../../lib/plans.mjs";
 import { sleep } from "../../lib/wait.mjs";
 import { liquidate, removeOperatorCalldata, send } from "../../network/calls.mjs";
 import { GARBLED, GARBLED_VALIDATOR, registerGarbled } from "../../network/garbled.mjs";
+import { changeConfiguration } from "../../network/setup/operators.mjs";
 import { publicKeyHex } from "../../network/setup/validators.mjs";
 import { faultsIn, verdictIn } from "./judge.mjs";
 /** @import { Status, ValidatorState } from "../../lib/types.mjs" */
@@ -36,6 +37,8 @@ const WARM_UP_EPOCHS = 2;
 const UNUSABLE = new RegExp(`^share_unusable: ${publicKeyHex(GARBLED_VALIDATOR)} .*does not decrypt.*the owner must remove the validator and register it again`);
 const RUN_DRY = /^liquidated: 0x.*the owner must reactivate it/;
 const NOTHING_TO_DO = /^no validator is assigned to this operator/;
+const RECOVERING = /^recovering from /;
+const HELD_UP = new RegExp(`^other operators hold up duties: .* contact operators ${DEAD.join(", ")}$`);
 const NEW_KEY = /removed from the contract.*create a new key/;
 
 /**
@@ -46,7 +49,7 @@ const NEW_KEY = /removed from the contract.*create a new key/;
 function well(operator) {
   /** @type {Record<number, RegExp[]>} */
   const notes = { [ALONE]: [], [GARBLED]: [UNUSABLE, RUN_DRY], [IDLE]: [NOTHING_TO_DO] };
-  return { isReady: true, notes: notes[operator] ?? [RUN_DRY] };
+  return { isReady: true, notes: notes[operator] ?? [RUN_DRY], mayNote: [RECOVERING] };
 }
 
 /**
@@ -139,11 +142,46 @@ async function deadOperators(net) {
   const committee = await committeeOf(net, plan.clusters[0].first);
   const since = Date.now();
   await Promise.all(DEAD.map((operator) => net.stopOperator(operator, "SIGKILL")));
-  const because = [new RegExp(`^committee ${committee} .* has no quorum: no messages from operators ${DEAD.join(", ")} since slot `)];
-  const notes = [new RegExp(`^other operators hold up duties: .* contact operators ${DEAD.join(", ")}$`)];
-  await claimStatus(net, { operator: ALONE, claim: "not ready, and names the committee and the silent operators", expected: { isReady: false, because, notes }, slots: SILENCE, since });
+  const sentence = `committee ${committee} .* has no quorum: no messages from operators ${DEAD.join(", ")} since slot .* used by 0x`;
+  const stopped = { isReady: false, because: [new RegExp(`^no committee works: ${sentence}`)], notes: [new RegExp(`^${sentence}`), HELD_UP] };
+  await claimStatus(net, { operator: ALONE, claim: "not ready, and names the committee, its owner and the silent operators", expected: stopped, slots: SILENCE, since });
+  await claimCommittee(net, committee);
   await claimStatus(net, { operator: LIQUIDATED, claim: "ready, as its committee with them has no duties", expected: well(LIQUIDATED), slots: SILENCE + SOON, since, isKnown: true });
-  await comeBack(net, DEAD);
+
+  const entry = `\n[committees]\nacknowledged = ["${plan.clusters[0].operators.join("-")}"]\n`;
+  await reload(net, (text) => text + entry);
+  const acknowledged = { isReady: true, notes: [new RegExp(`^acknowledged: ${sentence}`)], mayNote: [HELD_UP, RECOVERING] };
+  await claimStatus(net, { operator: ALONE, claim: "ready once it has acknowledged the committee, and still shows it", expected: acknowledged, slots: SOON });
+  await comeBack(net, DEAD, { ...well(ALONE), notes: [/^acknowledged as dead, but works: /] });
+  await reload(net, (text) => text.replace(entry, ""));
+  await claimStatus(net, { operator: ALONE, claim: "without a note once the entry is gone", expected: well(ALONE), slots: SOON, isKnown: true });
+}
+
+/**
+ * Changes the first operator's configuration while it runs.
+ * @param {Network} net
+ * @param {(text: string) => string} change
+ */
+async function reload({ capstan, layout }, change) {
+  changeConfiguration(layout, ALONE, change);
+  await capstan.json("reload", "--config", layout.configFile(ALONE));
+}
+
+/**
+ * As soon as the status says that a committee has no quorum, the other views must.
+ * @param {Network} net
+ * @param {string} id
+ */
+async function claimCommittee(net, id) {
+  const url = net.layout.apiUrl(ALONE);
+  /** @type {{ committees: { committee_id: string, state: string, taking_part: number, silent: number[] }[] }} */
+  const { committees } = await request(`${url}/v1/committees`);
+  const found = committees.find(({ committee_id: name }) => name === id);
+  const metrics = await (await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(10_000) })).text();
+  const spare = metrics.split("\n").find((line) => line.startsWith(`capstan_committee_spare_operators{committee="${id}"`))?.split(" ").at(-1);
+  const foot = (await ask(net, ALONE)).told.split("\nclusters").at(1) ?? "";
+  const agree = found?.state === "no_quorum" && found.taking_part === 2 && String(found.silent) === String(DEAD) && spare === "-1" && foot.includes(": no quorum: ");
+  net.report.check("/v1/committees, the metric and the foot of the status say the same", agree, `${found?.state}, ${found?.taking_part} take part, ${spare} to spare`);
 }
 
 /**
@@ -162,11 +200,12 @@ async function committeeOf(net, validator) {
  * Starts operators that were killed.
  * @param {Network} net
  * @param {number[]} operators
+ * @param {Expected} ofAlone what the one that stayed must say then
  */
-async function comeBack(net, operators) {
+async function comeBack(net, operators, ofAlone = well(ALONE)) {
   const since = Date.now();
   for (const operator of operators) net.startOperator(operator);
-  for (const operator of [...operators, ALONE]) await claimStatus(net, { operator, claim: "ready again when all are back", expected: well(operator), slots: RETURN, since, isKnown: true });
+  for (const operator of [...operators, ALONE]) await claimStatus(net, { operator, claim: "ready again when all are back", expected: operator === ALONE ? ofAlone : well(operator), slots: RETURN, since, isKnown: true });
 }
 
 /** @param {Network} net */
@@ -189,7 +228,8 @@ async function removedOperator(net) {
   await net.stopOperator(REMOVED);
   net.startOperator(REMOVED);
   await claimStatus(net, { operator: REMOVED, claim: "told the same after a restart", expected, slots: RETURN });
-  await claimStatus(net, { operator: ALONE, claim: "ready with the three that are left", expected: well(ALONE), slots: SOON, isKnown: true });
+  const lacking = new RegExp(`has no operator to spare: no messages from operator ${REMOVED} `);
+  await claimStatus(net, { operator: ALONE, claim: "ready with the three that are left", expected: { ...well(ALONE), mayNote: [lacking] }, slots: SOON, isKnown: true });
 }
 
 /** @param {Network} net */

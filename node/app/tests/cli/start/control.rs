@@ -56,6 +56,9 @@ fn a_reload_changes_all_or_nothing() {
     place.write("capstan.toml", &config.replace("[operator]", &serve_last), 0o600);
     assert!(command(&place, &["reload"]).stdout.ends_with("changed: operator.serve_last\n"));
 
+    place.write("capstan.toml", &format!("{config}[committees]\nacknowledged = [\"1,5,6,7\"]"), 0o600);
+    assert!(command(&place, &["reload"]).stdout.ends_with("committees.acknowledged\n"));
+
     place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,app=debug\""), 0o600);
     signal("-HUP", node.process.0.id());
     node.until("log.level");
@@ -65,6 +68,24 @@ fn a_reload_changes_all_or_nothing() {
     let (code, log) = node.end();
     assert!(code == 0 && log.contains("DEBUG"), "{log}");
     assert_eq!(command(&place, &["drain"]).code, 1);
+}
+
+#[test]
+fn a_faulty_file_of_names_stops_neither_the_start_nor_a_reload() {
+    let place = place_with(&node::start(), nowhere());
+    let config = std::fs::read_to_string(place.path("capstan.toml")).unwrap();
+    place.write("capstan.toml", &config.replace("[api]", "[api]\noperator_names_file = 'names.txt'"), 0o600);
+    let mut node = Node::start(&place);
+    node.until("listening for P2P connections");
+    assert!(node.status()["operator_names"]["problem"].to_string().contains("names.txt"));
+
+    place.write("names.txt", "1 = Alice\r\nBob\r\n", 0o600);
+    let told = command(&place, &["reload"]);
+    assert!(told.code == 0 && told.stdout.contains("names.txt: line 2 is not"), "{}", told.stdout);
+    place.write("names.txt", "1 = Alice\r\n2 = Bob\r\n", 0o600);
+    assert!(command(&place, &["reload"]).stdout.ends_with("changed: api.operator_names_file\n"));
+    assert!(node.status()["operator_names"]["problem"].is_null());
+    assert!(!command(&place, &["reload"]).stdout.contains("changed"));
 }
 
 #[test]
