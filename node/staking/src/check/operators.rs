@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use api_client::{Status, Validator};
 use common::words::plural;
 use futures::future::join_all;
+use health::Code;
+use health::committee::State;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::Check;
@@ -36,7 +38,9 @@ pub async fn check(registry: &Registry, args: &Check, validators: &mut [Candidat
         let heard = named(heard(activity, own.as_ref().ok().map(|(status, _)| status), has_listener_failed));
         for one in validators.iter_mut().filter(|one| one.operators.contains(&id)) {
             let (at_head, share) = match &own {
-                Ok((status, known)) => (at_head(status, readable), share(one, known)),
+                Ok((status, known)) => {
+                    (at_head(status, known.get(&one.public_key), readable), share(one, known))
+                }
                 Err(error) => ((Answer::Unknown, error.clone()), (Answer::Unknown, error.clone())),
             };
             one.record("operator_heard", heard.clone());
@@ -120,15 +124,43 @@ fn heard(activity: Activity, own: Option<&Status>, has_listener_failed: bool) ->
     }
 }
 
-fn at_head(status: &Status, readable: u64) -> Verdict {
+/// Whether a sentence of an older node, which has no codes, is about committees without a quorum.
+fn is_of_a_quorum(sentence: &str) -> bool {
+    (sentence.starts_with("committee 0x") && sentence.contains(" has no quorum: "))
+        || sentence.ends_with(" more committees have no quorum")
+}
+
+/// What keeps a node from this validator's duties: its own obstacles, and the validator's committee. Its other committees are others' business.
+fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
+    let is_of_the_node = |(place, sentence): &(usize, &String)| match status.not_ready_codes.get(*place) {
+        Some(code) => code != Code::NoCommitteeWorks.name(),
+        None => !is_of_a_quorum(sentence),
+    };
+    let of_the_node = status.not_ready_because.iter().enumerate().filter(is_of_the_node);
+    let mut why: Vec<_> = of_the_node.map(|(_, sentence)| sentence.clone()).collect();
+    if !status.ready && status.not_ready_because.is_empty() {
+        why.push("it gives no reason".to_owned());
+    }
+    let Some(Validator { committee_id, committee_state, .. }) = validator else { return why };
+    if let Some(state) = committee_state {
+        let is_failing = State::parse(state).is_some_and(State::is_failing);
+        why.extend(is_failing.then(|| format!("this validator's committee does no duties there ({state})")));
+    } else {
+        let all = status.not_ready_because.iter().chain(&status.notes);
+        let own = format!("committee {committee_id} ");
+        why.extend(all.filter(|sentence| is_of_a_quorum(sentence) && sentence.starts_with(&own)).cloned());
+    }
+    why
+}
+
+fn at_head(status: &Status, validator: Option<&Validator>, readable: u64) -> Verdict {
+    let why = obstacles(status, validator);
     match status.registry.block {
         None => (Answer::No, "its node has not synced the registry yet".to_owned()),
         Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
             (Answer::No, format!("its node has synced the registry to block {block} of {readable}"))
         }
-        Some(_) if !status.ready => {
-            (Answer::No, format!("its node is not ready: {}", status.not_ready_because.join("; ")))
-        }
+        Some(_) if !why.is_empty() => (Answer::No, format!("its node is not ready: {}", why.join("; "))),
         Some(block) => (Answer::Yes, format!("ready, with the registry synced (block {block})")),
     }
 }
@@ -147,5 +179,50 @@ fn share(one: &mut Candidate, known: &Known) -> Verdict {
         }
         "ready" | "not_yet_active" => (Answer::Yes, "its share can sign".to_owned()),
         _ => (Answer::No, format!("{state}: {because}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const DEAD: &str =
+        "committee 0x01 (1 validators) has no quorum: no messages from operators 7, 8 since slot 9";
+
+    fn answer(status: &Status, committee_id: &str, state: Option<&str>) -> Answer {
+        let (committee_id, committee_state) = (committee_id.to_owned(), state.map(str::to_owned));
+        let mut status = status.clone();
+        status.registry.block = Some(5);
+        at_head(&status, Some(&Validator { committee_id, committee_state, ..Validator::default() }), 5).0
+    }
+
+    fn unready(because: &[&str], codes: &[Code]) -> Status {
+        Status {
+            not_ready_because: because.iter().map(ToString::to_string).collect(),
+            not_ready_codes: codes.iter().map(ToString::to_string).collect(),
+            ..Status::default()
+        }
+    }
+
+    #[test]
+    fn only_the_validators_own_committee_counts() {
+        let (ready, alone) =
+            (Status { ready: true, ..Status::default() }, unready(&["?"], &[Code::NoCommitteeWorks]));
+        for status in [&ready, &alone] {
+            let answers = ["idle", "working", "no_quorum", "never_decides"]
+                .map(|state| answer(status, "0x02", Some(state)));
+            assert_eq!(answers, [Answer::Yes, Answer::Yes, Answer::No, Answer::No]);
+        }
+        let cut_off = unready(&["?", "?"], &[Code::NoPeers, Code::NoCommitteeWorks]);
+        assert_eq!(answer(&cut_off, "0x02", Some("idle")), Answer::No);
+    }
+
+    #[test]
+    fn an_older_node_is_understood_by_its_sentences() {
+        let noted = Status { ready: true, notes: vec![DEAD.to_owned()], ..Status::default() };
+        for status in [unready(&[DEAD, "2 more committees have no quorum"], &[]), noted] {
+            assert_eq!(["0x01", "0x02"].map(|id| answer(&status, id, None)), [Answer::No, Answer::Yes]);
+        }
+        assert_eq!(answer(&unready(&[DEAD, "preparing duties"], &[]), "0x02", None), Answer::No);
     }
 }
