@@ -130,10 +130,10 @@ async fn log_status_and_metrics_tell_of_a_silent_subnet_until_a_fellow_is_heard_
     assert_eq!(told, (&topic.subnet.get().into(), &"silent".into(), &1.into(), &1.into()), "{found}");
     assert!(!status["not_ready_because"].to_string().contains("subnet"), "{status}");
     let printed = place.run(&["status", "--config", "capstan.toml"]).stdout;
-    assert!(
-        printed.contains(&format!("  note: {begins}")) && printed.contains("operators 1, 2, 3, 4"),
-        "{printed}"
-    );
+    // As a note, or as a consequence once the committee is judged to have no quorum.
+    assert!(printed.contains("[subnet_silent]"), "{printed}");
+    let notes = status["notes"].to_string();
+    assert!(notes.contains(&begins) && notes.contains("operators 1, 2, 3, 4"), "{notes}");
     assert!(has_metric(&node, "capstan_subnets_troubled{problem=\"silent\"} 1"));
     assert!(has_metric(&node, "capstan_peers_left_total{reason=\"no_stream\"} 0"));
     assert!(
