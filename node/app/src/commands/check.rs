@@ -14,6 +14,7 @@ use daemon::config::{Loaded, NodeConfig, Row};
 use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
 use daemon::keys::network_key;
+use daemon::operator_names::NamesFile;
 use daemon::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
 use daemon::tasks::ceremonies::certificate;
 use daemon::tasks::remote_signer::ConfiguredSigner;
@@ -108,6 +109,12 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     }
     if config.events.subscribers_file.is_some() || config.api.token_file.is_some() {
         checks.push(Finding::of("events", EventSettings::read(config).map(|settings| settings.summary())));
+    }
+    if let Some(path) = &config.api.operator_names_file {
+        checks.push(Finding::good(
+            "operator names",
+            NamesFile::read(Some(path), &NamesFile::default()).summary(),
+        ));
     }
     if let Some(receivers) = Receivers::read(&config.traces).transpose() {
         checks.push(Finding::of("traces", receivers.map(|_| "the settings are valid".into())));

@@ -1,0 +1,254 @@
+//! The file of `api.operator_names_file`: an operator's id and a name on each line.
+//!
+//! Names are a convenience, so nothing here fails: what cannot be read is left out and told.
+//!
+//! **Bound**: [`MAX_FILE`] bytes, [`MAX_NAMES`] names.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use api::OperatorNames;
+use types::text::printable;
+
+const MAX_FILE: u64 = 1 << 20;
+/// Several times the operators of mainnet.
+const MAX_NAMES: usize = 10_000;
+/// Faulty lines that are told.
+const TOLD: usize = 3;
+const SEPARATORS: [char; 4] = ['=', ':', ',', ';'];
+/// With those that word processors put in their place.
+const QUOTES: [(char, char); 4] = [('"', '"'), ('\'', '\''), ('“', '”'), ('‘', '’')];
+
+/// All names of the file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct NamesFile {
+    names: BTreeMap<u64, String>,
+    problem: Option<String>,
+}
+
+impl NamesFile {
+    /// Reads the file, if one is set. Where it cannot be read at all, the names of `before` stay. Blocks.
+    #[must_use]
+    pub fn read(path: Option<&Path>, before: &Self) -> Self {
+        let Some(path) = path else { return Self::default() };
+        let Self { names, problem } = match read_text(path) {
+            Ok(text) => parse(&text),
+            Err(error) => Self { names: before.names.clone(), problem: Some(error.to_string()) },
+        };
+        let told = |why: String| {
+            printable(&format!("api.operator_names_file {}: {why}", path.display()), " ", usize::MAX)
+        };
+        Self { names, problem: problem.map(told) }
+    }
+
+    /// The same for a running node, which logs what is wrong.
+    pub(crate) fn load(path: Option<&Path>, before: &Self) -> Self {
+        let file = Self::read(path, before);
+        if let Some(problem) = &file.problem {
+            tracing::warn!(
+                problem,
+                "cannot read all operator names: correct the file and reload; duties continue"
+            );
+        }
+        file
+    }
+
+    /// What is wrong with the file.
+    #[must_use]
+    pub fn problem(&self) -> Option<&str> {
+        self.problem.as_deref()
+    }
+
+    /// For `run --check`.
+    #[must_use]
+    pub fn summary(&self) -> String {
+        self.problem()
+            .map_or_else(|| format!("{} in the file", self.names.len()), |why| format!("warning: {why}"))
+    }
+
+    /// The names of these operators: a file may have the whole network's, and the status is asked for often.
+    pub(crate) fn of(&self, operators: impl Iterator<Item = u64>) -> OperatorNames {
+        let mut by_id = BTreeMap::new();
+        for (id, name) in operators.filter_map(|id| self.names.get_key_value(&id)) {
+            by_id.entry(*id).or_insert_with(|| name.clone());
+        }
+        OperatorNames { by_id, problem: self.problem.clone() }
+    }
+}
+
+fn read_text(path: &Path) -> io::Result<String> {
+    // Opening a pipe waits for its writer, and the start would wait with it.
+    if !path.metadata()?.is_file() {
+        return Err(io::Error::other("not a regular file"));
+    }
+    Ok(common::text::read(path, MAX_FILE)?.to_string())
+}
+
+/// A faulty line is told by its number alone: the path may be that of a secret, and the API has no password.
+fn parse(text: &str) -> NamesFile {
+    let text = text.replace("\r\n", "\n");
+    // Files that were joined have a byte-order mark in the middle.
+    let lines = text.split(['\n', '\r']).map(|line| line.trim_start_matches('\u{feff}').trim());
+    let (mut names, mut faults) = (BTreeMap::new(), Vec::new());
+    for (number, line) in (1_usize..).zip(lines).filter(|(_, line)| !is_decoration(line)) {
+        let fault = match entry(line) {
+            None => "is not an operator id and a name, such as `7 = Alice`".to_owned(),
+            Some((id, _)) if names.len() >= MAX_NAMES && !names.contains_key(&id) => {
+                format!("is beyond the limit of {MAX_NAMES} names")
+            }
+            Some((id, name)) => match names.insert(id, name.clone()) {
+                Some(earlier) if earlier != name => format!("names operator {id} again, and counts"),
+                Some(_) | None => continue,
+            },
+        };
+        if faults.len() == TOLD {
+            faults.push("more lines follow".to_owned());
+        } else if faults.len() < TOLD {
+            faults.push(format!("line {number} {fault}"));
+        }
+    }
+    NamesFile { names, problem: (!faults.is_empty()).then(|| faults.join("; ")) }
+}
+
+/// A comment, or what TOML, YAML, JSON and spreadsheets put around the entries.
+fn is_decoration(line: &str) -> bool {
+    let words: Vec<_> =
+        line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
+    let is_title = |word: &&str| {
+        ["id", "operator", "operators", "name", "names"].iter().any(|title| word.eq_ignore_ascii_case(title))
+    };
+    line.starts_with('#') || line.starts_with("//") || words.iter().all(is_title)
+}
+
+fn entry(line: &str) -> Option<(u64, String)> {
+    let (id, rest) = quoted(line).or_else(|| {
+        let end = line.find(|letter: char| letter.is_whitespace() || SEPARATORS.contains(&letter))?;
+        line.split_at_checked(end).map(|(id, rest)| (id.to_owned(), rest))
+    })?;
+    let rest = rest.trim_start();
+    let rest = rest.strip_prefix(SEPARATORS).unwrap_or(rest).trim_start();
+    let name = clean(&quoted(rest).map_or_else(|| uncommented(rest).to_owned(), |(name, _)| name));
+    (!name.is_empty()).then_some((id.trim().parse().ok()?, name))
+}
+
+/// The field in quotes that `text` begins with, and the rest. A quote within it is doubled, or follows a backslash.
+fn quoted(text: &str) -> Option<(String, &str)> {
+    let (mut rest, close) =
+        QUOTES.iter().find_map(|(open, close)| Some((text.strip_prefix(*open)?, *close)))?;
+    let mut field = String::new();
+    loop {
+        let (part, after) = rest.split_once(close)?;
+        let next = after.trim_start();
+        let is_end = next.is_empty()
+            || next.starts_with(SEPARATORS)
+            || next.starts_with('#')
+            || after.starts_with('\t')
+            || part.parse::<u64>().is_ok();
+        match part.strip_suffix('\\') {
+            None if is_end => return Some((field + part, after)),
+            escaped => field.push_str(escaped.unwrap_or(part)),
+        }
+        field.push(close);
+        rest = if part.ends_with('\\') { after } else { after.strip_prefix(close).unwrap_or(after) };
+    }
+}
+
+/// Without a comment at the end. Many operators have names such as `Acme #2`, so a comment's sign has a space on both sides.
+fn uncommented(text: &str) -> &str {
+    let is_comment = |(at, _): &(usize, &str)| {
+        text.split_at_checked(*at).is_some_and(|(before, after)| {
+            before.chars().next_back().is_none_or(char::is_whitespace)
+                && after.chars().nth(1).is_none_or(char::is_whitespace)
+        })
+    };
+    let end = text.match_indices('#').find(is_comment).map_or(text.len(), |(at, _)| at);
+    // A spreadsheet ends a row with the separators of its empty cells.
+    text.get(..end).unwrap_or(text).trim_end_matches([',', ';', ' ', '\t'])
+}
+
+/// One line that drives no terminal and turns no text around.
+fn clean(name: &str) -> String {
+    let is_hidden = |letter| matches!(letter, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
+    let visible = printable(&name.replace(is_hidden, ""), " ", usize::MAX);
+    let words: Vec<_> = visible.split_whitespace().collect();
+    printable(&words.join(" "), "", OperatorNames::MAX_CHARS).trim_end().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(file: &NamesFile) -> Vec<(u64, &str)> {
+        file.names.iter().map(|(id, name)| (*id, name.as_str())).collect()
+    }
+
+    #[test]
+    fn a_line_is_read_as_people_and_their_programs_write_it() {
+        for (line, name) in [
+            ("7 Alice", "Alice"),
+            ("  007=Alice ", "Alice"),
+            ("7:\tAlice  B.", "Alice B."),
+            ("7;Alice;;", "Alice"),
+            ("7\tAlice\t# at night, call", "Alice"),
+            ("7 = Acme #2 # the second", "Acme #2"),
+            ("7, Alice, alice@example.org", "Alice, alice@example.org"),
+            ("7 = \"A # B\" # why", "A # B"),
+            ("7 = 'Alice's'", "Alice's"),
+            ("7 = “Köln”", "Köln"),
+            ("7 \"Big\" Bob", "\"Big\" Bob"),
+            ("\"7\" Alice", "Alice"),
+            (r#""7","The ""A"", Inc.","other""#, "The \"A\", Inc."),
+            (r#"  "7": "The \"A\"","#, "The \"A\""),
+            ("7 <b>A</b>", "<b>A</b>"),
+        ] {
+            let file = parse(line);
+            assert_eq!((names(&file), file.problem()), (vec![(7, name)], None), "{line}");
+        }
+    }
+
+    #[test]
+    fn comments_titles_and_every_end_of_a_line_are_no_faults() {
+        let file =
+            parse("# ours\r\nID,Name\r\n\r\n[operators]\n{\n1 A\r2 B\n\u{feff}3 C\n1 A\n// 4 D\n,,\n}");
+        assert_eq!((names(&file), file.problem()), (vec![(1, "A"), (2, "B"), (3, "C")], None));
+    }
+
+    #[test]
+    fn faulty_lines_are_told_by_number_and_cost_no_other_name() {
+        let file = parse("1 A\r\nhunter2\r\n1 B\r\n2 = # nobody\r\n-3 C\r\n99999999999999999999 D\r\n4 E");
+        assert_eq!(names(&file), [(1, "B"), (4, "E")]);
+        let problem = file.problem().unwrap();
+        assert!(problem.starts_with("line 2 is not") && problem.contains("line 3 names operator 1 again"));
+        assert!(problem.contains("line 4") && problem.ends_with("more lines follow"), "{problem}");
+        assert!(!problem.contains("hunter2") && !problem.contains("line 5"), "{problem}");
+    }
+
+    #[test]
+    fn names_are_bounded_and_drive_no_terminal() {
+        let file = parse(&format!("1 a\u{1b}[2J\u{9b}\u{7}b\u{202e}c\u{2028}d\n2 {}", "é".repeat(500)));
+        assert_eq!(names(&file), [(1, "a [2J bc d"), (2, "é".repeat(64).as_str())]);
+        let many = parse(&(0..=MAX_NAMES).map(|id| format!("{id} A")).collect::<Vec<_>>().join("\n"));
+        assert!(many.names.len() == MAX_NAMES && many.problem().unwrap().contains("limit"));
+        assert_eq!(many.of([5, 5, 20_000].into_iter()).by_id, [(5, "A".to_owned())].into());
+    }
+
+    #[test]
+    fn a_file_that_cannot_be_read_leaves_the_names_as_they_were() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("names.txt");
+        let utf16: Vec<u8> = "\u{feff}7\tKöln\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+        std::fs::write(&path, utf16).unwrap();
+        let good = NamesFile::read(Some(&path), &NamesFile::default());
+        assert_eq!((names(&good), good.problem()), (vec![(7, "Köln")], None));
+        for bytes in [b"7 K\xf6ln".to_vec(), vec![b'#'; (1 << 20) + 1]] {
+            std::fs::write(&path, bytes).unwrap();
+            let bad = NamesFile::read(Some(&path), &good);
+            assert!(bad.names == good.names && bad.summary().starts_with("warning: api.operator_names_file"));
+        }
+        for other in [folder.path(), &folder.path().join("lost")] {
+            assert!(NamesFile::read(Some(other), &good).problem().is_some());
+        }
+        assert_eq!(NamesFile::read(None, &good), NamesFile::default());
+    }
+}
