@@ -39,12 +39,13 @@ mod validators;
 mod view;
 
 pub use api_client::{
-    Balance, Basis, BeaconNode, BeaconStatus, Clock, Completeness, Doppelganger, Fork, Lag, Operator,
-    OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus, Relay,
-    Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes, Standby,
+    Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork, Lag,
+    Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus,
+    Relay, Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes, Standby,
     StandbyMachine, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer, Validator, Validators,
     ValidatorsStatus, WrongBlocks,
 };
+pub use api_client::{OperatorNames, SyncPeriod, Upcoming, UpcomingProposal};
 pub use checkpoints::Checkpoints;
 pub use clusters::{Cluster, Clusters, DeclaredFee, LOW_RUNWAY_DAYS};
 pub use committees::{Committee, Committees, Member};

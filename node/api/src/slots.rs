@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use journal::{DutyRecord, Outcome};
+use journal::{DutyRecord, DutyRole, Outcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use types::Slot;
@@ -37,6 +37,9 @@ pub struct SlotSummary {
     pub running: u64,
     /// Duties with nothing to do: the validator was not selected to aggregate.
     pub not_selected: u64,
+    /// Block proposals among all these.
+    #[serde(default)]
+    pub proposals: u64,
     /// Failed duties by reason; `/v1/reasons` explains each reason.
     pub reasons: BTreeMap<String, u64>,
 }
@@ -50,6 +53,9 @@ impl SlotSummary {
         let epoch = records.first().map(|record| record.epoch.get());
         let mut summary = Self { slot: slot.get(), epoch, ..Self::default() };
         for record in records {
+            if record.role == DutyRole::Proposer {
+                add(&mut summary.proposals);
+            }
             match record.outcome {
                 Outcome::Running => add(&mut summary.running),
                 Outcome::Submitted => add(&mut summary.submitted),

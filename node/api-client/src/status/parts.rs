@@ -26,6 +26,15 @@ pub struct BeaconNode {
     /// Why the beacon node did not take the fee recipients when it was last told them; null if it has refused none since it last took them.
     #[serde(default)]
     pub fee_recipients_refused: Option<String>,
+    /// The version that the beacon node reports; null until it has answered.
+    #[serde(default)]
+    pub version: Option<String>,
+    /// The newest head seen at the beacon node.
+    #[serde(default)]
+    pub head_slot: Option<u64>,
+    /// The smoothed response time of small requests, in microseconds.
+    #[serde(default)]
+    pub latency_micros: Option<u64>,
 }
 
 /// The state of a beacon node's relay.
@@ -274,4 +283,7 @@ pub struct StandbyMachine {
     pub is_active: bool,
     /// Why the machine cannot become active; empty if it is eligible.
     pub not_eligible_because: Vec<String>,
+    /// The code of each entry of `not_eligible_because`; empty for a machine that runs an older version.
+    #[serde(default)]
+    pub not_eligible_codes: Vec<String>,
 }

@@ -46,7 +46,7 @@ pub struct Amounts {
     pub blocks: i64,
     /// Rewards with perfect performance; an estimate for missed blocks.
     pub ideal: i64,
-    /// Lost rewards (`ideal` minus `earned`), by failure reason or warning, or `no_record` or `unexplained`.
+    /// Lost rewards (`ideal` minus `earned`), by failure reason or warning, or `share_waiting`, `no_record` or `unexplained`.
     pub lost_by_cause: BTreeMap<String, i64>,
     /// Lost rewards attributed to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
@@ -98,6 +98,9 @@ pub struct EpochRewards {
     pub sums: Option<Sums>,
     /// Why the rewards are unknown.
     pub unknown_because: Option<String>,
+    /// Whether the node has yet to ask for the epoch: it has read neither this one nor a later one, and no attempt has failed.
+    #[serde(default)]
+    pub is_pending: bool,
 }
 
 /// One owner's validators with one committee.

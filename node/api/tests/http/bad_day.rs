@@ -106,6 +106,13 @@ async fn metrics_with(node: impl NodeView, lines: &[&str]) -> String {
 }
 
 #[tokio::test]
+async fn a_slot_tells_whether_it_has_a_proposal() {
+    let (_, body) = get(format!("{}/v1/slots?from_slot=94&to_slot=97", serve(Troubled).await)).await;
+    let answer: Slots = serde_json::from_str(&body).unwrap();
+    assert_eq!(answer.slots.iter().map(|slot| slot.proposals).collect::<Vec<_>>(), [0, 1, 1, 0]);
+}
+
+#[tokio::test]
 async fn each_trouble_has_its_metric() {
     let lines = [
         "capstan_recent_duties{result=\"failed_here\"} 5",

@@ -166,6 +166,7 @@ impl Books {
 
     /// One epoch, which began at `time`. Blocks.
     pub(crate) fn read(&self, epoch: Epoch, time: u64, query: &RewardsQuery) -> Rewards {
+        let mut is_pending = false;
         let why = match self.try_read(epoch, time, query) {
             Ok(rewards) => return rewards,
             Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -173,11 +174,16 @@ impl Books {
             }
             Err(_) if !self.is_kept => "not requested: beacon.read_rewards is off".to_owned(),
             Err(_) => {
-                let reason = self.index().reasons.get(&epoch).cloned();
+                let index = self.index();
+                is_pending = index.reasons.range(epoch..).next().is_none()
+                    && index.files.range(epoch.saturating_add(1)..).next().is_none();
+                let reason = index.reasons.get(&epoch).cloned();
                 reason.unwrap_or_else(|| "this node has no rewards record for the epoch".to_owned())
             }
         };
-        Rewards::unknown(epoch, time, why)
+        let mut unknown = Rewards::unknown(epoch, time, why);
+        unknown.epochs.iter_mut().for_each(|one| one.is_pending = is_pending);
+        unknown
     }
 
     fn try_read(&self, epoch: Epoch, time: u64, query: &RewardsQuery) -> io::Result<Rewards> {
@@ -211,7 +217,7 @@ impl Books {
             }
         }
         let sums = Some(all.total.clone());
-        all.epochs.push(EpochRewards { epoch: epoch.get(), time, is_final, sums, unknown_because: None });
+        all.epochs.push(EpochRewards { epoch: epoch.get(), time, is_final, sums, ..EpochRewards::default() });
         Ok(all)
     }
 

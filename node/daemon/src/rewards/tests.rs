@@ -487,6 +487,19 @@ async fn the_oldest_files_go_also_after_a_restart_and_a_damaged_one_is_unknown()
     assert_eq!([1, 2, 3, 4].map(is_known), [false, true, false, true]);
 }
 
+#[tokio::test]
+async fn only_an_epoch_that_was_not_asked_for_yet_is_pending() {
+    let world = World::new().await;
+    let pending = |books: &Books| {
+        [1, 2, 3, 4].map(|epoch| books.read(Epoch(epoch), 0, &RewardsQuery::default()).epochs[0].is_pending)
+    };
+    world.books.write(Epoch(2), &world.account(None).await.unwrap().0).unwrap();
+    assert_eq!(pending(&world.books), [false, false, true, true]);
+    world.books.lacks(Epoch(3), "no state".to_owned());
+    assert_eq!(pending(&world.books), [false, false, false, true]);
+    assert_eq!(pending(&Books::new(world.folder.path(), false)), [false; 4]);
+}
+
 fn cause(record: &DutyRecord) -> String {
     let Cause { name, operators } = Cause::of(record, SsvFork::Alan);
     format!("{name} {:?}", operators.iter().map(|id| id.get()).collect::<Vec<_>>())
@@ -540,5 +553,8 @@ fn only_what_the_record_shows_is_put_down_to_operators() {
     let mut alone = record(BeaconRole::Attester, 1, 16, Some("no_proposal"));
     alone.heard.prepares.remove(&OperatorId(2));
     assert_eq!(cause(&alone), "no_proposal []", "this node may be the one that is cut off");
+    let mut refused = record(BeaconRole::Attester, 1, 16, Some("submission_refused"));
+    (refused.micros.post_quorum, refused.micros.submit_start) = (Some(9), Some(10));
+    assert_eq!(cause(&refused), "submission_refused []", "the absent ones were not needed");
     assert_eq!(cause(&record(BeaconRole::Attester, 1, 16, Some("node_stopped"))), "node_stopped []");
 }
