@@ -40,6 +40,9 @@ export async function demandAccessible(page) {
   assert.ok(overhang <= 0, `the page is ${overhang} pixels wider than the window`);
 }
 
+/** Waits until every section has had its answers. @param {Page} page */
+export const filled = (page) => page.waitForFunction(() => !document.querySelector("section[hidden]:not(#attention)"));
+
 /** @param {Page} page @param {string} selector @param {RegExp} wanted */
 export async function demandText(page, selector, wanted) {
   await page.locator(selector).filter({ hasText: wanted }).first().waitFor({ timeout: 30_000 });

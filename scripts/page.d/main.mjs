@@ -13,7 +13,8 @@ const USAGE = `usage: scripts/page COMMAND [options]
   check   open it in headless Chromium, wide and narrow, light and dark, and use it. Needs Chromium on the
           PATH, and the packages of scripts/page.d (npm ci)
             --dir DIR       where the screenshots go (default target/page)
-  picture make deploy/page.png again: the first screen of the sample "good". Needs the same
+  picture make deploy/page.png again, from a node of the local network (scripts/devnet up). Needs the same
+            --node URL      (default http://127.0.0.1:19651)
 `;
 
 const read = () =>
@@ -47,7 +48,7 @@ try {
     await show(values);
   } else if (command === "picture") {
     const { picture } = await import("./picture.mjs");
-    await picture();
+    await picture(values.node ?? "http://127.0.0.1:19651");
   } else {
     // only the browser's commands need the packages
     const { check } = await import("./check.mjs");

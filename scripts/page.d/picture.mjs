@@ -1,30 +1,29 @@
-// The picture of the page that the README shows.
+// The picture that the README shows: the page as a running node serves it.
 import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { launch } from "./browser.mjs";
-import { LAST } from "./check.mjs";
-import { SAMPLES } from "./samples.mjs";
-import { answerFrom, serve } from "./server.mjs";
+import { demandText, filled, launch } from "./browser.mjs";
 
 const FILE = fileURLToPath(new URL("../../deploy/page.png", import.meta.url));
 const MOST_BYTES = 150_000;
+const WIDTH = 1280;
 
-export async function picture() {
-  const sample = SAMPLES.good();
+/** @param {string} node the address of its API */
+export async function picture(node) {
   const browser = await launch();
-  const server = await serve((asked) => answerFrom(sample, asked), 0);
   try {
-    const page = await browser.newPage({ viewport: { width: 1280, height: 780 }, colorScheme: "light", timezoneId: "UTC" });
-    // so that the file changes only when the page does
-    await page.clock.setFixedTime("2027-01-04T12:00:00Z");
-    await page.goto(server.url);
-    await page.locator(LAST).waitFor();
-    const image = await page.screenshot();
+    const page = await browser.newPage({ viewport: { width: WIDTH, height: 1400 }, colorScheme: "light", timezoneId: "UTC" });
+    await page.goto(node);
+    await filled(page);
+    await demandText(page, "#rewards-big", /earned/).catch(() => {
+      throw new Error(`${node} knows no rewards yet: try again in a few epochs`);
+    });
+    // down to the charts
+    const height = await page.locator("#history").evaluate((section) => Math.ceil(section.getBoundingClientRect().bottom) + 8);
+    const image = await page.screenshot({ clip: { x: 0, y: 0, width: WIDTH, height } });
     if (image.length >= MOST_BYTES) throw new Error(`the picture has ${image.length} bytes, and must stay below ${MOST_BYTES}`);
     writeFileSync(FILE, image);
     console.log(`${FILE}: ${image.length} bytes`);
   } finally {
-    server.close();
     await browser.close();
   }
 }

@@ -1,13 +1,19 @@
 // Answers of nodes that do not exist, one for each state that the page must be readable in.
 import { createHash } from "node:crypto";
-/** @import { Amounts, Cluster, Committee, Duty, Peer, Reason, Rewards, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
+/** @import { Amounts, BeaconNode, Cause, Cluster, Committee, Disk, Duty, Epoch, Peer, Reason, RewardedBlock, Slot, Status, Validator } from "../../node/api/page/types.d.ts" */
 
-/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Rewards, peers: Peer[], validators: Validator[], duties: Duty[], latency?: (slot: number) => number }} Sample */
+/** A node as the page sees it. @typedef {{ status: Status, slots: Slot[], committees: Committee[], clusters?: Cluster[], rewards?: Accounts, peers: Peer[], validators: Validator[], duties: Duty[], latency?: (slot: number) => number }} Sample */
+/** `epoch` takes how many epochs one lies before the newest; an answer has `atOnce` of them at most. @typedef {{ epoch: (age: number) => Omit<Epoch, "epoch">, blocks: RewardedBlock[], atOnce?: number }} Accounts */
 
-const SLOT = 9_123_463;
+export const SLOT = 9_123_463;
 const EPOCH = 32;
 /** Slots with a record. */
-const RECORDED = 640;
+const RECORDED = 7_300;
+const GENESIS = 1_606_824_023;
+/** The newest epoch with rewards. */
+export const NEWEST = Math.floor(SLOT / EPOCH) - 2;
+/** When the samples are taken, in milliseconds since 1970. */
+export const NOW = (GENESIS + 12 * SLOT + 5) * 1000;
 
 /** Text that must stay text. */
 export const HOSTILE = `<img src=x onerror="document.title='harmed'"><script>document.title='harmed'</script>`;
@@ -55,8 +61,23 @@ function committee(id, { size = 4, down = [], slow, validators = 1 } = {}) {
     const isDown = down.includes(operator);
     return { operator, own: index === 0, duties: 64, took_part: isDown ? 0 : 64, bad_signatures: 0, last_slot: isDown ? null : SLOT, lateness_ms: isDown ? null : operator === slow ? 640 : index && Math.round(8 + 50 * noise(operator)) };
   });
-  return { committee_id: hex(id), validators, quorum: 2 * Math.floor((size - 1) / 3) + 1, taking_part: operators.filter((one) => one.took_part).length, operators };
+  const silent = operators.filter((one) => !one.took_part).map((one) => one.operator);
+  const spare = Math.floor((size - 1) / 3) - silent.length;
+  const state = spare < 0 ? "no_quorum" : spare === 0 ? "needs_everyone" : "working";
+  const summary = spare < 0 ? `no quorum: no messages from operators ${silent.join(", ")} since slot ${SLOT - 62}` : `${size - silent.length} of ${size} take part`;
+  return { committee_id: hex(id), state, summary, silent, owners: [hex(id, 20)], registered_validators: validators, acknowledged: false, operators };
 }
+
+/** @param {string} code @param {string} sentence @param {string} remedy @param {Partial<Cause>} changes @returns {Cause} */
+const cause = (code, sentence, remedy, changes) => ({ code, sentence, remedy, fault: "this_machine", stops: "nothing", urgency: "ticket", is_obstacle: false, explained_by: null, operators: [], committee: null, ...changes });
+
+/** @param {string} name @param {Partial<BeaconNode>} [changes] @returns {BeaconNode} */
+const beaconNode = (name, changes = {}) => ({ name, not_ready_because: null, optimistic: false, relay: "working", version: "Lighthouse/v8.0.1", head_slot: SLOT, latency_micros: 2_300, ...changes });
+
+/** @param {Partial<Disk>} [changes] @returns {Disk} */
+const disk = (changes = {}) => ({ holds: "data", path: "/var/lib/capstan", free_bytes: 143 * 2 ** 30, total_bytes: 220 * 2 ** 30, is_low: false, is_full: false, ...changes });
+
+const PERIOD = { from_slot: SLOT - (SLOT % 8192), to_slot: SLOT - (SLOT % 8192) + 8191 };
 
 /** @param {number} id @param {Partial<Peer>} [changes] @returns {Peer} */
 const peer = (id, changes = {}) => ({
@@ -95,11 +116,13 @@ const status = (validators, changes = {}) => ({
   version: "0.1.0",
   network: "mainnet",
   ready: true,
-  not_ready_because: [],
-  notes: [],
+  causes: [],
+  operator_names: { by_id: { 101: "North rack", 103: "Basement", 109: "Harbour #2", 117: "Second site" }, problem: null },
+  upcoming: { proposals: [{ slot: SLOT + 11, validator_index: 1_200_001 }], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [1_200_001] }] },
+  disks: [disk()],
   operator: { id: 42 },
-  registry: { block: 21_345_678, head_block: 21_345_678, digest: hex(7), completeness: { is_proven: true, proven_block: 21_345_678, holes: 0, repaired: 0, snapshot: null } },
-  beacon: { head_slot: SLOT, syncing: false, node: "http://127.0.0.1:5052" },
+  registry: { block: 21_345_678, head_block: 21_345_678, client: "ws://127.0.0.1:8546", digest: hex(7), completeness: { is_proven: true, proven_block: 21_345_678, holes: 0, repaired: 0, snapshot: null } },
+  beacon: { nodes: [beaconNode("http://127.0.0.1:5052"), beaconNode("http://192.0.2.7:5051", { version: "teku/v25.11.0", relay: "none", latency_micros: 14_000 })] },
   validators: { by_state: byState(validators) },
   duties: { scheduled: 128_400, submitted: 128_391, failed: 8, running: 1 },
   refused: { late_message: 112 },
@@ -108,6 +131,8 @@ const status = (validators, changes = {}) => ({
   forks: [],
   slot: SLOT,
   slots_per_epoch: EPOCH,
+  slot_millis: 12_000,
+  genesis_time: GENESIS,
   ...changes,
 });
 
@@ -149,40 +174,30 @@ export function submittedDuty(slot, millis) {
 /** @param {number} slot */
 const usualLatency = (slot) => 150 + 130 * noise(slot) ** 2;
 
-/** @param {Record<string, number>[]} all */
-function added(all) {
-  /** @type {Record<string, number>} */
-  const sums = {};
-  for (const [key, value] of all.flatMap((one) => Object.entries(one))) sums[key] = (sums[key] ?? 0) + value;
-  return sums;
-}
+/** @param {number} slot @param {Partial<RewardedBlock>} [changes] @returns {RewardedBlock} */
+const block = (slot, changes = {}) => ({ slot, validator_index: 1_200_000 + (slot % 200), missed_because: null, reward_gwei: 46_000_000, value_wei: `${Math.round(5 + 60 * noise(slot))}400000000000000`, origin: slot % 4 ? "builder" : "local", ...changes });
+
+/** @param {string} why */
+const unknownEpoch = (why = "this node has no account of it") => ({ sums: null, unknown_because: why });
 
 /**
- * The 32 epochs that are answered without a range.
+ * Ten days of accounts, whose newest epoch has not been read yet.
  * @param {number} validators
  * @param {(age: number) => Partial<Amounts> | null} losses of the epoch so many before the newest; null if it is not known
- * @param {Rewards["blocks"]} [blocks]
- * @returns {Rewards}
+ * @param {RewardedBlock[]} [blocks]
+ * @returns {Accounts}
  */
 function rewards(validators, losses, blocks = []) {
-  const epochs = times(32, (index) => {
-    const epoch = Math.floor(SLOT / EPOCH) - 33 + index;
-    const lost = losses(31 - index);
-    const proposed = blocks.filter((one) => Math.floor(one.slot / EPOCH) === epoch).length;
+  /** @param {number} age */
+  const epoch = (age) => {
+    const lost = age < 2250 && losses(age);
+    if (age <= 0 || !lost) return { ...unknownEpoch(), is_pending: age <= 0 };
+    const proposed = blocks.filter((one) => !one.missed_because && Math.floor(one.slot / EPOCH) === NEWEST - age).length;
     const ideal = validators * 9_400 + proposed * 46_000_000;
-    const earned = ideal - Object.values(lost?.lost_by_cause ?? {}).reduce((a, b) => a + b, 0);
-    const gwei = { earned, ideal, lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...lost };
-    return { epoch, time: 1_606_824_023 + epoch * 384, sums: lost && { known: validators, unknown: 0, gwei }, unknown_because: lost ? null : "this node has no account of it" };
-  });
-  const known = epochs.flatMap(({ sums }) => (sums ? [sums.gwei] : []));
-  const gwei = {
-    earned: known.reduce((sum, one) => sum + one.earned, 0),
-    ideal: known.reduce((sum, one) => sum + one.ideal, 0),
-    lost_by_cause: added(known.map((one) => one.lost_by_cause)),
-    lost_by_operator: added(known.map((one) => one.lost_by_operator)),
-    missed_payloads_by_cause: Object.fromEntries(known.flatMap((one) => Object.entries(one.missed_payloads_by_cause))),
+    const earned = ideal - Object.values(lost.lost_by_cause ?? {}).reduce((a, b) => a + b, 0);
+    return { sums: { known: validators, unknown: 0, gwei: { earned, ideal, lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...lost } }, unknown_because: null };
   };
-  return { total: { known: known.length * validators, unknown: 0, gwei: known.length ? gwei : null }, epochs, blocks };
+  return { epoch, blocks, atOnce: validators > 1000 ? 20 : 256 };
 }
 
 /** @param {number} id @param {Partial<Cluster>} [changes] @returns {Cluster} */
@@ -206,16 +221,38 @@ const cluster = (id, changes = {}) => ({
 function healthy(size) {
   const validators = times(size, (id) => validator(id));
   const committees = times(size / 50, (id) => committee(id, { size: id % 9 === 8 ? 7 : 4, validators: 50 }));
-  const blocks = times(Math.ceil(size / 1000), (index) => ({ slot: SLOT - 300 - 200 * index, missed_because: null, value_wei: "31400000000000000" }));
+  const blocks = times(12, (index) => block(SLOT - 300 - index * (Math.round(1_000_000 / size) + 1)));
   const earned = rewards(size, (age) => (age % 5 === 2 ? { lost_by_cause: { wrong_head: 2_400 * Math.ceil(size / 50) } } : {}), blocks);
   const clusters = times(size / 50, (id) => cluster(id));
   return { status: status(validators), slots: slots(size), committees, clusters, rewards: earned, peers: times(48, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
 
-const good = () => healthy(200);
+/** Its last block is too new for the rewards. @returns {Sample} */
+function good() {
+  const sample = healthy(200);
+  const slot = SLOT - 20;
+  sample.slots[SLOT - slot].proposals = 1;
+  sample.duties.push({ ...submittedDuty(slot, 900), role: "proposer", block: { origin: "builder", value_wei: "52700000000000000" }, included: { slot } });
+  return sample;
+}
+
 const large = () => healthy(3000);
 
-/** @returns {Sample} */
+/** Its records are perfect, and it signs nothing. @returns {Sample} */
+function stopped() {
+  const sample = healthy(200);
+  /** @type {Partial<Cause>} */
+  const follows = { is_obstacle: true, urgency: "page", explained_by: "disk_full" };
+  const causes = [
+    cause("disk_full", "the disk of the data directory is full", "Free some space on it. The node goes on by itself.", { urgency: "page" }),
+    cause("history_failed", "the slashing protection database cannot be written, so no attestation or block is signed", "Check the disk.", { ...follows, stops: "signing" }),
+    cause("journal_failed", "the journal cannot be written", "Check the disk.", { ...follows, stops: "records" }),
+  ];
+  Object.assign(sample.status, { ready: false, causes, disks: [disk({ free_bytes: 8192, is_low: true, is_full: true })] });
+  return sample;
+}
+
+/** Ready, with one committee dead and others weak. @returns {Sample} */
 function trouble() {
   const unusable = { state: "share_unusable", because: "the share in the registration is encrypted for another key" };
   const liquidated = { state: "liquidated", because: "the cluster is liquidated; the owner must reactivate it with a deposit" };
@@ -232,9 +269,18 @@ function trouble() {
   const refused = { reason: "submission_refused", beacon_answer: "400: attestation is not valid: unknown head block", committee_id: hex(2), validator_index: 1_200_400 };
   return {
     status: status(validators, {
-      ready: false,
-      not_ready_because: [`committee ${hex(1)} (50 validators) has no quorum since slot 9123401: operators 109, 110 are silent; contact them`],
-      notes: [`share_unusable: ${hex(5, 48)}, ${hex(905, 48)} and 2 more (the first: ${unusable.because})`],
+      causes: [
+        cause("committee_no_quorum", `committee ${hex(1)} (50 validators) has no quorum: no messages from operators 109, 110 since slot ${SLOT - 62}`, "Ask the silent operators to check their nodes.", { fault: "other_operators", stops: "some_duties", urgency: "page", operators: [109, 110], committee: hex(1) }),
+        cause("spare_beacon_node_down", "the beacon node http://192.0.2.7:5051 cannot serve duties", "Repair it before the other one fails.", { fault: "beacon_node" }),
+        cause("relay_failing", "the relay of http://127.0.0.1:5052 is failing", "Check MEV-Boost and its relays.", { fault: "relay" }),
+        cause("share_unusable", `${hex(5, 48)} and 3 more have a share that cannot sign`, "Their owner must register them again.", { fault: "owner", stops: "some_duties" }),
+      ],
+      beacon: {
+        nodes: [
+          beaconNode("http://127.0.0.1:5052", { relay: "failing", relay_problem: "502: no successful relay response" }),
+          beaconNode("http://192.0.2.7:5051", { not_ready_because: "connection refused", relay: "unknown", version: "teku/v25.11.0", head_slot: SLOT - 412 }),
+        ],
+      },
       forks: [{ detail: "the fork heka starts at epoch 300000 (2027-01-15 08:00 UTC), and this version of Capstan does not support it: upgrade Capstan before then, or it stops signing at the fork", is_urgent: false }],
     }),
     slots: failed,
@@ -243,9 +289,10 @@ function trouble() {
       (age) => {
         if (age === 9) return null;
         /** @type {Partial<Amounts>} */
-        const block = age === 2 ? { missed_payloads_by_cause: { not_decided: { gwei: 40_000_000, unknown: 0 } } } : {};
-        return age < 5 ? { lost_by_cause: { not_decided: 500_000, wrong_head: 100_000 }, lost_by_operator: { 109: 250_000, 110: 250_000, 117: 60_000 }, ...block } : {};
+        const missed = age === 2 ? { missed_payloads_by_cause: { not_decided: { gwei: 40_000_000, unknown: 0 } } } : {};
+        return age < 5 ? { lost_by_cause: { not_decided: 500_000, wrong_head: 100_000 }, lost_by_operator: { 109: 250_000, 110: 250_000, 117: 60_000 }, ...missed } : {};
       },
+      [block(NEWEST * EPOCH - 60, { missed_because: "not_decided", value_wei: "40000000000000000", origin: null }), block(SLOT - 2000), block(SLOT - 9000, { value_wei: null, origin: null })],
     ),
     latency: (slot) => usualLatency(slot) + (slot > SLOT - 200 ? 500 + 1900 * noise(slot + 1) ** 3 : 0),
     clusters: [cluster(1), cluster(2, { runway_days: 12 }), cluster(3, { liquidated: true, balance: "0", runway_days: null })],
@@ -260,17 +307,25 @@ function trouble() {
 function single() {
   const validators = [validator(1)];
   const all = slots(0).map((slot) => (slot.slot % EPOCH === 6 ? { ...slot, submitted: 1 } : slot));
-  return { status: status(validators), slots: all, committees: [committee(1)], rewards: rewards(1, () => null), peers: times(3, (id) => peer(id)), validators, duties: [], latency: usualLatency };
+  const upcoming = { proposals: [], proposals_known_until: SLOT + 24, sync_committees: [{ ...PERIOD, validators: [] }] };
+  return { status: status(validators, { upcoming }), slots: all, committees: [committee(1)], rewards: rewards(1, () => null), peers: times(3, (id) => peer(id)), validators, duties: [], latency: usualLatency };
 }
 
 /** A node in its first seconds, which knows nothing yet. @returns {Sample} */
 function started() {
   const nothing = {
     ready: false,
-    not_ready_because: ["no beacon node can serve duties (http://127.0.0.1:5052: not asked yet): check that a node in beacon.urls is running, reachable and synced", "the node is starting: its beacon chain is not known yet"],
+    causes: [
+      cause("beacon_unavailable", "no beacon node can serve duties (http://127.0.0.1:5052: not asked yet)", "Check that a node in beacon.urls is running, reachable and synced.", { fault: "beacon_node", stops: "all_duties", urgency: "page", is_obstacle: true }),
+      cause("starting", "the node is starting: its beacon chain is not known yet", "Wait.", { stops: "all_duties", urgency: "page", is_obstacle: true, explained_by: "beacon_unavailable" }),
+    ],
+    upcoming: { proposals: [], proposals_known_until: null, sync_committees: [] },
+    slot_millis: 0,
+    slots_per_epoch: 0,
+    genesis_time: 0,
     operator: { id: null },
     registry: { block: null, head_block: null, digest: null, completeness: { is_proven: false, proven_block: null, holes: 0, repaired: 0, snapshot: null } },
-    beacon: { head_slot: null, syncing: null, node: null },
+    beacon: { nodes: [{ name: "http://127.0.0.1:5052", not_ready_because: "not asked yet", relay: "unknown" }] },
     duties: { scheduled: 0, submitted: 0, failed: 0, running: 0 },
     refused: {},
     safety: { clock: { ahead_millis: null, error_millis: 0, is_off: false }, registry: { seconds: null, limit_seconds: 384, is_too_old: false }, doppelganger: null, registrations_differ: [] },
@@ -285,15 +340,20 @@ function strange() {
   const all = slots(0).map((slot) => (slot.slot === SLOT - 3 ? { ...slot, failed: 1, reasons: { eaten_by_moths: 1 } } : slot));
   const duty = failedDuty(SLOT - 3, 1, { role: "moon_watch", reason: "eaten_by_moths", beacon_answer: HOSTILE, heard: {}, rounds: {}, operators: [] });
   return {
-    status: status(validators, { notes: [HOSTILE], beacon: { head_slot: SLOT, syncing: false, node: HOSTILE } }),
+    status: status(validators, {
+      causes: [cause("moths", HOSTILE, HOSTILE, { fault: "the_moon", stops: "the_tides", urgency: "none" })],
+      operator_names: { by_id: { 42: HOSTILE, 108: HOSTILE, 109: HOSTILE, 110: HOSTILE, 115: HOSTILE, 116: HOSTILE, 117: HOSTILE }, problem: HOSTILE },
+      beacon: { nodes: [beaconNode("http://127.0.0.1:5052", { version: HOSTILE, relay: "dancing" })] },
+      disks: [disk({ path: HOSTILE, free_bytes: null, total_bytes: null })],
+    }),
     slots: all,
     clusters: [cluster(1, { problem: HOSTILE })],
-    rewards: { total: { known: 0, unknown: 0, gwei: null }, epochs: [{ epoch: 1, time: 0, sums: null, unknown_because: HOSTILE }], blocks: [] },
-    committees: [committee(1)],
+    rewards: { epoch: () => unknownEpoch(HOSTILE), blocks: [] },
+    committees: [committee(1), { ...committee(2), state: "dreaming", summary: HOSTILE }],
     peers: [peer(1, { agent: HOSTILE, node_version: HOSTILE, rejected: 1, last_rejection: "made_of_cheese" }), peer(2, { state: "pondering", direction: null, score: null })],
     validators,
     duties: [duty],
   };
 }
 
-export const SAMPLES = { good, trouble, large, single, started, strange };
+export const SAMPLES = { good, trouble, stopped, large, single, started, strange };

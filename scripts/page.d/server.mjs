@@ -3,7 +3,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { createServer } from "node:http";
 import path from "node:path";
 import { listen } from "../devnet.d/lib/http.mjs";
-import { REASONS, submittedDuty } from "./samples.mjs";
+import { NEWEST, REASONS, SLOT, submittedDuty } from "./samples.mjs";
 /** @import { Sample } from "./samples.mjs" */
 
 const FOLDER = new URL("../../node/api/page/", import.meta.url);
@@ -50,7 +50,7 @@ export function answerFrom(sample, { pathname, searchParams }) {
     case "/v1/clusters":
       return json({ clusters: sample.clusters ?? [] });
     case "/v1/rewards":
-      return json(sample.rewards ?? { total: { known: 0, unknown: 0, gwei: null }, epochs: [], blocks: [] });
+      return json(rewardsFrom(sample, searchParams));
     case "/v1/peers":
       return json({ peers: sample.peers });
     case "/v1/reasons":
@@ -63,12 +63,21 @@ export function answerFrom(sample, { pathname, searchParams }) {
 }
 
 /** A slot without records is answered too. @param {Sample} sample @param {number} slot */
-const slotFrom = ({ slots }, slot) => slots.find((one) => one.slot === slot) ?? { slot, epoch: null, submitted: 0, failed: 0, running: 0, not_selected: 0, reasons: {} };
+const slotFrom = ({ slots }, slot) => slots[SLOT - slot] ?? { slot, epoch: null, submitted: 0, failed: 0, running: 0, not_selected: 0, reasons: {} };
+
+/** A busy node answers with the later epochs only. @param {Sample} sample @param {URLSearchParams} asked */
+function rewardsFrom({ rewards, status: { slots_per_epoch: length = 0 } }, asked) {
+  if (!rewards) return { epochs: [], blocks: [] };
+  const to = Number(asked.get("to_epoch"));
+  const from = Math.max(Number(asked.get("from_epoch")), to - (rewards.atOnce ?? 256) + 1);
+  const epochs = Array.from({ length: to - from + 1 }, (_, index) => ({ epoch: from + index, ...rewards.epoch(NEWEST - from - index) }));
+  return { epochs, blocks: rewards.blocks.filter(({ slot }) => slot >= from * length && slot < (to + 1) * length) };
+}
 
 /** Submitted duties are made when they are asked for, one a slot. @param {Sample} sample @param {(one: { slot: number }) => boolean} isAsked @param {URLSearchParams} asked */
 function dutiesFrom({ slots, duties, latency }, isAsked, asked) {
   const submitted = latency ? slots.filter((one) => isAsked(one) && one.submitted > 0).map(({ slot }) => submittedDuty(slot, latency(slot))) : [];
-  const all = [...duties.filter(isAsked), ...submitted].filter((one) => one.outcome === (asked.get("outcome") ?? one.outcome));
+  const all = [...duties.filter(isAsked), ...submitted].filter((one) => one.outcome === (asked.get("outcome") ?? one.outcome) && one.role === (asked.get("role") ?? one.role));
   const committee = asked.get("committee");
   return all.sort((a, b) => a.slot - b.slot).slice(0, Number(asked.get("limit") ?? Infinity)).map((one) => ({ ...one, committee_id: committee ?? one.committee_id }));
 }

@@ -17,3 +17,6 @@ export async function ask(path, query = {}) {
   const said = await response.json().catch(() => null);
   throw new Refusal(said?.error ?? `HTTP ${response.status}`);
 }
+
+/** @param {unknown} error */
+export const messageOf = (error) => (error instanceof Refusal ? error.message : "the node did not answer");

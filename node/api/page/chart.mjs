@@ -1,10 +1,15 @@
-// Two values an epoch as inline SVG: stacked bars, or lines. A sign or a dash tells them apart, not the colour alone.
+// Two values for each stretch of epochs as inline SVG: stacked bars, or lines. A sign or a dash tells them apart, not the colour alone.
 import { make, put } from "./elements.mjs";
+import { epochLength, timeOf } from "./node.mjs";
 import { axisEnd } from "./trends.mjs";
-import { count } from "./words.mjs";
+import { clock, count, day, moment } from "./words.mjs";
 /** @import { Column } from "./types.d.ts" */
 
 const [LEFT, TOP, WIDTH, HEIGHT] = [42, 28, 316, 84];
+const DAY_MS = 86_400_000;
+
+/** @param {number} epoch */
+const startOf = (epoch) => timeOf(epoch * epochLength());
 
 /** @param {string} tag @param {Record<string, string | number>} attributes @param {(Node | string)[]} children */
 const svg = (tag, attributes, ...children) => make(`svg:${tag}`, attributes, ...children);
@@ -15,14 +20,16 @@ const label = (x, y, text, kind = "") => svg("text", { x, y, class: kind }, text
 export function chart(id, unit, columns, isLine) {
   const known = columns.flatMap(({ values }) => (values ? [isLine ? values[1] : values[0] + values[1]] : []));
   const end = axisEnd(Math.round(Math.max(0, ...known)));
-  const step = WIDTH / columns.length;
-  const every = Math.ceil(columns.length / 4);
+  // a few columns are no wider than ten, and end where the present is
+  const places = Math.max(10, columns.length);
+  const [step, every, empty] = [WIDTH / places, Math.ceil(places / 4), places - columns.length];
+  const when = startOf(columns.at(-1)?.from ?? 0) - startOf(columns[0]?.from ?? 0) > 3 * DAY_MS ? day : clock;
   /** @param {number} value */
   const y = (value) => TOP + HEIGHT * (1 - value / end);
   const lines = ["", ""];
-  const texts = columns.map(({ epoch, text }) => `Epoch ${epoch}: ${text ?? "not known"}`);
-  const marks = columns.map(({ epoch, values }, at) => {
-    const x = LEFT + step * (at + 0.5);
+  const texts = columns.map(({ from, to, text }) => `${moment(startOf(from))}, ${from === to ? `epoch ${from}` : `epochs ${from} to ${to}`}: ${text ?? "not known"}`);
+  const marks = columns.map(({ from, values, isPartial }, at) => {
+    const x = LEFT + step * (empty + at + 0.5);
     /** @param {number} top @param {number} height @param {string} kind */
     const bar = (top, height, kind) => svg("rect", { x: x - step * 0.4, y: top, width: step * 0.8, height, class: kind });
     const parts = [svg("title", {}, texts[at]), bar(TOP, HEIGHT, "hover")];
@@ -39,12 +46,13 @@ export function chart(id, unit, columns, isLine) {
       const height = Math.max(1.5, y(0) - y(bad));
       if (bad >= 1) parts.push(bar(y(good) - height, height, "bad"), label(x, y(good) - height - 2, "×", "bad"));
     }
-    if (at % every === every >> 1) parts.push(label(x, y(0) + 15, String(epoch)));
+    if (isPartial) parts.push(label(x, y(0) - 4, "?", "over"));
+    if ((columns.length - at) % every === 2 % every || columns.length === 1) parts.push(label(x, y(0) + 15, when(startOf(from))));
     return svg("g", {}, ...parts);
   });
   const axis = [0, end / 2, end].flatMap((value) => [svg("path", { d: `M${LEFT} ${y(value)}h${WIDTH}`, class: "rule" }), label(LEFT - 5, y(value) + 4, count(value), "end")]);
   const paths = lines.map((d, line) => svg("path", { d, class: `line${line}` }));
-  const picture = svg("svg", { viewBox: "0 0 360 146", role: "img", "aria-label": `${unit}, by epoch; values follow` }, label(0, 11, unit, "start"), label(LEFT + WIDTH / 2, 142, "epoch"), ...axis, ...paths, ...marks);
+  const picture = svg("svg", { viewBox: "0 0 360 132", role: "img", "aria-label": `${unit}, over time; values follow` }, label(0, 11, unit, "start"), ...axis, ...paths, ...marks);
   const values = make("details", {}, make("summary", {}, "Values"), make("ul", {}, ...texts.map((text) => make("li", {}, text))));
   put(id, known.length ? [picture, values] : ["Not known yet."]);
 }

@@ -42,7 +42,7 @@ const quorumTime = (times, quorum) => Object.values(times).toSorted((a, b) => a 
 const heard = (duty, part) => duty.heard?.[part] ?? {};
 
 /** @param {Duty} duty @param {number} operator */
-const wasHeard = (duty, operator) => [...STEPS.map(([part]) => part), /** @type {Part} */ ("round_changes")].some((part) => operator in heard(duty, part));
+const wasHeard = (duty, operator) => [...STEPS.map(([part]) => part), /** @type {Part} */ ("round_changes")].some((part) => operator in heard(duty, part)) || Object.values(duty.heard?.other_rounds ?? {}).some((round) => Object.values(round).some((times) => operator in times));
 
 /** @param {Duty} duty */
 const reportedRound = (duty) => duty.rounds?.[String(duty.heard?.round)];
@@ -60,14 +60,16 @@ function stuckAt(duty) {
 
 /** Who did not do its part. @param {Duty} duty @returns {string[]} */
 export function missing(duty) {
-  const all = duty.operators ?? [];
+  // a node that has stopped hears nobody
+  const all = duty.reason === "node_stopped" ? [] : (duty.operators ?? []);
   const silent = all.filter((operator) => !wasHeard(duty, operator));
   const lines = silent.length > 0 ? [`${operators(silent)} ${silent.length === 1 ? "was" : "were"} not heard at all`] : [];
   const step = stuckAt(duty);
   const others = all.filter((operator) => {
     if (!step || silent.includes(operator)) return false;
-    // only the leader proposes
-    return step === "proposals" ? reportedRound(duty)?.leader === operator : !(operator in heard(duty, step));
+    // only the leader proposes, and in a later round only if a quorum has asked for it
+    const couldPropose = (duty.heard?.round ?? 1) <= 1 || Object.keys(heard(duty, "round_changes")).length >= quorumOf(all.length);
+    return step === "proposals" ? couldPropose && reportedRound(duty)?.leader === operator : !(operator in heard(duty, step));
   });
   if (step && others.length > 0) lines.push(`${operators(others)} sent no ${STEPS.find(([part]) => part === step)?.[1]}`);
   return lines;
@@ -87,7 +89,7 @@ export function late(duty) {
       const { [operator]: _, ...others } = times;
       const complete = part === "proposals" ? undefined : quorumTime(others, quorum - 1);
       const behind = time - (complete ?? Infinity);
-      const what = `operator ${operator}: its ${name} came`;
+      const what = `${operators([operator])}: its ${name} came`;
       if (behind > LATE) lines.push(`${what} ${seconds(behind)} after the others`);
       else if (time > end) lines.push(`${what} ${seconds(time - end)} after the end of the round`);
     }
@@ -97,11 +99,14 @@ export function late(duty) {
   return lines;
 }
 
+/** How long this node waited for each party, by that party's own time. @param {Duty} duty */
+export const waits = (duty) => Object.entries(duty.waits ?? {}).map(([party, micros]) => `${party === "cpu" ? "CPU" : plain(party)} ${seconds(micros)}`);
+
 /** Who led the rounds. @param {Duty} duty */
 export function led(duty) {
-  const rounds = Object.entries(duty.rounds ?? {}).flatMap(([round, { leader }]) => (leader == null ? [] : [`operator ${leader} (round ${round})`]));
+  const rounds = Object.entries(duty.rounds ?? {}).flatMap(([round, { leader }]) => (leader == null ? [] : [`${operators([leader])} (round ${round})`]));
   if (rounds.length > 0) return list(rounds);
-  return duty.leader == null ? "" : `operator ${duty.leader}${duty.round == null ? "" : ` (round ${duty.round})`}`;
+  return duty.leader == null ? "" : `${operators([duty.leader])}${duty.round == null ? "" : ` (round ${duty.round})`}`;
 }
 
 /** @param {Duty} duty */
@@ -123,6 +128,7 @@ function tell(alike, reasons) {
     ["What to do", reason ? [reason.advice] : []],
     ["Missing", missing(duty)],
     ["Late", late(duty)],
+    ["This node waited for", [waits(duty).join(", ")]],
     ["Invalid", wrong(duty)],
     ["Leader", [led(duty)]],
     ["Beacon node said", [duty.beacon_answer ?? ""]],
@@ -143,7 +149,7 @@ export function stories(duties, reasons) {
   const groups = new Map();
   for (const duty of duties.filter((one) => one.outcome === "failed")) {
     const { committee_id, role, reason } = duty;
-    const way = JSON.stringify([committee_id, role, reason, tell([duty], reasons).rows]);
+    const way = JSON.stringify([committee_id, role, reason, tell([{ ...duty, waits: {} }], reasons).rows]);
     groups.set(way, [...(groups.get(way) ?? []), duty]);
   }
   return [...groups.values()].map((alike) => tell(alike, reasons));

@@ -64,10 +64,10 @@ export const say = (id, text) => put(id, text ? [text] : []);
 /** A line of a definition list. @param {string} name @param {string[]} lines */
 export const row = (name, lines, attributes = {}) => make("div", attributes, make("dt", {}, name), make("dd", {}, ...lines.map((line) => make("p", {}, line))));
 
-/** A row of a table. @param {string[]} cells @param {string} [level] @param {string} [tag] */
+/** A row of a table. @param {(Node | string)[]} cells @param {string} [level] @param {string} [tag] */
 export const tableRow = (cells, level = "none", tag = "td") => make("tr", { "data-level": level }, ...cells.map((cell) => make(tag, {}, cell)));
 
-/** One of the three answers at the top. @param {string} id @param {string} level @param {string} headline @param {Node[]} rows */
+/** A card with a headline and a table. @param {string} id @param {string} level @param {string} headline @param {Node[]} rows */
 export function answer(id, level, headline, rows) {
   byId(id).dataset.level = level;
   say(`${id}-big`, headline);
@@ -84,3 +84,6 @@ export function showMore(section, length, blocks) {
   const rest = length > SHOWN ? [make("li", {}, `and ${count(length - SHOWN)} more: see /v1/${section}`)] : [];
   put(`${section}-all`, [...blocks().slice(0, SHOWN), ...rest]);
 }
+
+/** @template {keyof HTMLElementEventMap} T @param {string} id @param {T} type @param {(event: HTMLElementEventMap[T]) => void} act */
+export const on = (id, type, act) => byId(id).addEventListener(type, act);

@@ -1,11 +1,24 @@
 // What the charts and the rewards say, as numbers and words. Everything here is pure.
-import { count, plain, plural, span, sum } from "./words.mjs";
-/** @import { Column, Finding, Rewards, Slot } from "./types.d.ts" */
+import { count, plain, plural, sum } from "./words.mjs";
+/** @import { Amounts, Column, Epoch, Finding, RewardedBlock, Slot, Stretch } from "./types.d.ts" */
 
-/** Epochs of the charts. The node reads every record of the slots that are asked for, so one with many validators is asked for the eight epochs that it has in memory. */
-export const EPOCHS = 16;
-/** @param {number} validators */
-export const epochsToLoad = (validators) => (validators > 1000 ? 8 : EPOCHS);
+/** Epochs of duties that the page holds at most. */
+export const MOST_EPOCHS = 256;
+
+// The node reads every record of the slots that are asked for, and has eight epochs in memory.
+/** @param {number} wanted @param {number} validators @param {boolean} isAskedFor whether the reader has chosen a long range */
+export function epochsToLoad(wanted, validators, isAskedFor) {
+  const affordable = Math.floor((isAskedFor ? 100_000 : 16_000) / Math.max(1, validators));
+  return Math.min(wanted, MOST_EPOCHS, Math.max(8, affordable));
+}
+
+/** Epochs in about `most` columns at most, whose borders stay where they are as time goes by. @param {number} first @param {number} last @param {number} most @returns {Stretch[]} */
+export function stretches(first, last, most) {
+  const size = Math.ceil((last - first + 1) / most);
+  const all = [];
+  for (let from = first - (first % size); from <= last; from += size) all.push({ from: Math.max(from, first), to: Math.min(from + size - 1, last) });
+  return all;
+}
 
 /** A round number that an axis ends at, and whose half is round too. @param {number} most */
 export function axisEnd(most) {
@@ -19,32 +32,63 @@ export const percent = (part, whole) => `${Math.floor((1000 * part) / whole) / 1
 /** @param {number} gwei */
 export const eth = (gwei) => `${gwei > 0 && gwei < 1000 ? "<0.000001" : gwei && (gwei / 1e9).toFixed(Math.abs(gwei) < 1e8 ? 6 : 4)} ETH`;
 
-/** An epoch without records is not known: the node may have been off. @param {number} epoch @param {Slot[]} slots @returns {Column} */
-export function dutyColumn(epoch, slots) {
+/** Epochs without records are not known: the node may have been off. @param {Stretch} epochs @param {Slot[]} slots @returns {Column} */
+export function dutyColumn(epochs, slots) {
   const { submitted, failed } = sum(slots);
-  return submitted + failed ? { epoch, values: [submitted, failed], text: `${count(submitted)} submitted, ${count(failed)} failed` } : { epoch };
+  return submitted + failed ? { ...epochs, values: [submitted, failed], text: `${count(submitted)} submitted, ${count(failed)} failed` } : epochs;
 }
 
-/** @param {number} epoch @param {number[]} times in milliseconds @returns {Column} */
-export function latencyColumn(epoch, times) {
+/** @param {Stretch} epochs @param {number[]} times in milliseconds @returns {Column} */
+export function latencyColumn(epochs, times) {
   const sorted = times.toSorted((a, b) => a - b);
   const last = sorted.length - 1;
-  if (last < 0) return { epoch };
+  if (last < 0) return epochs;
   const median = Math.round((sorted[last >> 1] + sorted[(last + 1) >> 1]) / 2);
-  return { epoch, values: [median, sorted[last]], text: `median ${count(median)} ms, slowest ${count(sorted[last])} ms, ${plural(last + 1, "sample")}` };
+  return { ...epochs, values: [median, sorted[last]], text: `median ${count(median)} ms, slowest ${count(sorted[last])} ms, ${plural(last + 1, "sample")}` };
 }
 
-/** In percent of the ideal, since one block is worth thousands of attestations. An epoch that is known in part is not drawn. @param {Rewards["epochs"][number]} one @returns {Column} */
-export function rewardColumn({ epoch, sums }) {
-  if (!sums?.gwei || sums.unknown) return { epoch };
-  const { earned, ideal } = sums.gwei;
+/** @param {Epoch} one */
+const isKnown = ({ sums }) => sums?.unknown === 0;
+
+// No fault of the node: the time before its first record, and the newest epoch while it has yet to be read.
+/** The epochs that the node can answer for. @param {Epoch[]} epochs oldest first */
+export function accountable(epochs) {
+  const first = epochs.findIndex(({ sums }) => sums);
+  return first < 0 ? [] : epochs.slice(first, epochs.at(-1)?.is_pending ? -1 : undefined);
+}
+
+/** @param {Record<string, number>} sums @param {Record<string, number>} more */
+function addTo(sums, more) {
+  for (const [key, gwei] of Object.entries(more)) sums[key] = (sums[key] ?? 0) + gwei;
+}
+
+/** Null if no amount is known. @param {Epoch[]} epochs @returns {(Omit<Amounts, "missed_payloads_by_cause"> & { missed: Amounts["missed_payloads_by_cause"][string][] }) | null} */
+export function total(epochs) {
+  const known = epochs.flatMap(({ sums }) => sums?.gwei ?? []);
+  const all = { earned: 0, ideal: 0, lost_by_cause: {}, lost_by_operator: {}, missed: known.flatMap((one) => Object.values(one.missed_payloads_by_cause)) };
+  for (const one of known) {
+    all.earned += one.earned;
+    all.ideal += one.ideal;
+    addTo(all.lost_by_cause, one.lost_by_cause);
+    addTo(all.lost_by_operator, one.lost_by_operator);
+  }
+  return known.length ? all : null;
+}
+
+/** In percent of the ideal, since one block is worth thousands of attestations. An epoch that is known in part does not count. @param {Stretch} stretch @param {Epoch[]} epochs its own @returns {Column} */
+export function rewardColumn(stretch, epochs) {
+  const known = epochs.filter(isKnown);
+  const gwei = total(known);
+  if (!gwei) return stretch;
+  const { earned, ideal } = gwei;
   const lost = earned >= ideal ? 0 : earned > 0 ? 100 - (100 * earned) / ideal : 100;
-  return { epoch, values: [100 - lost, lost], text: `${eth(earned)} earned, ${eth(ideal - earned)} lost` };
+  const lacking = epochs.length - known.length;
+  return { ...stretch, values: [100 - lost, lost], isPartial: lacking > 0, text: `${eth(earned)} earned, ${eth(ideal - earned)} lost${lacking ? `; ${lacking} not fully known` : ""}` };
 }
 
-/** An outage of this node leaves no failed duties, only a loss. @param {Rewards | null} rewards @returns {Finding[]} */
-export function rewardFindings(rewards) {
-  const newest = rewards?.epochs.findLast(({ sums }) => sums?.gwei);
+/** An outage of this node leaves no failed duties, only a loss. @param {Epoch[]} epochs @returns {Finding[]} */
+export function rewardFindings(epochs) {
+  const newest = epochs.findLast(({ sums }) => sums?.gwei);
   const gwei = newest?.sums?.gwei;
   return gwei && gwei.earned < 0.9 * gwei.ideal ? [{ text: `Epoch ${newest.epoch} lost over 10 % of its possible rewards`, place: "income" }] : [];
 }
@@ -55,20 +99,24 @@ function partly(amounts, unknown) {
   return known.length ? `${eth(known.reduce((a, b) => a + b))}${unknown ? ` + ${unknown} not known` : ""}` : "not known";
 }
 
-/** @param {Rewards} rewards @returns {{ headline: string, summary: string, rows: [string, string][] }} */
-export function rewardWords({ total: { gwei }, epochs, blocks }) {
-  if (!gwei) return { headline: "Not known", summary: epochs.at(-1)?.unknown_because ?? "", rows: [] };
-  const { earned, ideal } = gwei;
-  const unknown = epochs.filter(({ sums }) => sums?.unknown !== 0).length;
-  const time = epochs.length > 1 ? ` (${span((epochs[1].time - epochs[0].time) * epochs.length)})` : "";
+/** @param {Epoch[]} asked those of the range, oldest first @param {RewardedBlock[]} blocks theirs @returns {{ headline: string, summary: string, rows: [string, string][] }} */
+export function rewardWords(asked, blocks) {
+  const epochs = accountable(asked);
+  const gwei = total(epochs);
+  if (!gwei) {
+    const last = asked.findLast((one) => !one.is_pending);
+    return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? ""), rows: [] };
+  }
+  const { earned, ideal, missed } = gwei;
+  const unknown = epochs.filter((one) => !isKnown(one)).length;
   const causes = Object.entries(gwei.lost_by_cause).sort((a, b) => b[1] - a[1]);
   const paid = blocks.filter((one) => !one.missed_because).map(({ value_wei: wei }) => (wei === null ? null : Number(wei) / 1e9));
-  const missed = Object.values(gwei.missed_payloads_by_cause);
   /** @type {[string, string][]} */
   const rows = [["Lost", eth(ideal - earned)]];
   for (const [cause, lost] of causes.slice(0, 3)) rows.push([`– ${plain(cause)}`, eth(lost)]);
   if (paid.length) rows.push(["MEV and fees, on top", partly(paid, paid.filter((one) => one === null).length)]);
   if (missed.length) rows.push(["MEV and fees missed", partly(missed.map((one) => one.gwei), missed.reduce((all, one) => all + one.unknown, 0))]);
-  const summary = `${ideal > 0 ? `${percent(earned, ideal)} of the ideal in ` : ""}${plural(epochs.length, "epoch")}${time}${unknown ? `; ${unknown} not fully known` : ""}`;
+  const begun = epochs[0] === asked[0] ? "" : ", all that are on record";
+  const summary = `${ideal > 0 ? `${percent(earned, ideal)} of the ideal in ` : ""}${plural(epochs.length, "epoch")}${begun}${unknown ? `; ${unknown} not fully known` : ""}`;
   return { headline: `${eth(earned)} earned`, summary, rows };
 }

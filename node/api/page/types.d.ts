@@ -25,23 +25,71 @@ export interface Completeness {
 
 export interface Registry {
   block?: number | null;
+  client?: string | null;
   head_block?: number | null;
   blocks_behind?: number;
   digest?: string | null;
   completeness?: Completeness;
 }
 
+export interface Cause {
+  code: string;
+  sentence: string;
+  remedy: string;
+  fault: string;
+  stops: string;
+  urgency: string;
+  is_obstacle: boolean;
+  explained_by: string | null;
+  operators: number[];
+  committee: string | null;
+}
+
+export interface Disk {
+  holds: string;
+  path: string;
+  free_bytes: number | null;
+  total_bytes: number | null;
+  is_low: boolean;
+  is_full: boolean;
+}
+
+export interface BeaconNode {
+  name: string;
+  not_ready_because: string | null;
+  optimistic?: boolean | null;
+  wrong_date_millis?: number | null;
+  is_left_out_at_fork?: boolean;
+  relay: string;
+  relay_problem?: string | null;
+  fee_recipients_refused?: string | null;
+  version?: string | null;
+  head_slot?: number | null;
+  latency_micros?: number | null;
+}
+
+export interface Upcoming {
+  proposals: { slot: number; validator_index: number }[];
+  proposals_known_until: number | null;
+  sync_committees: { from_slot: number; to_slot: number; validators: number[] }[];
+}
+
 export interface Status {
   version: string;
   network: string;
   ready: boolean;
-  not_ready_because: string[];
-  notes?: string[];
+  causes?: Cause[];
   is_observer?: boolean;
   slots_per_epoch?: number;
+  slot_millis?: number;
+  genesis_time?: number;
+  upcoming?: Upcoming;
+  operator_names?: { by_id: Record<string, string>; problem: string | null };
+  disks?: Disk[];
+  signer?: { address: string; is_up: boolean; problem: string | null } | null;
   operator: { id: number | null };
   registry?: Registry;
-  beacon?: { head_slot?: number | null; syncing?: boolean | null; optimistic?: boolean | null; node?: string | null };
+  beacon?: { nodes?: BeaconNode[] };
   validators?: { by_state?: Record<string, number> };
   duties?: { scheduled: number; submitted: number; failed: number; running: number };
   refused?: Record<string, number>;
@@ -60,6 +108,7 @@ export interface Slot {
   failed: number;
   running: number;
   not_selected: number;
+  proposals?: number;
   reasons?: Record<string, number>;
 }
 
@@ -75,9 +124,12 @@ export interface Member {
 
 export interface Committee {
   committee_id: string;
-  validators: number;
-  quorum: number;
-  taking_part: number;
+  state: string;
+  summary: string;
+  silent: number[];
+  owners: string[];
+  registered_validators: number;
+  acknowledged: boolean;
   operators: Member[];
 }
 
@@ -95,10 +147,26 @@ export interface Sums {
   gwei: Amounts | null;
 }
 
+export interface Epoch {
+  epoch: number;
+  sums: Sums | null;
+  unknown_because: string | null;
+  is_pending?: boolean;
+}
+
+export interface RewardedBlock {
+  slot: number;
+  validator_index: number;
+  missed_because: string | null;
+  reward_gwei: number | null;
+  value_wei: string | null;
+  promised_wei?: string | null;
+  origin: string | null;
+}
+
 export interface Rewards {
-  total: Sums;
-  epochs: { epoch: number; time: number; sums: Sums | null; unknown_because: string | null }[];
-  blocks: { slot: number; missed_because: string | null; value_wei: string | null }[];
+  epochs: Epoch[];
+  blocks: RewardedBlock[];
 }
 
 export interface Cluster {
@@ -165,11 +233,15 @@ export interface Duty {
   micros: Record<string, number | null>;
   operators?: number[];
   own_operator?: number | null;
-  heard?: { round?: number | null } & Partial<Record<Part, Times>>;
+  waits?: Record<string, number>;
+  heard?: { round?: number | null; other_rounds?: Record<string, Record<string, Times>> } & Partial<Record<Part, Times>>;
   rounds?: Record<string, { start: number; end: number; leader?: number | null }>;
   bad_partial_signatures?: number[];
   disagreeing?: number[];
   beacon_answer?: string | null;
+  block?: { origin: string | null; value_wei: string | null } | null;
+  included?: { slot: number } | null;
+  warnings?: string[];
 }
 
 /** By the route below /v1/. */
@@ -189,13 +261,15 @@ export interface Answers {
 
 /** `bad` costs duties now, `watch` may soon, `none` says neither good nor bad. */
 export type Level = "bad" | "watch" | "good" | "none";
-export type Judged = { committee: Committee, level: Level, words: string, absent: number[] };
 /** One operator over all committees. It is `missing` in so many, of which `blocking` have no quorum; `late` is its worst median in milliseconds, or -1; `lost` is in gwei. */
-export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isHeard?: boolean, late: number, lost: number };
-/** An epoch of a chart; without `values` it is not known. */
-export type Column = { epoch: number, values?: [number, number], text?: string };
-/** `isDetail`: only for who looks closer. */
-export type Fact = { name: string, text: string, level: Level, isDetail?: boolean };
+export type Operator = Pick<Member, "operator" | "own" | "duties" | "took_part" | "bad_signatures"> & { level: Level, missing: number, blocking: number, isJudged: boolean, late: number, lost: number };
+/** Epochs, both included. */
+export type Stretch = { from: number, to: number };
+/** Without `values` it is not known. */
+export type Column = Stretch & { values?: [number, number], isPartial?: boolean, text?: string };
+export type BlockRow = { slot: number, validator: number, level: Level, outcome: string, value: string, reward: string };
+/** `isDetail`: only for who looks closer. `isFinding`: also listed at the top. */
+export type Fact = { name: string, text: string, level: Level, isDetail?: boolean, isFinding?: boolean };
 /** `place` is the section that has more. */
-export type Finding = { text: string, place?: string };
+export type Finding = { text: string, place: string };
 export type Story = { title: string, meaning: string, rows: [string, string[]][] };

@@ -13,18 +13,22 @@ const SCRIPT: &str = "text/javascript; charset=utf-8";
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; base-uri 'none'; \
                       form-action 'none'; frame-ancestors 'none'";
 
-const FILES: [(&str, &str, &str); 10] = [
-    ("/", HTML, include_str!("../page/index.html")),
-    ("/page.css", STYLE, include_str!("../page/page.css")),
-    ("/page.mjs", SCRIPT, include_str!("../page/page.mjs")),
-    ("/answers.mjs", SCRIPT, include_str!("../page/answers.mjs")),
-    ("/chart.mjs", SCRIPT, include_str!("../page/chart.mjs")),
-    ("/clusters.mjs", SCRIPT, include_str!("../page/clusters.mjs")),
-    ("/elements.mjs", SCRIPT, include_str!("../page/elements.mjs")),
-    ("/duty.mjs", SCRIPT, include_str!("../page/duty.mjs")),
-    ("/trends.mjs", SCRIPT, include_str!("../page/trends.mjs")),
-    ("/words.mjs", SCRIPT, include_str!("../page/words.mjs")),
-];
+/// The page and its style, and the scripts of these names.
+macro_rules! files {
+    ($($name:literal)*) => {
+        &[
+            ("/", HTML, include_str!("../page/index.html")),
+            ("/page.css", STYLE, include_str!("../page/page.css")),
+            $((concat!("/", $name, ".mjs"), SCRIPT, include_str!(concat!("../page/", $name, ".mjs"))),)*
+        ]
+    };
+}
+
+const FILES: &[(&str, &str, &str)] = files!(
+    "answers" "banner" "beacon" "blocks" "causes" "chart" "clusters" "committees" "duty" "elements" "facts"
+    "grid" "latency" "machine" "node" "page" "participation" "parts" "peers" "proposals" "range" "rewards"
+    "slots" "trends" "upcoming" "validators" "words" "working"
+);
 
 /// A file without indentation, empty lines and lines that are one comment. `scripts/page.d/server.mjs` has the same rule, so that the
 /// page is checked as it is served.
@@ -39,7 +43,7 @@ fn compact(text: &str) -> String {
 
 /// Adds the routes of the page.
 pub(crate) fn serve<S: Clone + Send + Sync + 'static>(mut router: Router<S>) -> Router<S> {
-    for (path, kind, text) in FILES {
+    for &(path, kind, text) in FILES {
         // Asked for anew each time: an upgrade must not mix old files with new ones.
         let headers = [
             (header::CONTENT_TYPE, kind),
@@ -56,6 +60,15 @@ pub(crate) fn serve<S: Clone + Send + Sync + 'static>(mut router: Router<S>) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// `scripts/page check` serves the directory, and would not miss a file that the node lacks.
+    #[test]
+    fn every_script_is_served() {
+        for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/page")).unwrap() {
+            let path = format!("/{}", entry.unwrap().file_name().display());
+            assert!(!path.ends_with(".mjs") || FILES.iter().any(|file| file.0 == path), "{path}");
+        }
+    }
 
     /// `scripts/page check` holds its copy of the rule to the same two files.
     #[test]

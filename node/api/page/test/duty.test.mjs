@@ -50,6 +50,16 @@ test("who is far behind a quorum is late, and who answers to it is not", () => {
   assert.deepEqual(late(proposed), ["operator 1: its proposal came 0.10 s after the end of the round"]);
 });
 
+test("nobody is missing who spoke in another round, or led one that no quorum asked for", () => {
+  const heard = { round: 5, round_changes: { 1: 9, 2: 9 }, other_rounds: { 1: { prepares: { 3: 1 } } } };
+  assert.deepEqual(missing(undecided(heard, { rounds: { 5: { leader: 1 } } })), ["operator 4 was not heard at all"]);
+});
+
+test("what this node waited for is told by each party's own time", () => {
+  const [{ rows }] = stories([undecided({}, { waits: { beacon_node: 10_000, disk: 2_500_000 } })], {});
+  assert.deepEqual(rows.find(([name]) => name === "This node waited for")[1], ["beacon node 0.01 s, disk 2.50 s"]);
+});
+
 test("who led is named for every round that is known", () => {
   assert.equal(led(submitted({ rounds: { 1: { leader: 1 }, 2: { leader: 2 } } })), "operator 1 (round 1) and operator 2 (round 2)");
   assert.equal(led(submitted({ rounds: {} })), "operator 1 (round 1)");

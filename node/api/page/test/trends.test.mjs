@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import * as trends from "../trends.mjs";
-import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardWords } from "../trends.mjs";
+import { axisEnd, dutyColumn, epochsToLoad, eth, latencyColumn, percent, rewardColumn, rewardFindings, rewardWords, stretches } from "../trends.mjs";
 
 const sums = (gwei, unknown = 0) => ({ known: 1, unknown, gwei: { lost_by_cause: {}, lost_by_operator: {}, missed_payloads_by_cause: {}, ...gwei } });
-const epoch = (number, of, why = null) => ({ epoch: number, time: 384 * number, sums: of, unknown_because: why });
+const epoch = (number, of, why = null) => ({ epoch: number, sums: of, unknown_because: why });
+const pending = (number) => ({ ...epoch(number, null, "no record"), is_pending: true });
+const SEVENTH = { from: 7, to: 7 };
 
 test("an axis ends at a round number that holds every value", () => {
   assert.deepEqual([0, 1, 10, 11, 100, 101, 600, 601, 3000, 8001].map(axisEnd), [2, 2, 10, 20, 100, 200, 600, 800, 4000, 10_000]);
@@ -16,29 +17,32 @@ test("a loss is never rounded away", () => {
 });
 
 test("a large node is asked only for the epochs that it has in memory", () => {
-  assert.deepEqual([1, 1000, 3000].map(epochsToLoad), [16, 16, 8]);
+  assert.deepEqual([1, 1000, 3000].map((validators) => epochsToLoad(29, validators, false)), [29, 16, 8]);
+  assert.deepEqual([0, 1000, 30_000].map((validators) => epochsToLoad(6750, validators, true)), [256, 100, 8]);
 });
 
 test("an epoch without an ended duty is not known, and is not zero", () => {
   const slot = (submitted, failed, running = 0) => ({ submitted, failed, running });
-  assert.deepEqual(dutyColumn(7, [slot(1500, 1), slot(2, 0, 9)]), { epoch: 7, values: [1502, 1], text: "1,502 submitted, 1 failed" });
-  assert.deepEqual([dutyColumn(7, []), dutyColumn(7, [slot(0, 0, 3)])], [{ epoch: 7 }, { epoch: 7 }]);
+  assert.deepEqual(dutyColumn(SEVENTH, [slot(1500, 1), slot(2, 0, 9)]), { ...SEVENTH, values: [1502, 1], text: "1,502 submitted, 1 failed" });
+  assert.deepEqual([dutyColumn(SEVENTH, []), dutyColumn(SEVENTH, [slot(0, 0, 3)])], [SEVENTH, SEVENTH]);
 });
 
 test("latency is the median and the slowest of the samples", () => {
-  assert.deepEqual([[5], [1000, 90, 200], [400, 100, 200, 300]].map((times) => latencyColumn(1, times).values), [[5, 5], [200, 1000], [250, 400]]);
-  assert.equal(latencyColumn(1, [5]).text, "median 5 ms, slowest 5 ms, 1 sample");
-  assert.deepEqual(latencyColumn(1, []), { epoch: 1 });
+  assert.deepEqual([[5], [1000, 90, 200], [400, 100, 200, 300]].map((times) => latencyColumn(SEVENTH, times).values), [[5, 5], [200, 1000], [250, 400]]);
+  assert.equal(latencyColumn(SEVENTH, [5]).text, "median 5 ms, slowest 5 ms, 1 sample");
+  assert.deepEqual(latencyColumn(SEVENTH, []), SEVENTH);
 });
 
 test("rewards are drawn as shares of the ideal, where all of an epoch is known", () => {
-  const values = (earned, ideal, unknown) => rewardColumn(epoch(1, sums({ earned, ideal }, unknown))).values;
+  const values = (earned, ideal, unknown) => rewardColumn(SEVENTH, [epoch(1, sums({ earned, ideal }, unknown))]).values;
   assert.deepEqual([values(75, 100), values(100, 100), values(-50, 100), values(-50, 0)], [[75, 25], [100, 0], [0, 100], [0, 100]]);
-  assert.deepEqual([values(75, 100, 1), rewardColumn(epoch(1, null)).values], [undefined, undefined]);
+  assert.deepEqual([values(75, 100, 1), rewardColumn(SEVENTH, [epoch(1, null)]).values], [undefined, undefined]);
+  const { values: shares, isPartial } = rewardColumn(SEVENTH, [epoch(1, sums({ earned: 50, ideal: 100 })), epoch(2, null), epoch(3, sums({ earned: 100, ideal: 100 }))]);
+  assert.deepEqual([shares, isPartial], [[75, 25], true]);
 });
 
 test("rewards that are not known have a reason and no amount", () => {
-  const told = rewardWords({ total: { gwei: null }, epochs: [epoch(1, null, "it is off")], blocks: [] });
+  const told = rewardWords([epoch(1, null, "it is off"), pending(2)], []);
   assert.deepEqual(told, { headline: "Not known", summary: "it is off", rows: [] });
 });
 
@@ -46,9 +50,9 @@ test("what was earned and lost is told with its causes, and with what is not kno
   const missed_payloads_by_cause = { not_decided: { gwei: null, unknown: 1 } };
   const total = sums({ earned: 9e6, ideal: 12e6, lost_by_cause: { wrong_head: 5e5, not_decided: 25e5 }, missed_payloads_by_cause });
   const blocks = [[null, "20000000000000000"], [null, null], ["not_decided", "70000000000000000"]].map(([missed_because, value_wei]) => ({ missed_because, value_wei }));
-  assert.deepEqual(rewardWords({ total, epochs: [epoch(1, null), epoch(2, total)], blocks }), {
+  assert.deepEqual(rewardWords([epoch(1, total), epoch(2, null)], blocks), {
     headline: "0.009000 ETH earned",
-    summary: "75 % of the ideal in 2 epochs (13 min); 1 not fully known",
+    summary: "75 % of the ideal in 2 epochs; 1 not fully known",
     rows: [
       ["Lost", "0.003000 ETH"],
       ["– not decided", "0.002500 ETH"],
@@ -60,8 +64,24 @@ test("what was earned and lost is told with its causes, and with what is not kno
 });
 
 test("a loss of over a tenth in the newest known epoch is a finding", () => {
-  const found = (...earned) => trends.rewardFindings({ epochs: earned.map((one, at) => epoch(at, one === null ? null : sums({ earned: one, ideal: 100 }))) });
+  const found = (...earned) => rewardFindings(earned.map((one, at) => epoch(at, one === null ? null : sums({ earned: one, ideal: 100 }))));
   assert.deepEqual(found(100, 89, null), [{ text: "Epoch 1 lost over 10 % of its possible rewards", place: "income" }]);
   assert.equal(found(-50).length, 1);
-  assert.deepEqual([found(90), found(0, 100), found(null), found(), trends.rewardFindings(null)], [[], [], [], [], []]);
+  assert.deepEqual([found(90), found(0, 100), found(null), found()], [[], [], [], []]);
+});
+
+test("the newest unread epoch and the time before the first record are no flaws, and an older unread epoch is", () => {
+  const whole = sums({ earned: 100, ideal: 100 });
+  const told = (...epochs) => rewardWords(epochs, []).summary;
+  assert.equal(told(epoch(1, whole), pending(2)), "100 % of the ideal in 1 epoch");
+  assert.equal(told(epoch(0, null), epoch(1, whole)), "100 % of the ideal in 1 epoch, all that are on record");
+  assert.equal(told(epoch(1, whole), pending(2), pending(3)), "100 % of the ideal in 2 epochs; 1 not fully known");
+  assert.equal(told(pending(1)), "no epoch has been read yet");
+});
+
+test("columns cover every epoch once, and keep their borders", () => {
+  const borders = (first, last) => stretches(first, last, 3).map(({ from, to }) => [from, to]);
+  assert.deepEqual(borders(5, 6), [[5, 5], [6, 6]]);
+  assert.deepEqual(borders(4, 11), [[4, 5], [6, 8], [9, 11]]);
+  assert.deepEqual(borders(5, 12), [[5, 5], [6, 8], [9, 11], [12, 12]]);
 });

@@ -1,0 +1,130 @@
+// The status's registry, clock, guards and disks, in words. Everything here is pure.
+import { levelAmong } from "./causes.mjs";
+import { bytes, count, isWeak, operators, plain, plural, span, worstFirst } from "./words.mjs";
+/** @import { Disk, Fact, Finding, Level, Status } from "./types.d.ts" */
+
+/** @param {string} name @param {string} text @param {Level} [level] @returns {Fact} */
+const fact = (name, text, level = "none") => ({ name, text, level });
+/** Shown only on request. @param {string} name @param {string} text @returns {Fact} */
+const detail = (name, text) => ({ ...fact(name, text), isDetail: true });
+/** A count of the past that deserves a look, although it is no cause now. @param {string} name @param {string} text @returns {Fact} */
+const finding = (name, text) => ({ ...fact(name, text, "watch"), isFinding: true });
+/** A detail unless it is wrong. @param {string} name @param {string} text @param {boolean} isWrong */
+const checked = (name, text, isWrong) => (isWrong ? fact(name, text, "watch") : detail(name, text));
+
+/** @param {Status} status @returns {Fact} */
+function registryFact({ registry = {}, safety }) {
+  const age = safety?.registry?.seconds;
+  const { block, blocks_behind: behind = 0 } = registry;
+  if (block == null) return fact("Registry", "not read yet");
+  const text = `block ${count(block)}${age == null ? "" : `, ${span(age)} old`}${behind > 0 ? `, ${plural(behind, "block")} to go` : ""}`;
+  return safety?.registry?.is_too_old ? fact("Registry", `${text}: stale, nothing is signed`, "bad") : fact("Registry", text, "good");
+}
+
+/** @param {NonNullable<Status["registry"]>} registry @returns {Fact[]} */
+function completenessFacts({ completeness, digest, block }) {
+  /** @type {Fact[]} */
+  const all = [];
+  if (completeness && block != null) {
+    const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot, checkpoint } = completeness;
+    const soFar = proven == null ? "not verified yet" : `verified up to block ${count(proven)}`;
+    if (checkpoint?.finding === "unread") {
+      all.push(fact("Event history", `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`));
+    } else {
+      all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; the rest follows within hours`, isProven ? "good" : "none"));
+    }
+    if (checkpoint) {
+      const isWrong = checkpoint.finding.startsWith("other");
+      const verdict = isWrong ? ": wrong, not used" : checkpoint.finding === "same" ? ": confirmed" : "";
+      all.push(checked("Checkpoint", `${checkpoint.digest} of block ${count(checkpoint.block)}${verdict}`, isWrong));
+    }
+    if (holes > 0) {
+      const text = `omitted the logs of ${plural(holes, "block")} (recovered): check its log index`;
+      all.push(finding("Execution client", text));
+    }
+    if (repaired > 0) all.push(detail("Repaired", `${plural(repaired, "gap")} in the registry`));
+    if (snapshot) {
+      const isWrong = snapshot.finding.startsWith("other");
+      const text = `of block ${count(snapshot.block)}: ${isWrong ? "wrong" : plain(snapshot.finding)}`;
+      all.push(checked("Snapshot", text, isWrong));
+    }
+  }
+  if (digest) all.push(detail("Digest", digest));
+  return all;
+}
+
+/** @param {Status} status @returns {Fact} */
+function executionFact(status) {
+  const { client, head_block: head } = status.registry ?? {};
+  const text = `${client ?? "none in use"}${head == null ? "" : `, head at block ${count(head)}`}`;
+  return fact("Execution client", text, levelAmong(status, ({ fault }) => fault === "execution_client"));
+}
+
+/** @param {Status} status @returns {Fact} */
+function clockFact(status) {
+  const ahead = status.safety?.clock?.ahead_millis;
+  const text = ahead == null ? "not compared yet" : ahead === 0 ? "in sync" : `${count(Math.abs(ahead))} ms ${ahead > 0 ? "ahead of" : "behind"} the beacon nodes`;
+  return fact("Clock", text, levelAmong(status, ({ code }) => code.startsWith("clock_")));
+}
+
+/** @param {Status} status @returns {Fact[]} */
+function machineFacts(status) {
+  const { signer, standby } = status;
+  /** @param {string} party */
+  const of = (party) => levelAmong(status, ({ fault }) => fault === party);
+  return [
+    ...(signer ? [fact("Signer", `${signer.address}: ${signer.problem ?? (signer.is_up ? "up" : "down")}`, of("signer"))] : []),
+    ...(standby ? [fact("Failover", `${standby.name} is ${standby.is_active ? "active" : "on standby"}`, of("etcd"))] : []),
+  ];
+}
+
+/** @param {NonNullable<Status["safety"]>} safety @returns {Fact[]} */
+function guardFacts({ doppelganger, registrations_differ: differences = [], blocks_with_other_fee_recipient: blocks = 0 }) {
+  /** @type {Fact[]} */
+  const all = differences.map(({ operator, theirs, slot, count: times }) => finding("MEV registrations", `${operators([operator])} signs ${theirs} (${plural(times, "time")}, last in slot ${slot})`));
+  if (doppelganger?.under_observation) {
+    const text = `${plural(doppelganger.under_observation, "validator")} waiting, ${count(doppelganger.alive)} seen live`;
+    all.push(fact("Doppelganger check", text, "watch"));
+  }
+  if (blocks > 0) all.push(finding("Fee recipient", `${plural(blocks, "block")} did not pay the owner's address`));
+  return all;
+}
+
+/** @param {string} name @param {Record<string, number>} [counts] @returns {Fact[]} */
+function countFacts(name, counts = {}) {
+  const all = Object.entries(counts).sort((a, b) => b[1] - a[1]);
+  return all.length === 0 ? [] : [detail(name, all.map(([what, number]) => `${plain(what)} ${count(number)}`).join(", "))];
+}
+
+/** @param {Status} status @returns {Fact[]} the worst first */
+export function facts(status) {
+  const { forks = [], safety = {}, registry = {}, duties } = status;
+  /** @type {Fact[]} */
+  const all = [
+    ...forks.map((fork) => fact("Fork", fork.detail, fork.is_urgent ? "bad" : "watch")),
+    registryFact(status),
+    ...completenessFacts(registry),
+    executionFact(status),
+    clockFact(status),
+    ...machineFacts(status),
+    ...guardFacts(safety),
+  ];
+  if (status.operator_names?.problem) all.push(finding("Names", status.operator_names.problem));
+  if (duties) {
+    const text = `${plural(duties.scheduled, "duty", "duties")}, ${count(duties.submitted)} submitted, ${count(duties.failed)} failed`;
+    all.push(detail("Since start", text));
+  }
+  all.push(...countFacts("Messages rejected", status.refused), ...countFacts("Dropped at limits", status.dropped));
+  return [...all.filter(isWeak).sort(worstFirst), ...all.filter((one) => !isWeak(one))];
+}
+
+/** @param {Status} status @returns {Finding[]} */
+export const factFindings = (status) => facts(status).filter((one) => one.isFinding).map(({ name, text }) => ({ text: `${name}: ${text}`, place: "chain" }));
+
+/** `used` is from 0 to 1, and null if it is not known. @param {Disk} disk @returns {Fact & { used: number | null }} */
+export function diskFact({ holds, path, free_bytes: free, total_bytes: total, is_low, is_full }) {
+  const name = holds === "history" ? "Disk (slashing protection)" : "Disk";
+  if (free == null || !total) return { ...fact(name, `free space not known (${path})`), used: null };
+  const text = `${is_full ? "full: " : is_low ? "low: " : ""}${bytes(free)} free of ${bytes(total)} (${path})`;
+  return { ...fact(name, text, is_full ? "bad" : is_low ? "watch" : "good"), used: 1 - free / total };
+}

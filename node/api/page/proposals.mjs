@@ -1,0 +1,33 @@
+// Past and coming proposals and sync committee duties, in words. Everything here is pure.
+import { eth } from "./trends.mjs";
+import { list, plain, plural } from "./words.mjs";
+/** @import { BlockRow, Duty, RewardedBlock } from "./types.d.ts" */
+
+/** @param {string | null | undefined} wei */
+const ofWei = (wei) => (wei == null ? "not known" : eth(Number(wei) / 1e9));
+
+/** @param {string | null | undefined} origin */
+const builtBy = (origin) => (origin === "builder" ? ", by a builder" : origin === "local" ? ", built locally" : "");
+
+/** The amounts of a missed block were not earned, and must not read as if they were. @param {RewardedBlock} block @returns {BlockRow} */
+export function rewardedRow({ slot, validator_index: validator, missed_because: why, reward_gwei: gwei, value_wei: wei, promised_wei: promised, origin }) {
+  const reward = gwei == null ? "not known" : eth(gwei);
+  if (why) return { slot, validator, level: "bad", outcome: `missed: ${plain(why)}`, value: wei == null ? "lost" : `${ofWei(wei)} lost`, reward: gwei == null ? "lost" : `${reward} lost` };
+  return { slot, validator, level: "none", outcome: `in the chain${builtBy(origin)}`, value: `${ofWei(wei)}${Number(promised) ? ` + ${ofWei(promised)} promised` : ""}`, reward };
+}
+
+// Another operator may have published a block that failed here.
+/** A block whose epoch has no rewards yet, by this node's own record. @param {Duty} duty @returns {BlockRow} */
+export function recordedRow({ slot, validator_index: validator, outcome, reason, block, included, warnings = [] }) {
+  const row = { slot, validator, value: "", reward: "" };
+  if (warnings.includes("not_canonical")) return { ...row, level: "bad", outcome: "submitted, but not in the chain" };
+  if (outcome === "failed" && !included) return { ...row, level: "watch", outcome: `failed here: ${plain(reason ?? "not known")}` };
+  if (outcome === "running") return { ...row, level: "none", outcome };
+  return { ...row, level: "none", outcome: `${included ? "in the chain" : "submitted"}${builtBy(block?.origin)}`, value: ofWei(block?.value_wei), reward: "not read yet" };
+}
+
+/** Validators that are named at most. */
+const NAMED = 4;
+
+/** @param {number[]} indices */
+export const validatorWords = (indices) => (indices.length > NAMED ? plural(indices.length, "validator") : `validator${indices.length === 1 ? "" : "s"} ${list(indices)}`);

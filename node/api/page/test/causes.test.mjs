@@ -1,0 +1,29 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { bannerLevel, denial, faultWords, losesDuties, placeOf, stopsBlocks, stopsWords } from "../causes.mjs";
+
+const note = (changes) => ({ is_obstacle: false, urgency: "ticket", stops: "nothing", fault: "nobody", committee: null, ...changes });
+const obstacle = (stops) => note({ is_obstacle: true, urgency: "page", stops });
+const status = (...causes) => ({ ready: !causes.some((one) => one.is_obstacle), causes });
+
+test("a ready node is green only while no cause needs anybody", () => {
+  const levels = [status(), status(note({ urgency: "none" })), status(note()), status(note({ urgency: "page" })), status(obstacle("nothing"))].map(bannerLevel);
+  assert.deepEqual(levels, ["good", "good", "watch", "watch", "bad"]);
+});
+
+test("the obstacle that stops most replaces the share of submitted duties", () => {
+  assert.equal(denial(status(obstacle("records"), obstacle("signing"))), "Signing affected");
+  assert.deepEqual([null, status(), status(obstacle("failover")), status(note({ stops: "signing" }))].map(denial), ["", "", "", ""]);
+  assert.deepEqual([obstacle("all_duties"), obstacle("records"), note({ stops: "signing" })].map((one) => stopsBlocks(status(one))), [true, false, false]);
+});
+
+test("a note that stops duties takes the green from them, unless it is acknowledged", () => {
+  const causes = [note({ stops: "some_duties" }), note({ stops: "some_duties", urgency: "none" }), note()];
+  assert.deepEqual(causes.map((one) => losesDuties(status(one))), [true, false, false]);
+});
+
+test("a cause leads to its section, and words of a later version to nothing", () => {
+  assert.deepEqual([{ fault: "relay" }, { fault: "not_known", committee: "0x01" }, { fault: "network", committee: "0x01" }].map(note).map(placeOf), ["beacon", "committees", "peers"]);
+  const odd = note({ fault: "the_moon", stops: "the_tides" });
+  assert.deepEqual([faultWords(odd), stopsWords(odd), placeOf(odd)], ["", "", undefined]);
+});
