@@ -13,9 +13,13 @@ pub mod figures;
 mod log;
 mod record;
 mod steps;
+mod waited;
 
 pub use block::{BlockFault, BlockRecord, Flaw, Offer, Origin, Wei};
 pub use figures::Figures;
 pub use log::{Committer, DutyLog, EndListener, LogError};
 pub use record::{DutyRecord, DutyRole, Outcome};
-pub use steps::{Heard, Inclusion, MAX_OPERATORS, Micros, RoundSpan, StartCause, Times, quorum_time};
+pub use steps::{
+    Heard, Inclusion, MAX_OPERATORS, Micros, RoundHeard, RoundSpan, StartCause, Times, quorum_time,
+};
+pub use waited::{Party, Wait, Waited};

@@ -12,6 +12,7 @@ use types::{
 
 use crate::block::BlockRecord;
 use crate::steps::{Heard, Inclusion, Micros, RoundSpan, StartCause, quorum_time};
+use crate::waited::Waited;
 
 /// The kinds of duty that are recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
@@ -182,6 +183,9 @@ pub struct DutyRecord {
     /// When each operator's messages arrived.
     #[serde(default)]
     pub heard: Heard,
+    /// How long this node waited for each party that it depends on. Absent in records from older versions, and on an observer.
+    #[serde(default, skip_serializing_if = "Waited::is_empty")]
+    pub waits: Waited,
     /// The rounds of consensus that this node went through.
     #[serde(default)]
     pub rounds: BTreeMap<Round, RoundSpan>,
@@ -234,6 +238,7 @@ impl DutyRecord {
             operators: Vec::new(),
             own_operator: None,
             heard: Heard::default(),
+            waits: Waited::default(),
             rounds: BTreeMap::new(),
             included: None,
             warnings: Vec::new(),
@@ -247,6 +252,12 @@ impl DutyRecord {
     pub fn quorum(&self) -> Option<usize> {
         let size = self.operators.len();
         (size > 0).then(|| Thresholds::of_size(size).quorum_len())
+    }
+
+    /// Whether this node heard no other operator. It cannot tell then whether they are gone, or it is cut off.
+    #[must_use]
+    pub fn is_alone(&self) -> bool {
+        !self.operators.iter().any(|one| Some(*one) != self.own_operator && self.heard.any_of(*one))
     }
 
     /// When a quorum had prepared in [`Heard::round`].
@@ -274,7 +285,7 @@ mod tests {
         assert_eq!((record.slot, record.outcome), (Slot(40), Outcome::Failed));
         assert_eq!(record.reason.as_deref(), Some("not_decided"));
         assert_eq!((record.micros.proposal, record.micros.scheduled), (Some(3000), None));
-        assert_eq!(record.heard, Heard::default());
+        assert_eq!((&record.heard, record.waits), (&Heard::default(), Waited::default()));
         assert!(record.operators.is_empty() && record.included.is_none() && record.warnings.is_empty());
     }
 

@@ -28,6 +28,9 @@ pub struct Micros {
     pub start: Option<u64>,
     /// A quorum of pre-consensus partial signatures was reached.
     pub pre_quorum: Option<u64>,
+    /// The local beacon node was asked for the data. Absent if it was not, and in records from older versions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub asked: Option<u64>,
     /// The local beacon node returned the data: attestation data, a block or an aggregate.
     pub data: Option<u64>,
     /// A proposal was accepted.
@@ -40,6 +43,9 @@ pub struct Micros {
     pub submit_start: Option<u64>,
     /// A beacon node answered 2xx.
     pub submitted: Option<u64>,
+    /// The duty failed after its submission had begun. Absent otherwise.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failed: Option<u64>,
     /// A block that includes the signed object was seen.
     pub included: Option<u64>,
 }
@@ -78,10 +84,53 @@ pub struct Heard {
     pub pre_signatures: Times,
     /// Partial signatures after consensus.
     pub post_signatures: Times,
+    /// The consensus messages of the other rounds. Absent if there are none, and in records from older versions.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub other_rounds: BTreeMap<Round, RoundHeard>,
+}
+
+/// When each operator's messages of one round arrived. A kind of which none arrived is absent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct RoundHeard {
+    /// Round changes to this round.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub round_changes: Times,
+    /// Proposals.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub proposals: Times,
+    /// Prepares.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub prepares: Times,
+    /// Commits.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub commits: Times,
+}
+
+impl RoundHeard {
+    /// Round changes, proposals, prepares and commits.
+    #[must_use]
+    pub const fn steps(&self) -> [&Times; 4] {
+        [&self.round_changes, &self.proposals, &self.prepares, &self.commits]
+    }
 }
 
 impl Heard {
-    /// Whether anything at all of this operator was heard.
+    /// The messages of any round.
+    #[must_use]
+    pub fn in_round(&self, round: Round) -> RoundHeard {
+        if self.round != Some(round) {
+            return self.other_rounds.get(&round).cloned().unwrap_or_default();
+        }
+        RoundHeard {
+            round_changes: self.round_changes.clone(),
+            proposals: self.proposals.clone(),
+            prepares: self.prepares.clone(),
+            commits: self.commits.clone(),
+        }
+    }
+
+    /// Whether anything at all of this operator was heard, in any round.
     #[must_use]
     pub fn any_of(&self, operator: OperatorId) -> bool {
         let all = [
@@ -92,7 +141,8 @@ impl Heard {
             &self.pre_signatures,
             &self.post_signatures,
         ];
-        all.iter().any(|times| times.contains_key(&operator))
+        let other_rounds = self.other_rounds.values().flat_map(RoundHeard::steps);
+        all.into_iter().chain(other_rounds).any(|times| times.contains_key(&operator))
     }
 }
 

@@ -157,6 +157,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         submit_start: Some(time(g)),
         submitted: Some(time(g)),
         included: Some(time(g)),
+        ..Micros::default()
     };
     let heard = Heard {
         round: Some(g.round()),
@@ -166,6 +167,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         round_changes: times(g),
         pre_signatures: times(g),
         post_signatures: times(g),
+        ..Heard::default()
     };
     let span = RoundSpan { start: time(g), end: time(g), leader: Some(g.operator()) };
     let included = Inclusion {
@@ -197,6 +199,7 @@ fn record(g: &mut Generator, place: u64, role: DutyRole) -> DutyRecord {
         operators: vec![g.operator(), g.operator()],
         own_operator: Some(g.operator()),
         heard,
+        waits: journal::Waited::default(),
         rounds: [(g.round(), span)].into(),
         included: Some(included),
         warnings: vec!["warning".to_owned()],
