@@ -9,6 +9,12 @@ pub enum Withheld {
     /// The vault refused it.
     #[error("signing was refused")]
     Refused,
+    /// The remote signer refused it, or did not answer.
+    #[error("the remote signer gave no signature")]
+    SignerFailed,
+    /// The validator came from other operators, who may still be signing on another branch.
+    #[error("the moved validator waits for the chain")]
+    HeldAfterMove,
     /// The validator is under observation, because it may be running elsewhere too.
     #[error("doppelganger check in progress for this validator")]
     Doppelganger,
@@ -29,6 +35,8 @@ impl Withheld {
     pub const fn reason(self) -> FailureReason {
         match self {
             Self::Refused => FailureReason::SigningRefused,
+            Self::SignerFailed => FailureReason::SignerFailed,
+            Self::HeldAfterMove => FailureReason::HeldAfterMove,
             Self::HeadUnverified => FailureReason::HeadUnverified,
             Self::SlashingBrake => FailureReason::SlashingBrake,
             Self::Doppelganger => FailureReason::Doppelganger,
@@ -40,7 +48,8 @@ impl Withheld {
     #[must_use]
     pub const fn warning(self) -> Option<Warning> {
         match self {
-            Self::Refused | Self::HeadUnverified => None,
+            Self::Refused | Self::SignerFailed | Self::HeadUnverified => None,
+            Self::HeldAfterMove => Some(Warning::AfterMove),
             Self::SlashingBrake => Some(Warning::Braked),
             Self::Doppelganger => Some(Warning::UnderObservation),
             Self::RegistryTooOld => Some(Warning::RegistryLag),

@@ -101,6 +101,10 @@ pub enum FailureReason {
     NotInDecidedValue,
     /// The vault refused to sign: the vote would be slashable, or the signing history could not be written.
     SigningRefused,
+    /// The remote signer refused, or did not answer.
+    SignerFailed,
+    /// The validator came from other operators, who may still be signing on another branch: the own signature was withheld.
+    HeldAfterMove,
     /// The validator is under observation, because it may be running elsewhere too: the own signature was withheld.
     Doppelganger,
     /// The contract was not read for too long: the validator may have other operators by now, so the own signature was withheld.
@@ -121,7 +125,7 @@ pub enum FailureReason {
 
 impl FailureReason {
     /// Every reason, for tables and tests.
-    pub const ALL: [Self; 23] = [
+    pub const ALL: [Self; 25] = [
         Self::NeverStarted,
         Self::NodeStopped,
         Self::CommitteeLeft,
@@ -137,6 +141,8 @@ impl FailureReason {
         Self::DecidedValueRefused,
         Self::NotInDecidedValue,
         Self::SigningRefused,
+        Self::SignerFailed,
+        Self::HeldAfterMove,
         Self::Doppelganger,
         Self::RegistryTooOld,
         Self::HeadUnverified,
@@ -164,6 +170,8 @@ impl FailureReason {
             | Self::DecidedValueRefused
             | Self::NotInDecidedValue => DutyPhase::Consensus,
             Self::SigningRefused
+            | Self::SignerFailed
+            | Self::HeldAfterMove
             | Self::Doppelganger
             | Self::RegistryTooOld
             | Self::HeadUnverified
@@ -199,6 +207,8 @@ impl FailureReason {
             Self::DecidedValueRefused => "decided_value_refused",
             Self::NotInDecidedValue => "not_in_decided_value",
             Self::SigningRefused => "signing_refused",
+            Self::SignerFailed => "signer_failed",
+            Self::HeldAfterMove => "held_after_move",
             Self::Doppelganger => "doppelganger",
             Self::RegistryTooOld => "registry_too_old",
             Self::HeadUnverified => "head_unverified",
@@ -253,8 +263,12 @@ impl FailureReason {
             Self::SigningRefused => {
                 "Slashing protection refused the signature, or its database could not be written."
             }
+            Self::SignerFailed => "This node's remote signer refused the signature, or did not answer.",
+            Self::HeldAfterMove => {
+                "The validator was moved here, and its former operators may still be signing on another branch, so this node did not sign."
+            }
             Self::Doppelganger => {
-                "The validator may also be running elsewhere, so this node did not sign during the doppelganger check, or while a moved validator waits for the chain."
+                "The validator may also be running elsewhere, so this node did not sign during the doppelganger check."
             }
             Self::RegistryTooOld => {
                 "This node's registry was out of date, or a block that is not applied yet removes the validator. It may have moved to other operators, so this node did not sign."
@@ -285,7 +299,7 @@ impl FailureReason {
     pub const fn advice(self) -> &'static str {
         match self {
             Self::NeverStarted => {
-                "Check whether the machine was suspended, was overloaded, or had its clock changed at that time. If it happens often, give the node more CPU."
+                "`capstan duty` shows the cause if the node knew it. Otherwise check whether the machine was suspended, was overloaded, waited for its disk, or had its clock changed at that time."
             }
             Self::NodeStopped => {
                 "Nothing, if you stopped the node. Otherwise check the log from that time for why it exited (out of memory, power loss)."
@@ -295,13 +309,19 @@ impl FailureReason {
                 "A new request starts a new duty. After a removal, check the beacon chain: another operator may have submitted the exit. If a reorg undid the removal, request the exit again."
             }
             Self::PreSignaturesMissing | Self::PartialSignaturesMissing => {
-                "Contact the operators listed as missing. If this node is among them, check its peers in /v1/peers and its beacon node."
+                "Contact the operators listed as missing. If this node is among them, or heard no other, begin with `capstan status`."
             }
             Self::PreSignaturesDisagree => {
                 "For a builder registration or proposer preferences: compare the fee recipient (is every registry synced?), proposals.gas_limit and the clock with the listed operators; all must match. /v1/status shows their values under safety.registrations_differ."
             }
             Self::Doppelganger => {
-                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it. A moved validator begins by itself once the chain justifies and has nearly all its blocks."
+                "This is expected after a start with safety.doppelganger: wait until the validator has been offline for two epochs, or its committee is seen to be active. If it persists, the validator is active elsewhere: find that instance and stop it."
+            }
+            Self::HeldAfterMove => {
+                "Wait: a moved validator begins by itself once the chain justifies and has nearly all its blocks."
+            }
+            Self::SignerFailed => {
+                "`capstan status` shows whether the signer is up and holds the shares. The node's log and the signer's say why it refused."
             }
             Self::RegistryTooOld => {
                 "`capstan status` shows whether the execution client is behind or the chain has no new blocks. Signing resumes automatically with the next block. If the client was at fault, add a fallback to execution.urls."
@@ -325,7 +345,7 @@ impl FailureReason {
                 "Check who led the rounds and which operators sent messages. If none did, this node is disconnected: check its peers and ports. Otherwise contact the missing operators."
             }
             Self::NotDecided => {
-                "Contact the operators listed as missing or late. If this node's messages were late, check its clock and its beacon node."
+                "Contact the operators listed as missing or late. If this node is listed, `capstan duty` shows what it waited for."
             }
             Self::DecidedValueRefused => {
                 "Check whether your beacon node sees the same chain as the others. If yours is right, the round leader has a faulty beacon node: contact that operator."

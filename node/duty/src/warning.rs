@@ -23,6 +23,8 @@ pub enum Warning {
     Reassigned,
     /// This node withheld its own signature: the validator was under observation.
     UnderObservation,
+    /// This node withheld its own signature: the validator was moved here, and waits for the chain.
+    AfterMove,
     /// This node withheld its own signature: it had not read the contract for too long.
     RegistryLag,
     /// This node withheld its own signature: a validator of the same owner was slashed.
@@ -37,7 +39,7 @@ pub enum Warning {
 
 impl Warning {
     /// Every warning, for tables and tests.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::NotIncluded,
         Self::IncludedLate,
         Self::WrongHead,
@@ -47,6 +49,7 @@ impl Warning {
         Self::NotChecked,
         Self::Reassigned,
         Self::UnderObservation,
+        Self::AfterMove,
         Self::RegistryLag,
         Self::Braked,
         Self::ClockOff,
@@ -67,6 +70,7 @@ impl Warning {
             | Self::NotChecked
             | Self::Reassigned => true,
             Self::UnderObservation
+            | Self::AfterMove
             | Self::RegistryLag
             | Self::Braked
             | Self::ClockOff
@@ -88,6 +92,7 @@ impl Warning {
             Self::NotChecked => "not_checked",
             Self::Reassigned => "reassigned",
             Self::UnderObservation => "under_observation",
+            Self::AfterMove => "after_move",
             Self::RegistryLag => "registry_lag",
             Self::Braked => "braked",
             Self::ClockOff => "clock_off",
@@ -125,7 +130,10 @@ impl Warning {
                 "A reorg changed the epoch's duties after this one was scheduled: on the canonical chain the validator has a different assignment, so this attestation cannot be included."
             }
             Self::UnderObservation => {
-                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger, or after a move); the duty was left to the rest of the committee."
+                "This node did not sign, because the validator may also be running elsewhere (safety.doppelganger); the duty was left to the rest of the committee."
+            }
+            Self::AfterMove => {
+                "This node did not sign, because the validator was moved here and waits for the chain; the duty was left to the rest of the committee."
             }
             Self::RegistryLag => {
                 "This node did not sign, because its registry was out of date and the validator may have moved to other operators; the duty was left to the rest of the committee."
@@ -166,7 +174,7 @@ impl Warning {
                 "Check when the block was submitted. A late block can be orphaned by the next one: check proposals.delay_ms, the relay, and who delayed the round."
             }
             Self::NotChecked => {
-                "Nothing, if it is rare. If it happens often, the node or its beacon node is overloaded."
+                "Nothing, if it is rare. If it happens often, `capstan status` shows whether the node is overloaded or its beacon node fails."
             }
             Self::Reassigned => {
                 "Nothing, for the few duties right after a reorg. If it happens often, your beacon node reorgs a lot: check its peers and its load."
@@ -174,9 +182,8 @@ impl Warning {
             Self::UnderObservation => {
                 "Wait: the doppelganger check ends when a committee quorum is seen, or after two epochs without activity. If it does not end although the committee is down, the validator is running elsewhere."
             }
-            Self::RegistryLag => {
-                "Check that your execution client is running, synced and reachable. Add a fallback to execution.urls for when it fails."
-            }
+            Self::AfterMove => crate::FailureReason::HeldAfterMove.advice(),
+            Self::RegistryLag => crate::FailureReason::RegistryTooOld.advice(),
             Self::Braked => {
                 "If the committee still signs, too few of its operators have the brake on: tell them and the owner. `capstan release-brake OWNER` ends it here."
             }
@@ -187,7 +194,7 @@ impl Warning {
                 "Check that the beacon node accepts the fee recipients (from Gloas on, the proposer preferences) that this node sends, and that its settings do not override them."
             }
             Self::NotPublished => {
-                "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, its connection or theirs is too slow for the traffic. Also check its remote signer, if it has one, and its CPU."
+                "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, `capstan duty` shows whether it waited for its remote signer or its CPU; if not, a connection may be too slow for the traffic."
             }
         }
     }

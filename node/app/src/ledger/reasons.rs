@@ -19,6 +19,9 @@ Every duty that this node scheduled ends once: submitted, failed with a reason, 
 appear in `/v1/duties` (`reason`, `room`, `warnings`), in `/metrics` (`capstan_duties_ended_total`, `capstan_duty_warnings_total`), in the log, and
 here. `capstan duty SLOT` shows what happened to the duties of one slot, with the operators' names.
 
+A party is called slow only by its own time. A record's `waits` has the longest wait for the beacon node, the remote signer, the disk, etcd
+and the CPU, as this node measured them. Where none explains why the node was late, the cause is given as not known.
+
 ## The phases of a duty, in order
 
 | Phase (`room` in the API) | What happens there |
@@ -45,8 +48,8 @@ here. `capstan duty SLOT` shows what happened to the duties of one slot, with th
 ## Warnings
 
 A warning means that a beacon node accepted the signed duty, but the result on chain was not ideal. The node checks each block once for its
-duties, and closes a duty's record one epoch after its slot. Aggregates, contributions and registrations cannot be seen in blocks. The last four
-warnings are about this node, and can accompany any outcome.
+duties, and closes a duty's record one epoch after its slot. Aggregates, contributions and registrations cannot be seen in blocks. The warnings
+from `under_observation` on are about this node, and can accompany any outcome.
 
 | Warning | What happened | What to do |
 |---|---|---|
