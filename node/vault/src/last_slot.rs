@@ -5,6 +5,7 @@ use types::{CommitteeId, RunnerRole, Slot};
 
 use crate::error::HistoryError;
 use crate::history::{Tables, stored_slot};
+use crate::stopwatch::Awaited;
 use crate::vault::{Consensus, Vault};
 
 const LAST_SLOT: &[u8] = b"last_slot";
@@ -38,6 +39,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         starts_reach: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
+        let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {

@@ -56,6 +56,7 @@ mod request;
 pub mod rules;
 mod served;
 mod sign;
+mod stopwatch;
 mod vault;
 
 pub use arming::Arming;
@@ -72,6 +73,7 @@ pub use remote::{Answers, EncryptedShare, Remote};
 pub use request::{Message, Request, SigningRoots};
 pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
+pub use stopwatch::{Awaited, Stopwatch};
 pub use vault::{Consensus, HistoryMark, Vault};
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use crate::object::Object;
 use crate::permit::{Permit, Signer};
 use crate::request::{Message, Request};
 use crate::sign::Signed;
+use crate::stopwatch::Awaited;
 use crate::vault::Vault;
 
 /// A share as it stands on the chain, encrypted to the operator key.
@@ -83,11 +84,12 @@ impl Vault {
         // Both disks write at the same time. Not in a standby group: a fenced machine must not reach the signer.
         let (permits, signatures) =
             if are_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
-                let answers = remote.sign(&requests);
-                (record(), answers())
+                let answers = self.timed(Awaited::Remote, || remote.sign(&requests));
+                (record(), self.timed(Awaited::Remote, answers))
             } else {
                 let permits = record();
                 let allowed = requests.into_iter().zip(&permits);
+                let _timing = self.timing(Awaited::Remote);
                 let signatures = ask(
                     remote,
                     allowed.map(|(request, permit)| permit.as_ref().map(|_| request).map_err(|why| *why)),
@@ -114,7 +116,11 @@ impl Vault {
             }
             Ok(request.clone())
         };
+        // Registrations come by the thousand: the time of their batch says nothing of the signer.
+        let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
+        let timing = (!requests.iter().any(is_bulk)).then(|| self.timing(Awaited::Remote));
         let signatures = ask(remote, requests.iter().map(allowed));
+        drop(timing);
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {
             signature.map(|signature| Signed {
                 signer: *signer,

@@ -83,6 +83,7 @@ impl ServedVault {
                 fence: None,
                 remote: None,
                 fast: self.fast,
+                stopwatch: Default::default(),
             },
             loads: Arc::clone(&self.loads),
         })

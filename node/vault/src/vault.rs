@@ -3,7 +3,7 @@
 //! All calls block for the time of a disk write or of BLS signing: callers run them off the I/O reactor.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, RwLock};
 
 use crypto::bls::FastArithmetic;
 use store::{FileId, Generation, HistoryDb, HistoryTable};
@@ -23,6 +23,7 @@ use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
 use crate::rules::{Breach, Safe};
 use crate::sign::{self, Job, Signed};
+use crate::stopwatch::{Awaited, Stopwatch};
 
 /// From this number of shares on, one pass over all marks is quicker than a read for each. Those that vote in one slot are fewer.
 pub(crate) const MANY_SHARES: usize = 256;
@@ -57,6 +58,7 @@ pub struct Vault {
     pub(crate) fence: Option<Arc<dyn Fence>>,
     pub(crate) remote: Option<Arc<dyn Remote>>,
     pub(crate) fast: Option<FastArithmetic>,
+    pub(crate) stopwatch: RwLock<Option<Arc<dyn Stopwatch>>>,
 }
 
 impl Vault {
@@ -94,6 +96,7 @@ impl Vault {
             fence,
             remote: None,
             fast: None,
+            stopwatch: RwLock::default(),
         })
     }
 
@@ -239,6 +242,7 @@ impl Vault {
         slot: Slot,
         reach: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
+        let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| self.start_all(&mut Tables(transaction), committees, slot, reach))
     }
 
@@ -260,6 +264,7 @@ impl Vault {
                 committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
             let rows = started
                 .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
+            let _timing = self.timing(Awaited::Fence);
             tables.replicate(&**fence, rows.collect())?;
         }
         Ok(answers)
@@ -361,6 +366,7 @@ impl Vault {
         if checked.is_empty() {
             return Vec::new();
         }
+        let _timing = self.timing(Awaited::History);
         let recorded = self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             let mut decide = |asked: &Result<Checked<W>, Refused>| match asked {
@@ -380,6 +386,7 @@ impl Vault {
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
                     rows.extend(tables.marks(share)?.map(|row| SharedRow::marks(share, &row)));
                 }
+                let _timing = self.timing(Awaited::Fence);
                 tables.replicate(&**fence, rows)?;
             }
             Ok(answers)
