@@ -39,6 +39,7 @@ pub(crate) mod routes;
 pub(crate) mod run;
 pub(crate) mod signer;
 pub(crate) mod silent_leaders;
+pub(crate) mod stopwatch;
 pub(crate) mod submit;
 pub(crate) mod unfinished_exits;
 pub(crate) mod views;
@@ -47,6 +48,7 @@ pub(crate) mod vote_batches;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use duty::collector::SignatureSlot;
 use duty::{Effect, End, FailureReason, Input, Quota, Quotas, Warning};
@@ -337,6 +339,11 @@ impl Committee {
             run.head_source = start.head_source;
             let (ledger, clock) = (&self.context.ledger, &self.context.clock);
             run::note_start(ledger, clock, run.scope, start.cause, start.head_event_unix_micros);
+            // The start waits for the write that records it. Registrations come by the thousand, and nobody waits for them.
+            if id.role() != RunnerRole::ValidatorRegistration {
+                let so_far = Duration::from_micros(clock.micros_into(id.slot, unix_micros()));
+                self.context.note_signing_times(run.scope, so_far);
+            }
             if self.context.guards.clock().is_off {
                 ledger.note(run.scope, |record| run::warn(record, Warning::ClockOff));
             }

@@ -17,6 +17,7 @@ pub(crate) mod inclusion_tracker;
 pub(crate) mod journal_writer;
 pub(crate) mod message_times;
 pub(crate) mod scope;
+mod written_off;
 mod wrong_blocks;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -64,6 +65,8 @@ pub struct Ledger {
 struct Inner {
     slots: BTreeMap<Slot, Vec<Entry>>,
     message_times: BTreeMap<MessageTimesKey, Noted>,
+    /// Of the last [`Ledger::SLOTS`] slots.
+    waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
     records: usize,
     /// Older slots were dropped, but for those in which something ran.
     first_kept: Slot,
@@ -72,6 +75,7 @@ struct Inner {
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
+    written_off: written_off::WrittenOff,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
     /// Slots and committees whose records changed after they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
@@ -265,11 +269,19 @@ impl Ledger {
         inner.slots.get(&slot)?.iter().find(is_vote).map(|entry| inner.full_record(entry))
     }
 
-    /// Whether the operator took part in any round of this duty's consensus; its record has only one round.
-    pub(crate) fn has_heard(&self, record: &DutyRecord, operator: OperatorId) -> bool {
-        let inner = self.lock();
-        let noted = message_times::keys_of(record).find_map(|key| inner.message_times.get(&key));
-        noted.is_some_and(|noted| noted.times.has_heard(operator))
+    /// Notes the duties of a slot that are not scheduled because their shares may not sign yet. They get no record, as they have not failed.
+    pub(crate) fn note_waiting(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
+        let waiting = &mut self.lock().waiting;
+        waiting.retain(|known, _| (slot.saturating_sub(Self::SLOTS)..slot).contains(known));
+        if !duties.is_empty() {
+            waiting.insert(slot, duties);
+        }
+    }
+
+    /// The duties of a recent slot that were left out because their shares could not sign yet.
+    #[must_use]
+    pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+        self.lock().waiting.get(&slot).cloned().unwrap_or_default()
     }
 
     /// Blocks that this operator was to propose, and that failed, since the node started.
@@ -345,13 +357,15 @@ impl Inner {
                 balance.not_selected = balance.not_selected.saturating_add(1);
             }
         }
+        let write_off = self.written_off.of(&record);
         if let (End::Failed(reason), DutyRole::Proposer, Some(_)) = (end, record.role, record.own_operator)
             && reason != FailureReason::CommitteeLeft
+            && write_off.is_none_or(|one| !one.is_acknowledged)
         {
             self.failed_proposals = self.failed_proposals.saturating_add(1);
             tracing::error!(%slot, %validator, %reason, "proposal failed: `capstan duty {slot}` shows why");
         }
-        self.figures.end(&record);
+        self.figures.end_in(&record, write_off.is_some());
         if !matches!(end, End::NotSelected) {
             self.measure(record);
         }

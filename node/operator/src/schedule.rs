@@ -523,13 +523,14 @@ impl Schedule {
         self.context.signer.share_marks(shares).await
     }
 
-    /// Who has what to do in a slot, by committee.
+    /// Who has what to do in a slot, by committee. The ledger learns whose share still waits.
     fn plan(&self, slot: Slot, snapshot: &Snapshot, share_marks: &ShareMarks) -> BTreeMap<CommitteeId, Plan> {
         let known = Known {
             may_vote: &|share, epoch| share_marks.may_vote(share, epoch),
             may_propose: &|share, slot| share_marks.highest_block(share) < slot,
             ..self.known(snapshot)
         };
+        self.context.ledger.note_waiting(slot, plan::waiting(&known, slot));
         plan::plan(&known, slot)
     }
 

@@ -4,8 +4,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use duty::Warning;
+use journal::Party;
 use network::{PublishError, Topic};
-use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, SignedSsvMessage, Slot, Wire};
+use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, SignedSsvMessage, Slot, Wire};
 
 use crate::clock::unix_micros;
 use crate::committee::context::Context;
@@ -13,6 +14,7 @@ use crate::committee::run::{Run, RunId, warn};
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
+use crate::safety::waits::Waits;
 use crate::state::costs::Cost;
 use crate::state::ranks::Rank;
 
@@ -92,8 +94,9 @@ impl Broadcaster {
         };
         let priority = rank.priority(priority);
         let identity = self.context.identity.clone();
+        let remote = (!identity.is_local()).then(|| self.context.signer.times.remote_signer.clone());
         let sign = move |one: Outgoing| {
-            let began = Instant::now();
+            let (began, _wait) = (Instant::now(), remote.as_ref().map(Waits::begin));
             (one.id, one.scope, identity.sign(one.message), began.elapsed())
         };
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();
@@ -103,6 +106,9 @@ impl Broadcaster {
         let (now, directory) = (self.context.clock.slot(), self.context.directory.load());
         for (id, scope, message, took) in answers.unwrap_or_default() {
             self.context.costs.charge_message(now, &directory, &id.message_id, Cost::of_sending(took));
+            if !self.context.identity.is_local() && id.role() != RunnerRole::ValidatorRegistration {
+                self.context.note_wait(scope, Party::RemoteSigner, took);
+            }
             match message {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {

@@ -76,7 +76,8 @@ pub(crate) async fn fetch(
                 // Without them the others' votes are aggregated.
                 let _ = timeout(last, cast_votes.ended(slot)).await;
             }
-            aggregates(context, slot, (&committees, &subcommittees), cast_votes.of(slot), note).await
+            let asking = aggregates(context, slot, (&committees, &subcommittees), cast_votes.of(slot), note);
+            context.ask_beacon_nodes(scope, Box::pin(asking)).await
         }
     }
 }
@@ -155,7 +156,7 @@ pub(crate) async fn block(
             last_resort: Duration::from_millis(times.last_resort(asked)),
             ..BlockRequest::new(slot, randao)
         };
-        match context.beacon.produce_block(&request).await {
+        match context.ask_beacon_nodes(scope, Box::pin(context.beacon.produce_block(&request))).await {
             Ok(ProducedBlock { proposal, payload, node, offers }) => {
                 tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
                 context.ledger.note(scope, |record| note_offers(record, &offers));
@@ -183,15 +184,15 @@ pub(crate) async fn block(
 /// saw no block, outside when no node answered before the slot was over.
 pub(crate) async fn observe(
     context: &Context,
-    slot: Slot,
+    scope: Scope,
     note: &Note<'_>,
 ) -> Option<Option<PayloadAttestationData>> {
-    let clock = &context.clock;
+    let (clock, slot) = (&context.clock, scope.slot);
     let due = clock.rules().network.payload_votes_due_millis();
     clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
     while unix_millis() < clock.start_of(slot.next()) {
         let ask = context.beacon.payload_attestation_data(slot);
-        match context.observations.get(slot, ask).await {
+        match context.ask_beacon_nodes(scope, Box::pin(context.observations.get(slot, ask))).await {
             Ok(seen) => return Some(seen),
             Err(error) => {
                 note(&error.to_string());

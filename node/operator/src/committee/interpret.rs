@@ -15,7 +15,7 @@ use duty::{
 };
 use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 use types::rules::RoundEnd;
 use types::{
     BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot, ValidatorIndex,
@@ -260,7 +260,7 @@ impl Interpreter {
     fn fetch_view(&self, run: &Run) {
         let (context, id, head_source, shares) =
             (Arc::clone(&self.context), run.id, run.head_source, run.attesting_shares());
-        let (mailbox, scope) = (self.mailbox.clone(), run.scope);
+        let (mailbox, scope, is_late) = (self.mailbox.clone(), run.scope, Arc::clone(&run.is_view_late));
         // Whoever stands in for a silent leader would propose an earlier head at once, where there is time to wait for the right one.
         let leaders = Leaders::with_silent(&context, self.committee, id.slot);
         let turn = leaders.and_then(|leaders| leaders.own_turn(context.clock.rules(), id.role()));
@@ -269,7 +269,8 @@ impl Interpreter {
         });
         tokio::spawn(async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            let mut asking = std::pin::pin!(context.views.vote(id.slot, head_source, &note));
+            let (began, asking) = (Instant::now(), Box::pin(context.views.vote(id.slot, head_source, &note)));
+            let mut asking = std::pin::pin!(context.ask_beacon_nodes(scope, asking));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
             let answered = timeout(Duration::from_millis(patience.max(until_turn)), &mut asking).await;
             if answered.is_err()
@@ -282,6 +283,8 @@ impl Interpreter {
                 Ok(vote) => vote,
                 Err(_) => asking.await,
             };
+            let half_a_slot = Duration::from_millis(context.clock.rules().network.slot_millis() / 2);
+            is_late.store(began.elapsed() > half_a_slot && context.clock.slot() > id.slot, Ordering::Relaxed);
             let view = match vote {
                 Some(vote) => Some(own_view(&context, &shares, id.slot, vote).await),
                 None => None,
@@ -320,7 +323,7 @@ impl Interpreter {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         self.answer_later(id, async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            Some(Input::Observed(observe(&context, id.slot, &note).await?))
+            Some(Input::Observed(observe(&context, scope, &note).await?))
         });
     }
 
@@ -362,13 +365,16 @@ impl Interpreter {
     fn sign_vote(&self, run: &mut Run, request: SignRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
         let (committee, rank, mut place) = (self.committee, run.rank, run.places.signing.take());
+        let scope = run.scope;
         run.is_signing = true;
         self.answer_later(run.id, async move {
             if context.signer.has_unverified(&request) {
                 place = None;
                 context.signer.wait_until_verified(&request).await;
             }
+            let began = Instant::now();
             let signed = context.votes.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
+            context.note_signing_times(scope, began.elapsed());
             // The others may complete the vote, but then they have no operator to spare.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
@@ -390,7 +396,7 @@ impl Interpreter {
         let (is_sign_only, can_wait) = (run.is_sign_only(), can_wait(run.id.role(), request.stage));
         let exit = (run.id.role() == RunnerRole::VoluntaryExit)
             .then(|| vault::PendingExit { slot, validator: run.id.message_id.validator_key() });
-        let (mailbox, rank) = (self.mailbox.clone(), run.rank);
+        let (mailbox, rank, scope) = (self.mailbox.clone(), run.rank, run.scope);
         self.answer_later(run.id, async move {
             let stage = request.stage;
             let duties: Vec<_> =
@@ -400,11 +406,14 @@ impl Interpreter {
             } else {
                 Vec::new()
             };
-            let job = (signers, request);
+            let (job, began) = ((signers, request), Instant::now());
             let signatures = match exit {
                 Some(exit) => sign_exit(&context, &mailbox, exit, job, can_wait, rank).await,
                 None => context.sign(job, can_wait, rank).await,
             };
+            if scope.role != RunnerRole::ValidatorRegistration {
+                context.note_signing_times(scope, began.elapsed());
+            }
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let (Some(warning), Some(role)) = (signature.err().and_then(Withheld::warning), role) {
                     context.ledger.note_one(slot, (validator, role), |record| warn(record, warning));

@@ -1,12 +1,16 @@
 //! What a committee tells of its duties that fail: one line in the log for all validators of a duty, and a verdict on each vote.
 
-use duty::{End, FailureReason};
-use journal::DutyRecord;
-use types::{CommitteeId, OperatorId, RunnerRole, Slot, Thresholds, ValidatorIndex};
+use std::time::Duration;
 
+use duty::{End, FailureReason};
+use journal::{DutyRecord, Waited};
+use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
+
+use crate::clock::unix_micros;
 use crate::committee::context::Context;
 use crate::committee::run::Run;
 use crate::safety::results::Failure;
+use crate::safety::slowness::Slow;
 use crate::state::ranks::Rank;
 
 /// The failures of one batch of events: how many validators, and the first of them.
@@ -38,8 +42,14 @@ impl FailedDuties {
 impl Context {
     /// As [`Self::judge_vote`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
     pub(crate) fn judge_run(&self, run: &Run, end: End) {
+        let (slot, committee) = (run.id.slot, run.scope.committee);
+        if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
+            && !self.failure(reason, slot, self.ledger.vote_of(slot, committee)).is_own
+        {
+            self.guards.quorums.has_not_decided(committee, slot);
+        }
         if end == End::Submitted || (self.failure_counts(run.rank, run.id.slot) && !run.waits_for_riders()) {
-            self.judge_vote(run.id.slot, run.scope.committee, end);
+            self.judge_vote(slot, committee, end);
         }
     }
 
@@ -56,11 +66,17 @@ impl Context {
 
     /// Notes how a committee's vote ended, or stands when it is late.
     pub(crate) fn judge_vote(&self, slot: Slot, committee: CommitteeId, end: End) {
+        if end != End::Submitted && self.guards.committees.latest().1.explains_failures(committee) {
+            return;
+        }
         let failure = match end {
-            // Observation has a readiness of its own, and a committee that left has nothing to do.
+            // Observation and moves have a readiness of their own, and a committee that left has nothing to do.
             End::NotSelected
             | End::Failed(
-                FailureReason::Doppelganger | FailureReason::CommitteeLeft | FailureReason::NodeStopped,
+                FailureReason::Doppelganger
+                | FailureReason::HeldAfterMove
+                | FailureReason::CommitteeLeft
+                | FailureReason::NodeStopped,
             ) => return,
             // A vote that it would not have signed anyway must not hide that this node had no data for it.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
@@ -71,41 +87,73 @@ impl Context {
             // The registry is recent, so it is the validator that leaves.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
-            End::Failed(reason) => Some(self.failure(reason, self.ledger.vote_of(slot, committee))),
+            End::Failed(reason) => Some(self.failure(reason, slot, self.ledger.vote_of(slot, committee))),
         };
         self.guards.results.note(slot, committee, failure);
     }
 
     /// Whose fault it is.
-    fn failure(&self, reason: FailureReason, vote: Option<DutyRecord>) -> Failure {
-        let Some(vote) = vote else { return Failure::own(reason) };
+    fn failure(&self, reason: FailureReason, slot: Slot, vote: Option<DutyRecord>) -> Failure {
+        let Some(vote) = vote else {
+            return Failure { slow: self.slow_party(reason, slot, None, false), ..Failure::own(reason) };
+        };
         let DutyRecord { operators, leader, heard, micros, .. } = &vote;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
         let is_of_the_head =
             matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
+        let tolerated = operators.len().saturating_sub(vote.quorum().unwrap_or(0));
         if let Some(leader) = leader.filter(|leader| is_of_the_head && is_other(leader)) {
-            let tolerated = operators.len().saturating_sub(Thresholds::of_size(operators.len()).quorum_len());
             return Failure {
-                reason,
                 is_own: false,
                 missing: vec![leader],
                 tolerated_leaders: Some(tolerated),
+                ..Failure::own(reason)
             };
-        }
-        if reason.is_own() || self.guards.lag().is_strained || self.signer.is_slow() {
-            return Failure::own(reason);
         }
         let has_spoken = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
             // A round begins just when a late vote is judged, so the others' round changes may still be on their way.
-            None => heard.any_of(*operator) || self.ledger.has_heard(&vote, *operator),
+            None => heard.any_of(*operator),
         };
-        let missing = operators
+        let missing: Vec<_> = operators
             .iter()
             .copied()
             .filter(|operator| is_other(operator) && !has_spoken(operator))
             .collect();
-        Failure { reason, is_own: false, missing, tolerated_leaders: None }
+        // A node that waits for its processor or its signer reads messages late. Any other hears who is there, and without a quorum of
+        // them no speed would have helped.
+        let is_hopeless = !reason.is_own() && missing.len() > tolerated;
+        let slow = self.slow_party(reason, slot, Some(&vote), is_hopeless);
+        let since_the_slot = Duration::from_micros(self.clock.micros_into(slot, unix_micros()));
+        if reason.is_own() || slow.is_some() || (!is_hopeless && self.signer.is_slow(since_the_slot)) {
+            return Failure { slow, ..Failure::own(reason) };
+        }
+        Failure { is_own: false, missing, ..Failure::own(reason) }
+    }
+
+    /// Who has kept the vote of this slot waiting so long that it explains the failure. Calls that have not ended count with their time so far.
+    pub(super) fn slow_party(
+        &self,
+        reason: FailureReason,
+        slot: Slot,
+        vote: Option<&DutyRecord>,
+        is_hopeless: bool,
+    ) -> Option<Slow> {
+        let (now, lag) = (self.clock.micros_into(slot, unix_micros()), self.guards.lag());
+        let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
+        // Once a beacon node has answered with an error, it is not slow but failing.
+        if let Some(vote) = vote.filter(|vote| vote.beacon_answer.is_none() || vote.micros.data.is_some()) {
+            let since = |moment: Option<u64>| Some(now.saturating_sub(moment?));
+            waited.beacon_node = if reason == FailureReason::SubmissionUnanswered {
+                since(vote.micros.submit_start).filter(|_| vote.beacon_answer.is_none())
+            } else {
+                vote.waits.beacon_node.or_else(|| since(vote.micros.asked))
+            };
+        }
+        if is_hopeless {
+            waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
+        }
+        Slow::of(reason, waited, lag, self.clock.rules().network.slot_millis())
     }
 }
 

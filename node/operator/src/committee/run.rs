@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use beacon::NodeId;
-use duty::{CommitteeKeys, Effect, End, FailureReason, Input, Milestone, Stage, Step, Warning};
+use duty::{CommitteeKeys, DutyPhase, Effect, End, FailureReason, Input, Milestone, Stage, Step, Warning};
 use journal::{DutyRecord, StartCause};
 use tokio::task::AbortHandle;
 use types::beacon::ValidatorRegistration;
@@ -114,6 +114,9 @@ pub(crate) struct Run {
     pub is_permit_known: bool,
     /// Its consensus has decided. Shared with the task that asks for its block.
     pub is_decided: Arc<AtomicBool>,
+    /// The beacon nodes kept its vote waiting until after its slot. Shared with the task that asks them.
+    pub is_view_late: Arc<AtomicBool>,
+    has_view: bool,
     machine: Machine,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late, that the cause is this node's.
@@ -145,6 +148,8 @@ impl Run {
             looks_again: false,
             is_permit_known: false,
             is_decided: Arc::default(),
+            is_view_late: Arc::default(),
+            has_view: false,
             machine,
             timer: None,
             told: (false, false, false),
@@ -243,9 +248,23 @@ impl Run {
     pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
         let Machine::Vote(machine) = &self.machine else { return None };
         let obstacles = machine.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
-        let reason = obstacles.max_by_key(|reason| reason.is_own())?;
+        let reason = obstacles.map(|reason| self.first_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
         (self.is_first_word(End::Failed(reason)) || is_first_own).then_some(reason)
+    }
+
+    /// The machine has no clock. Data that come an outage later are refused, as the shares have signed on, or find the rounds over: what
+    /// failed is the beacon node's answer in time.
+    fn first_cause(&self, reason: FailureReason) -> FailureReason {
+        use FailureReason::{
+            DecidedValueRefused, NoAttestationData, NoProposal, NotDecided, OwnValueRefused,
+        };
+        let lacked_data = if self.is_view_late.load(Ordering::Relaxed) {
+            matches!(reason, OwnValueRefused | DecidedValueRefused | NoProposal | NotDecided)
+        } else {
+            reason == OwnValueRefused && !self.has_view && matches!(self.machine, Machine::Vote(_))
+        };
+        if lacked_data { NoAttestationData } else { reason }
     }
 
     /// Messages that found no place to wait.
@@ -263,7 +282,14 @@ impl Run {
         if let (Some(poll), Input::Message(message)) = (&mut self.gas_poll, &input) {
             poll.hear(message);
         }
-        self.machine.step(input)
+        self.has_view |= matches!(input, Input::View(Some(_)));
+        let mut step = self.machine.step(input);
+        for effect in &mut step.effects {
+            if let Effect::Ended(duty::Outcome { end: End::Failed(reason), .. }) = effect {
+                *reason = self.first_cause(*reason);
+            }
+        }
+        step
     }
 
     /// Replaces the round timer.
@@ -343,6 +369,8 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
             let key = (outcome.validator, outcome.role);
             if outcome.end == End::Submitted {
                 ledger.note_one(slot, key, |record| record.micros.submitted = now);
+            } else if matches!(outcome.end, End::Failed(reason) if reason.phase() == DutyPhase::Submission) {
+                ledger.note_one(slot, key, |record| record.micros.failed = now);
             }
             ledger.end(slot, outcome.validator, outcome.role, outcome.end);
         }

@@ -19,15 +19,13 @@ use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizo
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
 use crate::safety::handover::Handovers;
+use crate::safety::slowness::{SLOW, SigningTimes};
 use crate::safety::waits::Waits;
 use crate::state::directory::Directory;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
 pub(crate) const LOOKS_A_SLOT: u64 = 120;
 pub(crate) const LOOKS: u64 = LOOKS_A_SLOT / 3;
-
-/// The part of a slot beyond which the history or the signer is slow: 1 s at 12 s. A vote waits for them twice.
-const SLOW: u64 = 12;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
@@ -80,14 +78,17 @@ pub(crate) struct Signer {
     pool: Option<CryptoPool>,
     /// How long writes of the history take, with whatever else a signature waits for.
     waits: Waits,
+    /// The same by party.
+    pub times: SigningTimes,
 }
 
 impl Signer {
     /// `watch` says which validators are under observation, `freshness` whether the registry is recent enough to sign by.
     pub(crate) fn new(vault: Arc<Vault>, clock: Arc<SlotClock>, watch: Watch, freshness: Freshness) -> Self {
         let (directory, waits) = (Arc::default(), Waits::default());
-        let handovers = freshness.handovers();
-        Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits }
+        let (handovers, times) = (freshness.handovers(), SigningTimes::default());
+        vault.time_with(Arc::new(times.clone()));
+        Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
     /// Signs nothing slashable for a validator of this directory whose owner is stopped by the slashing brake.
@@ -270,15 +271,17 @@ impl Signer {
 
     /// Tells of a write that has not ended for a slot. A disk that hangs reports no error.
     pub(crate) fn hang(&self) -> Option<String> {
-        let waited = self.waits.oldest();
+        let elsewhere = self.times.remote_signer.oldest().max(self.times.etcd.oldest());
+        let waited = self.waits.oldest().saturating_sub(elsewhere);
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
         })
     }
 
-    /// Whether recording and signing take so long that they explain a late vote.
-    pub(crate) fn is_slow(&self) -> bool {
-        self.waits.longest() > Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW)
+    /// Whether recording and signing together have taken so long within this time that they explain a late vote.
+    pub(crate) fn is_slow(&self, within: Duration) -> bool {
+        self.waits.longest(within)
+            > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW))
     }
 
     /// Shares that stopped because their record could not be written.
@@ -327,7 +330,7 @@ impl Signer {
             SigningObject::Attestation(data)
                 if !self.is_handed_over(signers.get(&task.validator), slot, Some(data.source.epoch)) =>
             {
-                Some(Withheld::Doppelganger)
+                Some(Withheld::HeldAfterMove)
             }
             SigningObject::Attestation(_) if !self.watch.is_safe(task.validator) => {
                 Some(Withheld::Doppelganger)
@@ -395,7 +398,7 @@ impl Signer {
                 return Some(Withheld::RegistryTooOld);
             }
             if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
-                return Some(Withheld::Doppelganger);
+                return Some(Withheld::HeldAfterMove);
             }
             let is_held_back = guarded(&task.object).is_some() && !watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)
@@ -432,11 +435,17 @@ fn sign_votes(vault: &Vault, now: Slot, jobs: &[VoteJob]) -> Vec<(usize, Signed)
         let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
         signed.extend(members.into_iter().zip(answers).map(|((job, validator), answer)| {
-            let signature = answer.map(|signed| signed.signature).map_err(|_| Withheld::Refused);
+            let signature = answer.map(|signed| signed.signature).map_err(refusal);
             (job, Signed { validator, role: BeaconRole::SyncCommittee, signature })
         }));
     }
     signed
+}
+
+/// Whose refusal it is.
+const fn refusal(why: vault::Refused) -> Withheld {
+    let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
+    if is_remote { Withheld::SignerFailed } else { Withheld::Refused }
 }
 
 /// One line for all that the vault refused of one request.
@@ -464,12 +473,11 @@ fn attestations(
                 permitted.push(validator);
                 permits.push(permit);
             }
-            Err(_) => signed.push(answer(validator, Err(Withheld::Refused))),
+            Err(why) => signed.push(answer(validator, Err(refusal(why)))),
         }
     }
-    let signature = |made: Result<vault::Signed, vault::Refused>| {
-        made.map(|made| made.signature).map_err(|_| Withheld::Refused)
-    };
+    let signature =
+        |made: Result<vault::Signed, vault::Refused>| made.map(|made| made.signature).map_err(refusal);
     let signatures = vault.sign_many(permits).into_iter().map(signature);
     signed.extend(
         permitted.into_iter().zip(signatures).map(|(validator, signature)| answer(validator, signature)),
@@ -514,7 +522,7 @@ fn sign_objects(
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
     for (place, signed) in places.into_iter().chain(block_places).zip(signed) {
-        answer(place, signed.map(|signed| signed.signature).map_err(|_| Withheld::Refused));
+        answer(place, signed.map(|signed| signed.signature).map_err(refusal));
     }
     answers
 }
@@ -555,6 +563,13 @@ fn object(object: &ShareObject) -> Option<Object> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_remote_signer_that_fails_is_not_taken_for_slashing_protection() {
+        let refusals = [vault::Refused::SignerDown, vault::Refused::SignerRefused, vault::Refused::Stopped];
+        let reasons = refusals.map(|why| refusal(why).reason().name());
+        assert_eq!(reasons, ["signer_failed", "signer_failed", "signing_refused"]);
+    }
 
     #[test]
     fn a_share_votes_above_its_mark_and_one_without_a_mark_never() {

@@ -153,7 +153,7 @@ pub(crate) async fn submit(
         duty::runner::Submission::Block { slot, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
             context.ledger.note(scope, |record| note_signed(record, root, facts));
-            answers(vec![slot], block(context, scope.slot, root, &proposal).await, note)
+            answers(vec![slot], block(context, (scope.slot, slot.validator), root, &proposal).await, note)
         }
         duty::runner::Submission::Envelope { slot, contents } => {
             answers(vec![slot], payload(context, scope.slot, &contents).await, note)
@@ -177,7 +177,7 @@ pub(crate) async fn submit(
 /// its slot. Until then it is offered again, ever more seldom, to nodes that did not answer: this operator may be the only one with the payload.
 async fn block(
     context: &Context,
-    slot: Slot,
+    (slot, validator): (Slot, ValidatorIndex),
     root: Root,
     proposal: &AnySignedProposal,
 ) -> Result<Refused, BeaconError> {
@@ -193,7 +193,7 @@ async fn block(
     };
     let wait = || pause_within(&context.clock, slot);
     published(publish(), knows, wait).await?;
-    tracing::info!(%root, blinded = proposal.is_blinded(), "block published");
+    tracing::info!(%slot, %validator, %root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
 }
 

@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use journal::{DutyRecord, DutyRole, Heard, MAX_OPERATORS, RoundSpan, Times};
+use journal::{DutyRecord, DutyRole, Heard, MAX_OPERATORS, RoundHeard, RoundSpan, Times};
 use types::{
-    DomainType, MessageId, MsgType, OperatorId, PartialSignatureType, QbftMessageType, Round, RunnerRole,
+    DomainType, MessageId, MsgType, PartialSignatureType, QbftMessageType, Round, RunnerRole,
     SignedSsvMessage, Slot,
 };
 
@@ -57,10 +57,7 @@ pub(crate) struct MessageTimes {
 #[derive(Debug, Clone, Default)]
 struct RoundTimes {
     span: Option<RoundSpan>,
-    proposals: Times,
-    prepares: Times,
-    commits: Times,
-    round_changes: Times,
+    heard: RoundHeard,
 }
 
 impl MessageTimes {
@@ -92,29 +89,25 @@ impl MessageTimes {
 
     fn times_of(&mut self, step: Step) -> Option<&mut Times> {
         Some(match step {
-            Step::Proposal(round) => &mut self.round(round)?.proposals,
-            Step::Prepare(round) => &mut self.round(round)?.prepares,
-            Step::Commit(round) => &mut self.round(round)?.commits,
-            Step::RoundChange(round) => &mut self.round(round)?.round_changes,
+            Step::Proposal(round) => &mut self.round(round)?.heard.proposals,
+            Step::Prepare(round) => &mut self.round(round)?.heard.prepares,
+            Step::Commit(round) => &mut self.round(round)?.heard.commits,
+            Step::RoundChange(round) => &mut self.round(round)?.heard.round_changes,
             Step::PreSignature => &mut self.pre_signatures,
             Step::PostSignature => &mut self.post_signatures,
         })
-    }
-
-    /// Whether the operator has sent a consensus message in any round.
-    pub(crate) fn has_heard(&self, operator: OperatorId) -> bool {
-        let mut steps = self
-            .rounds
-            .values()
-            .flat_map(|round| [&round.proposals, &round.prepares, &round.commits, &round.round_changes]);
-        steps.any(|times| times.contains_key(&operator))
     }
 
     /// Writes into a record what belongs to it.
     pub(crate) fn write_into(&self, record: &mut DutyRecord) {
         let round =
             record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.last_round());
-        let times = round.and_then(|round| self.rounds.get(&round)).cloned().unwrap_or_default();
+        let times = round.and_then(|round| self.rounds.get(&round)).map(|times| times.heard.clone());
+        let times = times.unwrap_or_default();
+        let others = self
+            .rounds
+            .iter()
+            .filter(|(other, times)| Some(**other) != round && times.heard != RoundHeard::default());
         record.heard = Heard {
             round,
             proposals: times.proposals,
@@ -123,6 +116,7 @@ impl MessageTimes {
             round_changes: times.round_changes,
             pre_signatures: self.pre_signatures.clone(),
             post_signatures: self.post_signatures.clone(),
+            other_rounds: others.map(|(round, times)| (*round, times.heard.clone())).collect(),
         };
         let spans = self.rounds.iter().filter_map(|(round, times)| Some((*round, times.span?)));
         record.rounds = spans.collect();
@@ -131,8 +125,11 @@ impl MessageTimes {
     /// The last round that this node entered, or else the last of those that came furthest: one operator alone can ask for any round.
     fn last_round(&self) -> Option<Round> {
         let entered = self.rounds.iter().rev().find(|(_, times)| times.span.is_some());
-        let furthest =
-            || self.rounds.iter().max_by_key(|(_, times)| (times.commits.len(), times.prepares.len()));
+        let furthest = || {
+            self.rounds
+                .iter()
+                .max_by_key(|(_, times)| (times.heard.commits.len(), times.heard.prepares.len()))
+        };
         entered.or_else(furthest).map(|(round, _)| *round)
     }
 }
@@ -280,6 +277,9 @@ mod tests {
         assert_eq!(who(&heard.prepares), [(1, 21), (4, 23)]);
         assert_eq!(who(&heard.commits), [(1, 30), (3, 30), (4, 30)]);
         assert_eq!(who(&heard.round_changes), [(3, 20)]);
+        assert_eq!(heard.other_rounds.keys().collect::<Vec<_>>(), [&Round(1)]);
+        assert_eq!(who(&heard.in_round(Round(1)).proposals), [(2, 10)]);
+        assert!(heard.any_of(OperatorId(2)), "it spoke in the first round alone");
         record.round = Some(Round(1));
         times.write_into(&mut record);
         assert_eq!(
@@ -324,7 +324,7 @@ mod tests {
             times.hear(&consensus(QbftMessageType::Prepare, round, &[1]), round);
         }
         assert_eq!(times.rounds.len(), ROUNDS);
-        assert_eq!(times.rounds[&Round(1)].prepares.len(), MAX_OPERATORS);
+        assert_eq!(times.rounds[&Round(1)].heard.prepares.len(), MAX_OPERATORS);
         let mut short = consensus(QbftMessageType::Prepare, 1, &[1]);
         short.ssv_message.data = ByteList::try_from(vec![1_u8; 12]).unwrap();
         assert!(!times.hear(&short, 1));

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Those of three slots with one batch of votes each.
-const KEPT: usize = 6;
+/// More than a slot has with one batch of votes.
+const KEPT: usize = 64;
 
 /// Shared by its clones.
 #[derive(Debug, Clone, Default)]
@@ -20,7 +20,8 @@ struct Calls {
     /// By the order in which they began.
     running: BTreeMap<u64, Instant>,
     begun: u64,
-    ended: VecDeque<Duration>,
+    /// When each ended, and how long it took.
+    ended: VecDeque<(Instant, Duration)>,
 }
 
 /// A call that is under way until this is dropped.
@@ -40,10 +41,12 @@ impl Waits {
         self.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
     }
 
-    /// The longest of the calls that are under way or have ended last.
-    pub(crate) fn longest(&self) -> Duration {
-        let oldest = self.oldest();
-        self.lock().ended.iter().copied().fold(oldest, Duration::max)
+    /// The longest of the calls that are under way or have ended within this time; `None` if there is none.
+    pub(crate) fn longest(&self, within: Duration) -> Option<Duration> {
+        let (calls, now) = (self.lock(), Instant::now());
+        let ended = calls.ended.iter().take_while(|(at, _)| now.saturating_duration_since(*at) <= within);
+        let running = calls.running.values().next().map(|since| now.saturating_duration_since(*since));
+        ended.map(|(_, took)| *took).chain(running).max()
     }
 
     // The lock is held for plain map operations that do not panic half-way.
@@ -57,7 +60,7 @@ impl Drop for Wait {
         let mut calls = self.0.lock();
         if let Some(since) = calls.running.remove(&self.1) {
             calls.ended.truncate(KEPT.saturating_sub(1));
-            calls.ended.push_front(since.elapsed());
+            calls.ended.push_front((Instant::now(), since.elapsed()));
         }
     }
 }
@@ -67,15 +70,17 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_call_that_hangs_shows_before_it_ends_and_is_forgotten_after_quick_ones() {
+    async fn a_call_that_hangs_shows_before_it_ends_and_says_nothing_of_later_times() {
         let (waits, long) = (Waits::default(), Duration::from_secs(30));
         let hanging = waits.begin();
         tokio::time::sleep(long).await;
         drop(waits.begin());
-        assert_eq!((waits.oldest(), waits.longest()), (long, long));
+        assert_eq!((waits.oldest(), waits.longest(long)), (long, Some(long)));
         drop(hanging);
-        assert_eq!((waits.oldest(), waits.longest()), (Duration::ZERO, long));
+        assert_eq!((waits.oldest(), waits.longest(long)), (Duration::ZERO, Some(long)));
+        tokio::time::sleep(long * 2).await;
+        assert_eq!(waits.longest(long), None);
         (0..KEPT).for_each(|_| drop(waits.begin()));
-        assert_eq!(waits.longest(), Duration::ZERO);
+        assert_eq!(waits.longest(Duration::MAX), Some(Duration::ZERO));
     }
 }

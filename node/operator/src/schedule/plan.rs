@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use beacon::{ProposerDuty, Validator};
+use journal::DutyRole;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::rules::ChainRules;
@@ -142,6 +143,20 @@ pub(crate) fn signing_shares(
     let voters = duty_cache.attesters(epoch, slot).into_iter().map(|duty| duty.public_key);
     let proposers = duty_cache.proposers(epoch, slot).into_iter().map(|duty| duty.public_key);
     voters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
+}
+
+/// The attestations and blocks of a slot that are left out because their shares may not sign.
+pub(crate) fn waiting(known: &Known<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+    let epoch = known.epoch_of(slot);
+    let share = |key: &PublicKeyBytes| Some(known.takes_part(key, |v| v.attests_in(epoch))?.share);
+    let votes = known.duty_cache.attesters(epoch, slot).into_iter();
+    let votes =
+        votes.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_vote)(share, epoch)));
+    let blocks = known.duty_cache.proposers(epoch, slot).into_iter();
+    let blocks =
+        blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_propose)(share, slot)));
+    let votes = votes.map(|duty| (duty.validator_index, DutyRole::Attester));
+    votes.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
 
 /// The plan of each exit; `None` if the chain does not know the validator (yet), or if it is not ours.

@@ -2,6 +2,7 @@
 //! mailbox is, so only requests for blocks wait for time.
 
 mod aggregated;
+mod blamed;
 mod bounds;
 mod braked;
 mod gas_limit;

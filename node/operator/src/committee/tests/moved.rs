@@ -37,9 +37,9 @@ async fn propose(world: &World) -> Result<(), Withheld> {
 async fn it_signs_nothing_on_a_branch_that_lacks_a_fifth_of_the_blocks() {
     let world = World::new().await;
     moved(&world, 8);
-    assert_eq!(propose(&world).await, Err(Withheld::Doppelganger));
+    assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
     assert_eq!(world.context.signer.held_after_moves(), 1);
-    assert_withheld(world, Withheld::Doppelganger, "doppelganger", "under_observation").await;
+    assert_withheld(world, Withheld::HeldAfterMove, "held_after_move", "after_move").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -61,6 +61,6 @@ async fn an_attestation_that_another_guard_withholds_ends_no_wait() {
     assert!(run(&mut world).await[0].signature.is_err());
     assert_eq!(world.context.signer.held_after_moves(), 0);
     moved(&world, 8);
-    assert_eq!(propose(&world).await, Err(Withheld::Doppelganger));
+    assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
     assert_eq!(world.context.signer.held_after_moves(), 1);
 }

@@ -170,6 +170,15 @@ fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates() {
 }
 
 #[test]
+fn the_votes_that_are_left_out_for_a_waiting_share_are_known() {
+    let slot = Slot(100);
+    let world = World::new(slot, &[1, 2]);
+    assert_eq!(waiting(&world.known(), slot), []);
+    let left_out = waiting(&Known { may_vote: &|_, _| false, ..world.known() }, slot);
+    assert_eq!(left_out, [1, 2].map(|number| (index(number), DutyRole::Attester)));
+}
+
+#[test]
 fn a_share_that_alone_sits_an_epoch_out_still_aggregates() {
     let expected = [vec![index(7)], vec![index(7), index(8)]];
     assert_eq!(attesters_and_aggregators(Slot(3_205), Slot(3_204)), expected);

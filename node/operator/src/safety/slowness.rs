@@ -1,0 +1,146 @@
+//! Who is slow, by that party's own time (`decisions/0154-blame-is-measured.md`).
+
+use std::time::Duration;
+
+use duty::FailureReason;
+use journal::{Party, Wait, Waited};
+use vault::{Awaited, Stopwatch};
+
+use crate::safety::lag::Lag;
+use crate::safety::waits::Waits;
+
+/// The part of a slot beyond which a party is slow: 1 s at 12 s.
+pub(crate) const SLOW: u64 = 12;
+
+/// A party that was measured to be so slow that it explains failed duties.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Slow {
+    /// Who.
+    pub party: Party,
+    /// Its longest call; for the processor, how long tasks wait for it.
+    pub millis: u64,
+}
+
+impl Slow {
+    /// The party whose time explains a vote that failed for this reason, if there is one.
+    pub(crate) fn of(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
+        let is_slow = |wait: &Wait| match wait.party {
+            // A beacon node that is gone must not be excused by a machine that is merely busy.
+            Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
+            Party::Cpu => lag.is_strained,
+            Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {
+                wait.micros / 1_000 > slot_millis / SLOW
+            }
+        };
+        let Wait { party, micros } = waited.longest(|wait| may_cause(wait.party, reason) && is_slow(wait))?;
+        Some(Self { party, millis: micros / 1_000 })
+    }
+}
+
+/// Whether a party can make a vote fail in this way by being slow.
+const fn may_cause(party: Party, reason: FailureReason) -> bool {
+    use FailureReason as Why;
+    match reason {
+        Why::NoProposal | Why::NotDecided | Why::PartialSignaturesMissing => true,
+        Why::NeverStarted => matches!(party, Party::Disk | Party::Etcd | Party::Cpu),
+        Why::NoAttestationData | Why::SubmissionUnanswered => matches!(party, Party::BeaconNode | Party::Cpu),
+        Why::SigningRefused => matches!(party, Party::Etcd),
+        Why::SignerFailed => matches!(party, Party::RemoteSigner),
+        Why::NodeStopped
+        | Why::CommitteeLeft
+        | Why::ExitCancelled
+        | Why::PreSignaturesMissing
+        | Why::PreSignaturesDisagree
+        | Why::PreSignaturesInvalid
+        | Why::NoOwnValue
+        | Why::OwnValueRefused
+        | Why::DecidedValueRefused
+        | Why::NotInDecidedValue
+        | Why::HeldAfterMove
+        | Why::Doppelganger
+        | Why::RegistryTooOld
+        | Why::HeadUnverified
+        | Why::SlashingBrake
+        | Why::PartialSignaturesInvalid
+        | Why::SubmissionRefused => false,
+    }
+}
+
+/// The calls that signatures wait for, by party. Shared by its clones.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SigningTimes {
+    history: Waits,
+    pub etcd: Waits,
+    pub remote_signer: Waits,
+}
+
+impl SigningTimes {
+    /// The longest call of each party that is under way or has ended within this time, and the processor's lag.
+    pub(crate) fn within(&self, time: Duration, lag: Lag) -> Waited {
+        let longest = |waits: &Waits| waits.longest(time).map(micros);
+        let etcd = longest(&self.etcd);
+        Waited {
+            beacon_node: None,
+            remote_signer: longest(&self.remote_signer),
+            // A transaction stays open while etcd is written.
+            disk: longest(&self.history).map(|whole| whole.saturating_sub(etcd.unwrap_or(0))),
+            etcd,
+            cpu: Some(lag.millis.saturating_mul(1_000)),
+        }
+    }
+}
+
+impl Stopwatch for SigningTimes {
+    fn start(&self, awaited: Awaited) -> Box<dyn Send> {
+        Box::new(match awaited {
+            Awaited::History => self.history.begin(),
+            Awaited::Fence => self.etcd.begin(),
+            Awaited::Remote => self.remote_signer.begin(),
+        })
+    }
+}
+
+/// A length of time as records have it.
+pub(crate) fn micros(time: Duration) -> u64 {
+    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use FailureReason::{NoAttestationData, NotDecided, RegistryTooOld};
+
+    use super::*;
+
+    const STRAINED: Lag = Lag { millis: 200, is_strained: true, is_starved: false };
+
+    /// Who is named for a late vote during which these calls, one inside the other, took three seconds.
+    async fn named(calls: &[Awaited]) -> Option<Slow> {
+        let times = SigningTimes::default();
+        for quick in [Awaited::History, Awaited::Fence, Awaited::Remote] {
+            drop(times.start(quick));
+        }
+        let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
+        tokio::time::sleep(Duration::from_secs(3)).await;
+        Slow::of(NotDecided, times.within(Duration::from_secs(12), Lag::default()), Lag::default(), 12_000)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_one_slow_party_is_named_with_its_own_time() {
+        let slow = |party| Some(Slow { party, millis: 3_000 });
+        assert_eq!(named(&[Awaited::History]).await, slow(Party::Disk));
+        assert_eq!(named(&[Awaited::Remote]).await, slow(Party::RemoteSigner));
+        assert_eq!(named(&[Awaited::History, Awaited::Fence]).await, slow(Party::Etcd));
+        assert_eq!(named(&[]).await, None);
+    }
+
+    #[test]
+    fn a_slow_party_explains_only_what_it_can_cause() {
+        let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
+        let named = |reason, waited| Slow::of(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
+        assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
+        assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);
+        let waited = Waited { beacon_node: Some(9_000_000), ..busy };
+        assert_eq!(named(NoAttestationData, waited), Some(Party::BeaconNode));
+        assert_eq!(named(NotDecided, waited), Some(Party::BeaconNode));
+    }
+}
