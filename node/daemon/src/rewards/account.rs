@@ -51,6 +51,19 @@ impl Ledger {
         }
     }
 
+    /// Takes the duties of a slot that have no record because their shares waited. Records say more, so they are taken first.
+    pub(super) fn take_waiting(&mut self, slot: Slot, duties: &[(ValidatorIndex, DutyRole)]) {
+        for (index, role) in duties {
+            if *role == DutyRole::Proposer {
+                self.proposals
+                    .entry((slot, *index))
+                    .or_insert_with(|| (Cause::waiting(), BlockRecord::default()));
+            } else {
+                self.votes.entry(*index).or_insert_with(Cause::waiting);
+            }
+        }
+    }
+
     pub(super) fn proposers(&self) -> impl Iterator<Item = (Slot, Option<ValidatorIndex>)> {
         self.proposals.keys().map(|(slot, index)| (*slot, Some(*index)))
     }
@@ -271,4 +284,19 @@ fn shares(mut lost: i64, operators: Vec<OperatorId>) -> impl Iterator<Item = (u6
         lost -= share;
         (operator.get(), share)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_waiting_share_loses_is_not_put_down_to_a_node_that_was_down() {
+        let (mut ledger, mut gwei) = (Ledger::default(), Amounts::default());
+        ledger.take_waiting(Slot(9), &[(ValidatorIndex(1), DutyRole::Attester)]);
+        for index in [1, 2].map(ValidatorIndex) {
+            note(&mut gwei, -3, 4, ledger.votes.get(&index));
+        }
+        assert_eq!(gwei.lost_by_cause, [("no_record".to_owned(), 7), ("share_waiting".to_owned(), 7)].into());
+    }
 }

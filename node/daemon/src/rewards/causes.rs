@@ -6,6 +6,8 @@ use types::{OperatorId, Round, SsvFork};
 
 /// This node has no record of the duty: it was down, or the validator was not with it.
 const NO_RECORD: &str = "no_record";
+/// This node's share could not sign yet, as after a registration or a restore.
+const SHARE_WAITING: &str = "share_waiting";
 /// The record shows nothing wrong.
 const UNEXPLAINED: &str = "unexplained";
 /// The costliest first: a wrong target also loses the head.
@@ -33,13 +35,21 @@ impl Cause {
         Self { name: NO_RECORD.to_owned(), operators: Vec::new() }
     }
 
+    pub(super) fn waiting() -> Self {
+        Self { name: SHARE_WAITING.to_owned(), operators: Vec::new() }
+    }
+
     pub(super) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
         // What the others got into a block was not lost by this node's failure.
         if let (Outcome::Failed, Some(reason), None) = (record.outcome, &record.reason, record.included) {
             let has_listened = reason != FailureReason::NodeStopped.name();
+            // A signature that was whole in the first round has waited for nobody, whoever else was absent.
+            let was_whole = record.micros.post_quorum.is_some()
+                && record.micros.submit_start.is_some()
+                && record.round <= Some(Round(1));
             return Self {
                 name: reason.clone(),
-                operators: if has_listened { at_fault(record, fork) } else { Vec::new() },
+                operators: if has_listened && !was_whole { at_fault(record, fork) } else { Vec::new() },
             };
         }
         let warning = WARNINGS.into_iter().find(|one| record.warnings.iter().any(|name| name == one.name()));
@@ -62,7 +72,7 @@ impl Cause {
 /// Those whose part was missing or bad, be it a leader's proposal. A node that heard no other cannot tell their absence from its own.
 fn at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
     let heard = &record.heard;
-    if !record.operators.iter().any(|one| Some(*one) != record.own_operator && heard.any_of(*one)) {
+    if record.is_alone() {
         return Vec::new();
     }
     let lacks_signatures = record.micros.decided.is_some() && record.micros.post_quorum.is_none();
@@ -80,7 +90,7 @@ fn at_fault(record: &DutyRecord, fork: SsvFork) -> Vec<OperatorId> {
     record.operators.iter().copied().filter(|one| is_absent(one) || leaders.contains(one)).collect()
 }
 
-/// The rounds whose leader could have brought a proposal through and did not. The record has the messages of one round alone.
+/// The rounds whose leader could have brought a proposal through and did not. The first and the reported one are looked at.
 fn idle_rounds(record: &DutyRecord, quorum: usize) -> [Option<Round>; 2] {
     let (heard, is_block) = (&record.heard, record.role == DutyRole::Proposer);
     let is_about_consensus = record.reason.as_deref().is_none_or(|reason| {

@@ -247,6 +247,9 @@ fn ledger(known: &Known, overview: &Overview, epoch: Epoch) -> Ledger {
         // What was earned is worth knowing without its causes.
         ledger.take(&overview.duties(slot).unwrap_or_default(), slot >= first, network.fork_at(slot));
     }
+    for slot in (0..network.slots_per_epoch()).map(|place| first.saturating_add(place)) {
+        ledger.take_waiting(slot, &overview.waiting_duties(slot));
+    }
     ledger
 }
 
