@@ -79,7 +79,7 @@ impl<'a> Trace<'a> {
                 micros.pre_quorum,
                 vec![("partial_signature", &heard.pre_signatures)],
             ),
-            (DutyPhase::Beacon, None, micros.data, vec![]),
+            (DutyPhase::Beacon, micros.asked, micros.data, vec![]),
             (
                 DutyPhase::Consensus,
                 None,
@@ -100,14 +100,20 @@ impl<'a> Trace<'a> {
         ] {
             let has_failed = self.record.room.as_deref() == Some(phase.name());
             let Some(ended) = ended.or(has_failed.then_some(end)) else { continue };
+            // The beacon node may answer when the duty is over.
+            let ended = ended.min(end);
             // The committee may decide before the own beacon node has answered.
             let began = began.or((reached <= ended).then_some(reached)).unwrap_or(start).min(ended);
             let mut span = self.span(phase.name(), &root.span_id, (began, ended));
             span.status = self.failure().filter(|_| has_failed);
             span.events = operators.into_iter().flat_map(|(name, times)| self.events(name, times)).collect();
             if phase == DutyPhase::Consensus {
-                spans.extend(self.rounds(&span.span_id, ended));
+                // A round may begin on the checkpoints of an earlier slot, before the beacon node has answered.
+                let rounds = self.rounds(&span.span_id, ended);
+                rounds.iter().for_each(|round| enclose(&mut span, round));
+                spans.extend(rounds);
             }
+            enclose(&mut root, &span);
             reached = reached.max(ended);
             spans.push(span);
         }
@@ -115,16 +121,17 @@ impl<'a> Trace<'a> {
         spans
     }
 
-    /// The record has no time of a failure: the duty is shown until the last thing that happened in it.
+    /// A duty that expires is shown until the last thing that happened in it.
     fn last_moment(&self) -> u64 {
         let DutyRecord { micros: m, heard: h, rounds, .. } = self.record;
-        if let Some(submitted) = m.submitted {
-            return submitted;
+        if let Some(answered) = m.submitted.or(m.failed) {
+            return answered;
         }
         let stations = [
             m.scheduled,
             m.start,
             m.pre_quorum,
+            m.asked,
             m.data,
             m.proposal,
             m.decided,
@@ -188,6 +195,7 @@ impl<'a> Trace<'a> {
         (self.record.outcome == Outcome::Failed).then(|| Status { message, code: StatusCode::Error.into() })
     }
 
+    /// It lasts a microsecond at least: receivers take one without length for an error.
     fn span(&self, name: &str, parent: &[u8], (start, end): (u64, u64)) -> Span {
         Span {
             trace_id: self.id.clone(),
@@ -196,7 +204,7 @@ impl<'a> Trace<'a> {
             name: name.to_owned(),
             kind: SpanKind::Internal.into(),
             start_time_unix_nano: self.nanos(start.min(end)),
-            end_time_unix_nano: self.nanos(end),
+            end_time_unix_nano: self.nanos(end.max(start.min(end).saturating_add(1))),
             ..Default::default()
         }
     }
@@ -204,6 +212,11 @@ impl<'a> Trace<'a> {
     const fn nanos(&self, micros: u64) -> u64 {
         self.slot_start_millis.saturating_mul(1_000).saturating_add(micros).saturating_mul(1_000)
     }
+}
+
+fn enclose(parent: &mut Span, child: &Span) {
+    parent.start_time_unix_nano = parent.start_time_unix_nano.min(child.start_time_unix_nano);
+    parent.end_time_unix_nano = parent.end_time_unix_nano.max(child.end_time_unix_nano);
 }
 
 fn id_of(length: usize, parts: &[&[u8]]) -> Vec<u8> {

@@ -92,6 +92,33 @@ fn a_failure_is_an_error_of_the_duty_and_of_its_phase() {
 }
 
 #[test]
+fn every_span_has_a_length_and_lies_within_its_parent() {
+    let mut record = duty(1, Outcome::Failed);
+    record.micros = Micros {
+        start: Some(10),
+        asked: Some(12),
+        data: Some(60),
+        decided: Some(70),
+        submit_start: Some(85),
+        ..Micros::default()
+    };
+    record.rounds.insert(Round(1), RoundSpan::new(30, 2_000));
+    (record.reason, record.room) = (Some("submission_refused".to_owned()), Some("submission".to_owned()));
+    let expected = |end| {
+        [
+            "attester>beacon 12..60".to_owned(),
+            "consensus>round 1 30..70".to_owned(),
+            "attester>consensus 30..70".to_owned(),
+            format!("attester>submission 85..{end} !submission_refused"),
+            format!(">attester 10..{end} !submission_refused"),
+        ]
+    };
+    assert_eq!(outline(record.clone()), expected(86), "an older record");
+    record.micros.failed = Some(99);
+    assert_eq!(outline(record), expected(99));
+}
+
+#[test]
 fn operators_share_the_trace_of_a_duty_and_no_span() {
     let root = |peer, validator| {
         spans_of(spans::request(&origin(peer), &[duty(validator, Outcome::Submitted)])).remove(0)
