@@ -11,13 +11,14 @@ use std::time::Duration;
 
 use common::Backoff;
 use igd_next::aio::tokio::{Tokio, search_gateway};
-use igd_next::{AddPortError, PortMappingProtocol, SearchOptions};
+use igd_next::{AddPortError, GetExternalIpError, PortMappingProtocol, RequestError, SearchOptions};
 use tokio::net::UdpSocket;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{debug, info};
 
+use crate::address::is_private;
 use crate::peers::table::short;
 
 /// Seconds after which the ports of a node that has crashed close by themselves.
@@ -26,6 +27,12 @@ const FIRST_RETRY: Duration = Duration::from_secs(10);
 /// How long a stopping node waits for the router.
 const RELEASE: Duration = Duration::from_secs(2);
 const DESCRIPTION: &str = "capstan";
+
+/// The remedy where the router is not found, or refuses.
+const ASK_THE_ROUTER: &str = "allow UPnP in the router and choose ports that are free there, or forward them by hand and unset p2p.upnp";
+/// The remedy where it has no public address.
+const ASK_THE_PROVIDER: &str = "a NAT of your own must forward the ports too; behind the provider's NAT no forwarding helps: ask \
+    the provider for a public address, or use IPv6 or trusted peers";
 
 type Gateway = igd_next::aio::Gateway<Tokio>;
 
@@ -45,16 +52,14 @@ impl Upnp {
         renewal: Duration::from_secs(10 * 60),
     };
 
-    /// The router's outer address. Nothing is forwarded.
+    /// The router's public address. Nothing is forwarded.
     ///
     /// # Errors
-    /// What went wrong, in words.
+    /// What went wrong, in words, with its remedy.
     pub async fn probe(self, listen: IpAddr) -> Result<IpAddr, String> {
         let gateway = self.find(listen).await?;
-        gateway
-            .get_external_ip()
-            .await
-            .map_err(|error| said("the router does not report its external address", &error))
+        let answer = public_address(&gateway).await?;
+        answer.map_err(|error| refused("the router does not report its external address", &error))
     }
 
     async fn find(self, listen: IpAddr) -> Result<Gateway, String> {
@@ -63,13 +68,40 @@ impl Upnp {
         options.broadcast_address = self.search;
         // The library takes no router on loopback, unless it is named.
         options.allowed_gateway_ips.extend(Some(self.search.ip()).filter(|ip| !ip.is_multicast()));
-        Box::pin(search_gateway(options)).await.map_err(|error| said("no router answers", &error))
+        Box::pin(search_gateway(options)).await.map_err(|error| refused("no router answers", &error))
     }
 }
 
-/// An error may hold whatever the router has sent.
+/// What the router answers when asked for its outer address; an error if that shows that it has no public one.
+async fn public_address(gateway: &Gateway) -> Result<Result<IpAddr, GetExternalIpError>, String> {
+    let none = || {
+        format!(
+            "the router reports no public address, so it is offline or behind another NAT; {ASK_THE_PROVIDER}"
+        )
+    };
+    match gateway.get_external_ip().await {
+        Ok(ip) if ip.is_unspecified() => Err(none()),
+        Ok(ip) if is_private(ip) => Err(format!(
+            "the router's external address {ip} is private, so it is behind another NAT; {ASK_THE_PROVIDER}"
+        )),
+        // miniupnpd leaves a private address out of its answer.
+        Err(GetExternalIpError::RequestError(RequestError::InvalidResponse(text)))
+            if text.contains("GetExternalIPAddressResponse") =>
+        {
+            Err(none())
+        }
+        answer => Ok(answer),
+    }
+}
+
+/// An error may hold whatever the router has sent, of which the XML says nothing to people.
 fn said(what: &str, error: &impl Display) -> String {
-    format!("{what} ({})", short(&error.to_string()).replace(char::is_control, " "))
+    let error = short(&error.to_string()).replace(char::is_control, " ");
+    format!("{what} ({})", error.split('<').next().unwrap_or_default().trim_end_matches([' ', ':']))
+}
+
+fn refused(what: &str, error: &impl Display) -> String {
+    format!("{}; {ASK_THE_ROUTER}", said(what, error))
 }
 
 /// One port to forward.
@@ -80,7 +112,7 @@ pub(crate) struct Mapping {
     pub inner: u16,
 }
 
-/// The router's outer address if it tells it, or why a port is not forwarded.
+/// The router's public address if it tells it, or why peers do not get through, with the remedy.
 pub(crate) type Outcome = Result<Option<IpAddr>, String>;
 
 /// The task that keeps the ports forwarded.
@@ -143,7 +175,7 @@ impl Ports {
         let gateway = self.upnp.find(self.listen).await?;
         let own = own_address(self.listen, gateway.addr)
             .await
-            .map_err(|error| said("there is no route to the router", &error))?;
+            .map_err(|error| refused("there is no route to the router", &error))?;
         let mut refusal = None;
         for mapping in self.wanted {
             let Mapping { protocol, outer, inner } = mapping;
@@ -166,16 +198,13 @@ impl Ports {
                 }
                 Err(error) => {
                     let what = format!("the router does not forward {protocol} port {outer}");
-                    refusal = refusal.or_else(|| Some(said(&what, &error)));
+                    refusal = refusal.or_else(|| Some(refused(&what, &error)));
                 }
             }
         }
-        match refusal {
-            Some(refusal) => Err(refusal),
-            None => {
-                Ok(gateway.get_external_ip().await.ok().filter(|ip| ip.is_ipv4() && !ip.is_unspecified()))
-            }
-        }
+        // Without a public address routers refuse ports too, and no setting of theirs helps.
+        let outer = public_address(&gateway).await?;
+        refusal.map_or_else(|| Ok(outer.ok().filter(IpAddr::is_ipv4)), Err)
     }
 
     async fn release(self) {

@@ -38,7 +38,7 @@ impl Service {
                     self.names.refresh(name, family, now);
                     self.names.addresses(name, Some(family)).first().copied()
                 }
-                None => router.filter(|ip| Family::of(*ip) == family && !is_private(*ip)),
+                None => router.filter(|ip| Family::of(*ip) == family),
             };
             if let Some(ip) = found.filter(|ip| is_to_write(*ip, *written, &self.discovery.record())) {
                 *written = Some(ip);
@@ -100,17 +100,8 @@ impl Service {
                 (None, _) => None,
             }
         };
-        let of_router = self.outside.forwarding.as_ref().and_then(|ports| match ports.outcome() {
-            Err(why) => Some(format!(
-                "UPnP: {why}; allow UPnP in the router and choose ports that are free there, or forward them by hand and unset p2p.upnp"
-            )),
-            Ok(outer) => outer.filter(|ip| is_private(*ip)).map(|ip| {
-                format!(
-                    "UPnP: the router's external address {ip} is private, so it is behind another NAT, which must forward the ports too. \
-                     If that is your ISP's NAT, use IPv6"
-                )
-            }),
-        });
+        let of_router = self.outside.forwarding.as_ref().and_then(|ports| ports.outcome().err());
+        let of_router = of_router.map(|why| format!("UPnP: {why}"));
         self.outside.endpoints.iter().filter_map(of_name).chain(of_router).collect()
     }
 }

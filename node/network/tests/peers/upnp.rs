@@ -66,6 +66,22 @@ async fn the_address_of_a_router_behind_the_providers_nat_is_told_to_the_operato
     assert_eq!(node.enr().ip4(), None);
 }
 
+/// As miniupnpd answers behind a provider's NAT.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_router_that_has_no_public_address_and_refuses_ports_is_not_blamed_for_its_settings() {
+    let table = [("TCP 23001".to_owned(), "refused".to_owned())].into();
+    let gateway = Gateway::start(State { outer_address: "", table, only_permanent: false }).await;
+    let node = Node::with(behind(&gateway)).await;
+    let reach = node.until_reach(|reach| !reach.problems.is_empty()).await;
+    let probed = gateway.upnp().probe([127, 0, 0, 1].into()).await.unwrap_err();
+    for said in [&reach.problems[0], &probed] {
+        assert!(
+            said.contains("provider's NAT") && !said.contains('<') && !said.contains("by hand"),
+            "{said}"
+        );
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_probe_forwards_nothing() {
     let gateway = router("203.0.113.7").await;
