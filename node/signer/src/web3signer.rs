@@ -6,8 +6,8 @@ mod gloas;
 pub(crate) mod lanes;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
@@ -44,8 +44,10 @@ pub struct Web3Signer {
     shares: Shares,
     /// Whether web3signer must be asked which keys it has.
     is_list_stale: AtomicBool,
-    /// Whether the log has said that it does not tell.
-    is_list_failing: AtomicBool,
+    /// Why it does not tell.
+    list_failure: Mutex<Option<String>>,
+    /// Whether it gave a signature when it was last asked for some.
+    does_sign: AtomicBool,
 }
 
 impl Web3Signer {
@@ -63,7 +65,8 @@ impl Web3Signer {
             gloas: Gloas::default(),
             shares: Shares::default(),
             is_list_stale: AtomicBool::new(true),
-            is_list_failing: AtomicBool::new(false),
+            list_failure: Mutex::default(),
+            does_sign: AtomicBool::new(false),
         }
     }
 
@@ -171,7 +174,8 @@ impl Web3Signer {
     /// Learns which shares it holds; false if it does not tell, which keeps nothing from being signed.
     async fn read_list(&self) -> Result<bool, SignerError> {
         let held = self.api.keys().await;
-        let was_failing = self.is_list_failing.swap(held.is_err(), Ordering::Relaxed);
+        let failure = held.as_ref().err().map(ToString::to_string);
+        let was_failing = std::mem::replace(&mut *self.list_failure(), failure).is_some();
         self.is_list_stale.fetch_or(held.is_err(), Ordering::Relaxed);
         match &held {
             Ok(held) => self.shares.note_held(|share| held.contains(share)),
@@ -182,6 +186,10 @@ impl Web3Signer {
             }
         }
         Ok(held.is_ok())
+    }
+
+    fn list_failure(&self) -> MutexGuard<'_, Option<String>> {
+        self.list_failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn try_maintain(&self) -> Result<bool, SignerError> {
@@ -235,6 +243,9 @@ impl Remote for Web3Signer {
             let is_asked =
                 |request: &Request| !matches!(request.message, Message::Object(_, Object::Envelope(_)));
             let asked = requests.iter().zip(&answers).filter(|(request, _)| is_asked(request));
+            if asked.clone().next().is_some() {
+                self.does_sign.store(answers.iter().any(Result::is_ok), Ordering::Relaxed);
+            }
             self.health.count(asked.map(|(_, answer)| answer));
             answers
         })
@@ -271,6 +282,12 @@ impl RemoteSigner for Web3Signer {
     }
 
     fn status(&self) -> Status {
-        Status { warning: self.gloas.lack(), ..self.health.status(&self.shares) }
+        let mut status = Status { warning: self.gloas.lack(), ..self.health.status(&self.shares) };
+        // Signatures are still asked for, and the first shows that it has the shares.
+        if status.problem.is_none() && !self.does_sign.load(Ordering::Relaxed) {
+            let unfit = |why| format!("web3signer does not list its keys, so no shares are imported ({why})");
+            status.problem = self.list_failure().clone().map(unfit).map(SignerError::Unfit);
+        }
+        status
     }
 }

@@ -340,3 +340,42 @@ fn a_key_manager_that_fails_stops_no_signature() {
     held.lock().unwrap().keys.insert(share(1).share, share(1).secret);
     sign(&node(&signer, 1), vote(19, 20, 1)).unwrap();
 }
+
+#[test]
+fn one_that_does_not_list_its_keys_is_not_up_until_it_signs() {
+    let runtime = runtime();
+    for status in [403, 500] {
+        let routes = Router::new()
+            .route("/eth/v1/keystores", get(async move || failure(Some(status))))
+            .route("/api/v1/eth2/sign/{key}", post(answer));
+        let (signer, held) = start(&runtime, routes, chain());
+        signer.maintain();
+        let problem = signer.status().problem.unwrap().to_string();
+        assert!(
+            problem.contains("does not list its keys") && problem.contains(&status.to_string()),
+            "{problem}"
+        );
+        held.lock().unwrap().keys.insert(share(1).share, share(1).secret);
+        assert!(signer.sign(&requests([vote(19, 20, 1)]))()[0].is_ok());
+        assert!(signer.status().problem.is_none());
+    }
+}
+
+#[test]
+fn the_vault_times_the_signer_apart_from_its_own_disk() {
+    use vault::Awaited;
+    /// Each wait, and whether another was under way when it began.
+    #[derive(Default)]
+    struct Noted(Mutex<Vec<(Awaited, bool)>>, Arc<()>);
+    impl vault::Stopwatch for Noted {
+        fn start(&self, awaited: Awaited) -> Box<dyn Send> {
+            self.0.lock().unwrap().push((awaited, Arc::strong_count(&self.1) > 1));
+            Box::new(Arc::clone(&self.1))
+        }
+    }
+    let (runtime, noted) = (runtime(), Arc::new(Noted::default()));
+    let vault = node(&start(&runtime, routes(), chain()).0, 1);
+    vault.time_with(Arc::clone(&noted) as _);
+    sign(&vault, vote(19, 20, 1)).unwrap();
+    assert_eq!(*noted.0.lock().unwrap(), [(Awaited::History, false), (Awaited::Remote, false)]);
+}
