@@ -9,7 +9,7 @@ import { MEMBERS, clientPort } from "./etcd.mjs";
 import { PLACES } from "./plan.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
-/** @typedef {{ is_active: boolean, is_eligible: boolean, fencing_number: number | null, fenced: number }} Standby */
+/** @typedef {{ is_active: boolean, is_eligible: boolean, fencing_number: number | null, fenced: number, machines: { name: string, not_eligible_codes: string[] }[] }} Standby */
 
 /**
  * A folder with the operator's key and configuration, and nothing else.

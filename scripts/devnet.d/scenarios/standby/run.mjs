@@ -12,6 +12,7 @@ import { startOperator } from "../../network/setup/operators.mjs";
 import { startListener } from "../../network/setup/testkit.mjs";
 import { Alerts } from "./alerts.mjs";
 import { strikeEtcd, strikeMachines } from "./faults.mjs";
+import { strikeWithFork } from "./forks.mjs";
 import { Group } from "./group.mjs";
 import { claimHistories } from "./histories.mjs";
 import { newFolder } from "./machine.mjs";
@@ -108,6 +109,8 @@ export async function runStandby(net) {
   await startListener(net);
   const wire = new Wire(net);
   const { groups, alerts } = await setUp(net, wire);
+  net.report.section("a fork that the program does not know");
+  await net.report.attempt("the unknown fork", () => strikeWithFork(groups[1], wire));
   await strikeMachines(net, { groups, wire, rounds });
   await net.report.attempt("the faults of etcd", () => strikeEtcd(net, { groups, wire }));
   net.report.section("alerts");
