@@ -2,14 +2,18 @@
 //!
 //! *Missing* is who did not do what the duty needed next: of a duty that went through, only who was not heard at all. *Late* is who
 //! was heard more than [`LATE`] after as many others as make a quorum with it, or after the end of the round: a committee that needs
-//! such an operator waits for it, and misses its slot.
+//! such an operator waits for it, and misses its slot. Where this node is among them, *slow* is the party whose own time explains that.
 
-use journal::{DutyRecord, DutyRole, Outcome, RoundSpan, Times, quorum_time};
+use duty::FailureReason;
+use journal::{DutyRecord, DutyRole, Outcome, Party, RoundSpan, Times, Wait, quorum_time};
 use serde::Serialize;
-use types::OperatorId;
+use types::{OperatorId, Round};
 
 /// How far behind the others is late, microseconds: what a message needs around the world and back is less.
 pub const LATE: u64 = 150_000;
+
+/// A wait that can cost a node its part in a round, microseconds.
+const SLOW: u64 = 1_000_000;
 
 /// Something that every operator of the committee does for a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -90,6 +94,13 @@ pub struct Late {
     pub after_round_micros: Option<u64>,
 }
 
+impl Late {
+    /// By how much, in microseconds.
+    pub(super) fn by(&self) -> u64 {
+        self.behind_micros.max(self.after_round_micros).unwrap_or(0)
+    }
+}
+
 /// What a record says about the operators.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Account {
@@ -97,6 +108,8 @@ pub struct Account {
     pub missing: Vec<Missing>,
     /// Who was late.
     pub late: Vec<Late>,
+    /// What this node waited for, if it was late or missing and a measured wait is long enough to explain that.
+    pub slow: Option<Wait>,
 }
 
 impl Account {
@@ -106,8 +119,39 @@ impl Account {
         if record.operators.is_empty() || record.outcome == Outcome::NotSelected {
             return Self::default();
         }
-        Self { missing: missing(record), late: late(record) }
+        let mut account = Self { missing: missing(record), late: late(record), slow: None };
+        account.slow = account.explain(record);
+        account
     }
+
+    /// The first step with which this node was late; its later ones follow from that.
+    pub(super) fn own_late(&self, record: &DutyRecord) -> Option<&Late> {
+        self.late.iter().find(|late| Some(late.operator) == record.own_operator)
+    }
+
+    fn explain(&self, record: &DutyRecord) -> Option<Wait> {
+        let is_beacon_node = |wait: &Wait| wait.party == Party::BeaconNode;
+        if let Some(late) = self.own_late(record) {
+            // An answer that was there when the others spoke has delayed nothing, however long it took.
+            let in_between = late.micros.saturating_sub(late.by())..=late.micros;
+            let waited_for_data = record.micros.data.is_some_and(|data| in_between.contains(&data));
+            let explains = |wait: &Wait| {
+                wait.delay() >= LATE.max(late.by() / 2) && (waited_for_data || !is_beacon_node(wait))
+            };
+            return record.waits.longest(explains);
+        }
+        let is_missing = self.missing.iter().any(|missing| Some(missing.operator) == record.own_operator);
+        // Any other reason of this node's own has its cause in its name.
+        let is_open = reason(record).is_some_and(|reason| {
+            !reason.is_own() || (reason == FailureReason::NoAttestationData && record.beacon_answer.is_none())
+        });
+        record.waits.longest(|wait| is_missing && is_open && wait.delay() > SLOW)
+    }
+}
+
+/// Why the duty failed, if this version knows the reason.
+pub(super) fn reason(record: &DutyRecord) -> Option<FailureReason> {
+    record.reason.as_deref().and_then(FailureReason::from_name)
 }
 
 /// Whether operators sign something before consensus.
@@ -145,12 +189,19 @@ pub(super) fn reported_round(record: &DutyRecord) -> Option<RoundSpan> {
 }
 
 fn missing(record: &DutyRecord) -> Vec<Missing> {
+    // A node that has stopped hears nobody.
+    if reason(record) == Some(FailureReason::NodeStopped) {
+        return Vec::new();
+    }
     let step = stuck_at(record);
+    // A later round has a proposal only if a quorum has asked for it.
+    let could_propose =
+        record.heard.round <= Some(Round::FIRST) || Some(record.heard.round_changes.len()) >= record.quorum();
     let is_missing = |operator: &&OperatorId| match step {
         _ if !record.heard.any_of(**operator) => true,
         Some(Step::Proposal) => {
             // Only the leader proposes; that it said something else does not help.
-            reported_round(record).and_then(|round| round.leader) == Some(**operator)
+            could_propose && reported_round(record).and_then(|round| round.leader) == Some(**operator)
         }
         Some(step) => !step.times(record).contains_key(operator),
         None => false,

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use journal::{DutyRecord, Outcome};
+use journal::{DutyRecord, Outcome, Party};
 use types::OperatorId;
 
-use super::account::Account;
+use super::account::{Account, reason};
+use super::waits::party;
 use super::words::operators;
 
 /// Fewer failures than this have nothing in common that is worth saying.
@@ -24,21 +25,41 @@ pub(super) fn in_common(records: &[DutyRecord]) -> Vec<String> {
     let mut sentences = Vec::new();
 
     let (mut missing, mut answers) = (BTreeMap::<OperatorId, usize>::new(), BTreeMap::<&str, usize>::new());
+    let (mut slow, mut alone) = (BTreeMap::<Party, usize>::new(), 0);
     for record in &failed {
-        let of_one: BTreeSet<_> = Account::of(record).missing.into_iter().map(|one| one.operator).collect();
-        for operator in of_one {
-            add(missing.entry(operator).or_default());
+        let account = Account::of(record);
+        if let Some(wait) = account.slow {
+            add(slow.entry(wait.party).or_default());
+        }
+        // Whoever was absent from a duty that failed here has not caused that.
+        if !account.missing.is_empty() && !reason(record).is_some_and(duty::FailureReason::is_own) {
+            if record.is_alone() {
+                add(&mut alone);
+            } else {
+                account.missing.iter().for_each(|one| add(missing.entry(one.operator).or_default()));
+            }
         }
         if let Some(answer) = record.beacon_answer.as_deref() {
             add(answers.entry(answer).or_default());
         }
+    }
+    for (slow, count) in slow.into_iter().filter(|(_, count)| is_common(*count)) {
+        sentences.push(format!("in {count} of {all} this node was held up by {}", party(slow)));
+    }
+    if is_common(alone) {
+        sentences.push(format!(
+            "in {alone} of {all} no other operator was heard: they are all down, or this node is disconnected"
+        ));
     }
     let mut by_count = BTreeMap::<usize, Vec<OperatorId>>::new();
     for (operator, count) in missing.into_iter().filter(|(_, count)| is_common(*count)) {
         by_count.entry(count).or_default().push(operator);
     }
     if by_count.values().map(Vec::len).sum::<usize>() > NAMED {
-        sentences.push("most other operators were missing: check this node's peers and ports".to_owned());
+        sentences.push(
+            "many operators were missing: `capstan status` shows whether this node hears its subnets"
+                .to_owned(),
+        );
     } else {
         for (count, missing) in by_count.into_iter().rev() {
             let verb = if missing.len() == 1 { "was" } else { "were" };
@@ -90,6 +111,19 @@ mod tests {
                 "all failures are in slot 41"
             ]
         );
+    }
+
+    #[test]
+    fn a_cause_at_this_node_is_not_put_down_to_the_others() {
+        let twice = |record: DutyRecord| in_common(&[record.clone(), record]);
+        assert!(twice(failed(proposed(2), FailureReason::NoAttestationData)).is_empty());
+        let mut record = failed(proposed(2), FailureReason::NotDecided);
+        record.heard.prepares.remove(&OperatorId(2));
+        record.waits.disk = Some(3_000_000);
+        assert!(twice(record.clone())[0].contains("held up by the disk"));
+        (record.heard, record.waits) = Default::default();
+        let said = twice(record);
+        assert!(said.len() == 1 && said[0].contains("no other operator was heard"), "{said:?}");
     }
 
     #[test]

@@ -10,7 +10,9 @@ use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Outcome, StartCause};
 use serde::Serialize;
 use types::{OperatorId, Slot};
 
-use super::account::{Account, Late, Missing, Step};
+use super::account::{Account, Late, Missing, Step, reason};
+use super::rounds::rounds;
+use super::waits;
 use super::words::{duties, duty, operators, seconds};
 
 /// A slot's duties.
@@ -40,7 +42,7 @@ pub struct ExplainedDuty {
 
 impl ExplainedDuty {
     fn new(record: DutyRecord) -> Self {
-        let reason = record.reason.as_deref().and_then(FailureReason::from_name);
+        let reason = reason(&record);
         Self {
             account: Account::of(&record),
             meaning: reason.map(FailureReason::meaning),
@@ -146,17 +148,22 @@ fn write_group(f: &mut fmt::Formatter<'_>, group: &[&ExplainedDuty]) -> fmt::Res
     if let Some(said) = answer(record) {
         writeln!(f, "  A beacon node said: {said}")?;
     }
+    if let (Some(FailureReason::NeverStarted), Some(why)) = (reason(record), &record.beacon_answer) {
+        writeln!(f, "  Why: {why}")?;
+    }
     chain(f, record)?;
     section(f, "who was missing", &missing(record, &first.account.missing))?;
     section(f, "who was late", &first.account.late.iter().map(late).collect::<Vec<_>>())?;
     section(f, "who was wrong", &wrong(record))?;
+    section(f, "the rounds", &rounds(record))?;
     section(f, "what this node did", &own(record))?;
+    section(f, "what it waited for, at the longest", &waits::measured(record))?;
     section(f, "what to do", &to_do(first))
 }
 
 /// What the beacon nodes said, where that is why it failed.
 fn answer(record: &DutyRecord) -> Option<&str> {
-    let phase = record.reason.as_deref().and_then(FailureReason::from_name)?.phase();
+    let phase = reason(record)?.phase();
     matches!(phase, DutyPhase::Beacon | DutyPhase::Submission).then_some(record.beacon_answer.as_deref()?)
 }
 
@@ -340,6 +347,7 @@ fn own(record: &DutyRecord) -> Vec<String> {
     at(micros.start, format!("started{cause}"));
     at(own_step(Step::PreSignature), "sent its pre-consensus partial signature".to_owned());
     at(micros.pre_quorum, "had a quorum of pre-consensus signatures".to_owned());
+    at(micros.asked, "asked its beacon node for duty data".to_owned());
     at(micros.data, "received duty data from its beacon node".to_owned());
     for (round, span) in record.rounds.iter().skip(1) {
         at(Some(span.start), format!("entered round {round}"));
@@ -372,23 +380,19 @@ fn in_round(record: &DutyRecord) -> String {
 
 fn to_do(explained: &ExplainedDuty) -> Vec<String> {
     let mut lines: Vec<String> = explained.advice.map(str::to_owned).into_iter().collect();
-    let (record, own) = (&explained.record, explained.record.own_operator);
+    let record = &explained.record;
     lines.extend(faults(record).iter().map(|fault| mend_block(record, fault)));
-    let is_alone = record.operators.iter().all(|other| Some(*other) == own || !record.heard.any_of(*other));
-    if record.outcome == Outcome::Failed && is_alone && record.micros.start.is_some() && own.is_some() {
-        lines.push("No other operator was heard: this node is probably disconnected. Check peers in /v1/status first.".to_owned());
+    if record.outcome == Outcome::Failed && !explained.account.missing.is_empty() && is_cut_off(record) {
+        lines.insert(0, "No other operator was heard: they are all down, or this node is disconnected. Check peers in /v1/status first.".to_owned());
     }
-    if explained.account.late.iter().any(|late| Some(late.operator) == own) {
-        let slow = match (record.micros.start, record.micros.data) {
-            (Some(start), Some(data)) => data.saturating_sub(start),
-            _ => 0,
-        };
-        lines.push(format!(
-            "This node was late: its beacon node took {} to answer. Check the beacon node, and this machine's clock and load.",
-            seconds(slow)
-        ));
+    if let Some(verdict) = waits::verdict(record, &explained.account) {
+        lines.insert(0, verdict);
     }
     lines
+}
+
+fn is_cut_off(record: &DutyRecord) -> bool {
+    record.is_alone() && record.micros.start.is_some() && record.own_operator.is_some()
 }
 
 #[cfg(test)]

@@ -134,3 +134,15 @@ fn records_without_a_committee_and_duties_without_work_say_nothing() {
     idle.outcome = Outcome::NotSelected;
     assert_eq!(Account::of(&idle), Account::default());
 }
+
+#[test]
+fn a_leader_whose_round_no_quorum_asked_for_is_not_missing() {
+    let mut record = failed(proposed(7), FailureReason::NoProposal);
+    record.rounds.insert(Round(5), RoundSpan { leader: Some(OperatorId(1)), ..RoundSpan::new(7, 9_000_000) });
+    let round_changes = times(&[(1, 7), (2, 7)]);
+    record.heard = journal::Heard { round: Some(Round(5)), round_changes, ..Default::default() };
+    assert_eq!(missing(&record), [(3, None), (4, None)]);
+    record.heard.round_changes.insert(OperatorId(3), 7);
+    assert_eq!(missing(&record), [(1, Some(Step::Proposal)), (4, None)]);
+    assert_eq!(missing(&failed(record, FailureReason::NodeStopped)), []);
+}

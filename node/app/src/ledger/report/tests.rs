@@ -1,6 +1,7 @@
 //! The words, as an operator reads them.
 
-use types::{BeaconRole, Root};
+use journal::{Party, RoundHeard, RoundSpan, Wait, Waited};
+use types::{BeaconRole, Root, Round};
 
 use super::super::samples::{failed, proposed, scheduled, submitted, times};
 use super::*;
@@ -25,7 +26,7 @@ attestation of validator 7 (operators 1, 2, 3 and 4; this node is operator 2): F
       0.850 s  accepted the proposal of operator 1 (round 1)
       0.853 s  sent its prepare
   what to do
-    Contact the operators listed as missing or late. If this node's messages were late, check its clock and its beacon node.
+    Contact the operators listed as missing or late. If this node is listed, `capstan duty` shows what it waited for.
 
 attestation of validator 6 (operators 1, 2, 3 and 4; this node is operator 2): submitted 0.960 s into the slot
   Not seen in a block so far; the node checks blocks for one epoch, while it is running.
@@ -67,13 +68,93 @@ fn a_late_operator_is_named_with_how_late_and_against_what() {
     assert!(text.contains("operator 4 was not heard at all"), "{text}");
 }
 
-#[test]
-fn an_own_lateness_is_said_to_the_own_operator() {
-    let mut record = submitted(7);
-    record.micros.data = Some(1_900_000);
+/// A duty to which this node's prepare came a second late, and for which every party was quick.
+fn own_late() -> DutyRecord {
+    let (mut record, quick) = (submitted(7), Some(7_000));
     record.heard.prepares = times(&[(1, 851), (2, 1_910), (3, 856), (4, 860)]);
+    record.waits = Waited { beacon_node: quick, remote_signer: quick, disk: quick, etcd: quick, cpu: quick };
+    record
+}
+
+fn verdict(record: DutyRecord) -> String {
     let text = told(vec![record]);
-    assert!(text.contains("This node was late: its beacon node took 1.100 s to answer."), "{text}");
+    text.split_once("  what to do\n").map(|(_, lines)| lines.trim().to_owned()).unwrap_or_default()
+}
+
+#[test]
+fn the_one_slow_party_is_named_with_its_own_time_and_no_other() {
+    let causes = [
+        (Party::BeaconNode, "beacon node took 1.100 s"),
+        (Party::RemoteSigner, "signer took 1.100 s"),
+        (Party::Disk, "database took 1.100 s"),
+        (Party::Etcd, "etcd took 1.100 s"),
+        (Party::Cpu, "waited 1.100 s for the CPU"),
+    ];
+    for (party, words) in causes {
+        let mut record = own_late();
+        record.micros.data = Some(1_900_000);
+        record.waits.note(Wait { party, micros: 1_100_000 });
+        let said = verdict(record);
+        assert!(said.starts_with("This node was late: ") && said.contains(words), "{said}");
+        let named =
+            ["beacon node", "signer", "disk", "etcd", "CPU"].iter().filter(|name| said.contains(**name));
+        assert_eq!(named.count(), 1, "{said}");
+    }
+}
+
+#[test]
+fn lateness_that_no_measured_wait_explains_is_put_down_to_nobody() {
+    let unknown = "This node was late: the cause is not known";
+    // As an aggregate: it starts with its slot, and asks much later.
+    let mut record = own_late();
+    (record.micros.start, record.micros.data) = (Some(0), Some(1_900_000));
+    assert!(verdict(record.clone()).starts_with(unknown));
+    assert!(
+        verdict(DutyRecord { waits: Waited::default(), ..record }).starts_with(unknown),
+        "an older record"
+    );
+
+    let mut record = own_late();
+    record.heard.prepares = times(&[(1, 1_480), (2, 1_520), (3, 1_490), (4, 1_495)]);
+    assert!(
+        verdict(record).starts_with(unknown),
+        "a usual wait is no cause of a message that was just too late"
+    );
+
+    let mut record = own_late();
+    record.waits.beacon_node = Some(800_000);
+    assert!(verdict(record.clone()).starts_with(unknown), "the answer was there when the others spoke");
+    record.micros.start = Some(1_856_000);
+    assert!(verdict(record).contains("it started 1.000 s after the others had sent theirs"));
+}
+
+#[test]
+fn a_node_that_missed_its_part_hears_of_its_slow_signer_before_it_is_sent_to_others() {
+    let mut record = failed(proposed(7), FailureReason::NotDecided);
+    record.heard.prepares = times(&[(1, 851), (3, 853)]);
+    record.waits.remote_signer = Some(2_000_000);
+    assert!(verdict(record).starts_with("This node missed its part: its remote signer took 2.000 s"));
+}
+
+#[test]
+fn every_round_is_told() {
+    let mut record = submitted(7);
+    (record.round, record.heard.round) = (Some(Round(2)), Some(Round(2)));
+    record.heard.proposals = times(&[(2, 850)]);
+    record
+        .rounds
+        .insert(Round(2), RoundSpan { leader: Some(OperatorId(2)), ..RoundSpan::new(840_000, 3_000_000) });
+    let first = RoundHeard {
+        proposals: times(&[(1, 810)]),
+        prepares: times(&[(1, 811), (3, 812)]),
+        ..Default::default()
+    };
+    record.heard.other_rounds.insert(Round(1), first);
+    let text = told(vec![record]);
+    let rounds = "  the rounds
+    round 1, led by operator 1, from 0.800 s: proposal of operator 1; prepare of operators 1 and 3
+    round 2, led by operator 2, from 0.840 s: proposal of operator 2; prepare of operators 1, 2, 3 and 4; commit of";
+    assert!(text.contains(rounds), "{text}");
 }
 
 #[test]
@@ -84,7 +165,7 @@ fn a_node_that_hears_nobody_looks_at_itself_first() {
     record.heard.round_changes = times(&[(2, 1_500)]);
     let text = told(vec![record]);
     assert!(text.contains("operators 1, 3 and 4 were not heard at all"), "{text}");
-    assert!(text.contains("this node is probably disconnected"), "{text}");
+    assert!(text.contains("what to do\n    No other operator was heard"), "{text}");
 }
 
 #[test]
@@ -142,10 +223,7 @@ fn duties_without_work_and_old_records_are_told_briefly() {
         ),
         "{text}"
     );
-    assert!(
-        text.contains("nothing: the duty was not started") && !text.contains("probably disconnected"),
-        "{text}"
-    );
+    assert!(text.contains("nothing: the duty was not started") && !text.contains("disconnected"), "{text}");
 }
 
 #[test]
