@@ -1,13 +1,16 @@
 //! What a running node knows of its validators, their duties and gossip. Read-only.
 
 mod checkup;
+mod committees;
 pub(crate) mod hearing;
 mod readiness;
+pub(crate) mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use health::committee::Committees;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
@@ -23,7 +26,6 @@ use crate::safety::doppelganger::Observation;
 use crate::safety::freshness::{Freshness, RegistryAge};
 use crate::safety::guards::Guards;
 use crate::safety::lag::Lag;
-use crate::safety::quorum_watch::Shortage;
 use crate::safety::registration_mismatch::Disagreement;
 use crate::safety::results::Results;
 use crate::safety::second_copy::Presence;
@@ -47,10 +49,8 @@ pub struct Status {
     pub searches_in_vain: bool,
     /// Shares that can sign.
     pub ready_shares: usize,
-    /// Committees of ours without a quorum at work.
-    pub shortages: Vec<Shortage>,
-    /// Those without a quorum while the node completes other votes, where it serves several owners. They are not among `shortages`.
-    pub shortages_elsewhere: Vec<Shortage>,
+    /// The health of our committees.
+    pub committees: Arc<Committees>,
     /// Of the validators in the doppelganger check, those that are new or of a lower rank while others sign, where the node serves several owners.
     pub watched_newcomers: usize,
     /// Shares that stopped because their record could not be written.
@@ -105,6 +105,8 @@ pub struct Status {
     pub history_failure: Option<String>,
     /// Proposals that failed since the node started.
     pub failed_proposals: u64,
+    /// The length of a slot.
+    pub slot_millis: u64,
 }
 
 /// The state of a running node, for the API.
@@ -148,19 +150,13 @@ impl Overview {
         let validators_failure = self.statuses.failure();
         // Anybody can register a validator, and the first question for it takes a moment.
         let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
-        let (shortages_elsewhere, shortages) = guards
-            .quorums
-            .shortages(&directory, slot)
-            .into_iter()
-            .partition(|one| order.has_worked_after(one.since));
         Status {
             known_validators: directory.known_validators(),
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
-            shortages,
-            shortages_elsewhere,
+            committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),
             stopped_shares: self.stopped().len(),
             duties_known: !is_untold
@@ -189,6 +185,7 @@ impl Overview {
             committee_ahead: self.committee_ahead(&directory, slot),
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
+            slot_millis: self.clock.rules().network.slot_millis(),
         }
     }
 
@@ -240,6 +237,12 @@ impl Overview {
     #[must_use]
     pub fn costs(&self) -> BTreeMap<Address, Cost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
+    }
+
+    /// The operators of this node's committees.
+    #[must_use]
+    pub fn operators(&self) -> std::collections::BTreeSet<types::OperatorId> {
+        self.directory.load().own_committees().flat_map(|own| &own.members).copied().collect()
     }
 
     /// Whether any share can sign.
@@ -311,5 +314,11 @@ impl Overview {
     /// [`LogError`] if the journal is not readable.
     pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
         self.ledger.with_journal(slot, &self.log)
+    }
+
+    /// The duties of a recent slot that have no record because their shares could not sign yet.
+    #[must_use]
+    pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
+        self.ledger.waiting_in(slot)
     }
 }

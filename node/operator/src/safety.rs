@@ -3,6 +3,7 @@
 pub(crate) mod arming;
 pub(crate) mod clock_check;
 pub(crate) mod clock_offset;
+pub(crate) mod committee_watch;
 pub(crate) mod doppelganger;
 pub(crate) mod freshness;
 pub(crate) mod guards;
@@ -15,6 +16,7 @@ pub(crate) mod recipients;
 pub(crate) mod registration_mismatch;
 pub(crate) mod results;
 pub(crate) mod second_copy;
+pub(crate) mod slowness;
 pub(crate) mod used_slots;
 pub(crate) mod waits;
 

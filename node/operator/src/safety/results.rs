@@ -10,7 +10,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use duty::FailureReason;
+use journal::Party;
 use types::{CommitteeId, OperatorId, Slot};
+
+use crate::safety::slowness::Slow;
 
 /// Slots with votes that are remembered.
 const SLOTS: usize = 8;
@@ -31,11 +34,13 @@ pub(crate) struct Failure {
     /// Where another operator led and our beacon nodes did not take its head: how many such leaders the committee tolerates. With more of them it
     /// is our beacon nodes that are wrong.
     pub tolerated_leaders: Option<usize>,
+    /// The party whose own time explains an own failure.
+    pub slow: Option<Slow>,
 }
 
 impl Failure {
     pub(crate) const fn own(reason: FailureReason) -> Self {
-        Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None }
+        Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None, slow: None }
     }
 }
 
@@ -50,10 +55,14 @@ pub struct Results {
     pub failed_elsewhere: u64,
     /// The commonest reason of the own failures, if they are so many and so recent that the node is not ready.
     pub reason: Option<FailureReason>,
+    /// Beside `reason`: the party that was measured to be slow in at least half of the own failures, with its latest time.
+    pub slow: Option<Slow>,
     /// The same of the others' failures.
     pub reason_elsewhere: Option<FailureReason>,
     /// The operators that those waited for.
     pub missing: Vec<OperatorId>,
+    /// The slot of the newest failure, whoever caused it.
+    pub last_failed: Slot,
 }
 
 impl Results {
@@ -119,8 +128,10 @@ impl ResultWatch {
             failed_here: count(here.iter()),
             failed_elsewhere: count(elsewhere.iter()),
             reason: reason(&here),
+            slow: reason(&here).and_then(|_| slowest(&here)),
             reason_elsewhere: reason(&elsewhere),
             missing: missing.into_iter().collect(),
+            last_failed: here.iter().chain(&elsewhere).map(|(slot, _)| *slot).max().unwrap_or_default(),
         }
     }
 
@@ -145,6 +156,14 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
 
+fn slowest(failures: &[(Slot, &Failure)]) -> Option<Slow> {
+    let of = |party| {
+        failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
+    };
+    let party = Party::ALL.into_iter().max_by_key(|party| of(*party).count())?;
+    of(party).next_back().filter(|_| of(party).count().saturating_mul(2) >= failures.len())
+}
+
 fn commonest(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
     let times =
         |reason: &FailureReason| failures.iter().filter(|(_, failure)| failure.reason == *reason).count();
@@ -166,6 +185,7 @@ mod tests {
                 is_own: reason.is_own(),
                 missing: vec![OperatorId(3)],
                 tolerated_leaders: None,
+                slow: None,
             });
             watch.note(Slot(slot), COMMITTEE, failure);
         }
@@ -180,6 +200,20 @@ mod tests {
         watch.note(Slot(109), COMMITTEE, Some(Failure::own(NoAttestationData)));
         let results = watch.at(Slot(110), 32);
         assert_eq!((results.judged, results.failed_here, results.reason), (8, 3, Some(OwnValueRefused)));
+    }
+
+    #[test]
+    fn a_party_is_called_slow_if_it_was_in_half_of_the_failures() {
+        let slow = |millis| Some(Slow { party: Party::Disk, millis });
+        let watch = watch((100..103).map(|slot| (slot, Some(OwnValueRefused))));
+        for (slot, millis, named) in [(103, 1_500, None), (104, 1_600, None), (105, 1_700, slow(1_700))] {
+            watch.note(
+                Slot(slot),
+                COMMITTEE,
+                Some(Failure { slow: slow(millis), ..Failure::own(NotDecided) }),
+            );
+            assert_eq!(watch.at(Slot(slot), 32).slow, named);
+        }
     }
 
     #[test]
@@ -220,6 +254,7 @@ mod tests {
             is_own: false,
             missing: vec![OperatorId(leader)],
             tolerated_leaders: Some(1),
+            slow: None,
         };
         let watch = watch((100..108).map(|slot| (slot, None)));
         [103, 107].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(led_by(4))));
@@ -237,6 +272,7 @@ mod tests {
             is_own: false,
             missing: vec![OperatorId(4)],
             tolerated_leaders: Some(1),
+            slow: None,
         };
         [100, 132].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(failure.clone())));
         let results = watch.at(Slot(140), 32);
