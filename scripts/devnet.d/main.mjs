@@ -19,9 +19,10 @@ const USAGE = `usage: scripts/devnet COMMAND [options]
                 --short: the quick version
   check NAME... run these scenarios, each on a network of its own:
                 chain blinded relay faults gloas moved copies statuses ceremony empty-slots
-                bad-days geth monitoring events finality install upkeep clients kills standby signer pool large moves rewards peers go-peers traces dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
+                bad-days geth monitoring causes events finality install upkeep clients kills standby signer pool large moves rewards peers go-peers traces dead-leader best-block gas-limit prysm go-node trial ssv-dkg slow
                 --short: the quick version of go-peers
                 --fault TEXT: in the scenario faults, run only the faults with TEXT in their name; may be repeated
+                --cause TEXT: the same for the scenario causes
                 --all-duties, instead of names: the scenarios in the first row; --part NAME (may be repeated) or --slow selects among them
   status        print the status table; --json for programs, --watch to keep it updated
   kill N        SIGKILL operator N
@@ -48,6 +49,7 @@ const OPTIONS = {
   part: { type: "string", multiple: true, default: [] },
   slow: { type: "boolean", default: false },
   fault: { type: "string", multiple: true, default: [] },
+  cause: { type: "string", multiple: true, default: [] },
   json: { type: "boolean", default: false },
   watch: { type: "boolean", default: false },
   help: { type: "boolean", default: false, short: "h" },
@@ -160,17 +162,20 @@ async function checkScenarios(options, named) {
   const { SCENARIOS } = await import("./scenarios/list.mjs");
   const { runScenarios } = await import("./scenarios/run.mjs");
   const { faultsNamed } = await import("./scenarios/faults/run.mjs");
+  const { roundsNamed } = await import("./scenarios/causes/causes.mjs");
   for (const name of named) if (!Object.hasOwn(SCENARIOS, name)) throw new UsageError(`there is no scenario ${name}: choose from ${Object.keys(SCENARIOS).join(", ")}`);
   for (const name of named) if (options.short && !SCENARIOS[name].short) throw new UsageError(`the scenario ${name} has no shorter version: leave out its name or the option`);
   if (options.slow && named.length > 0) throw new UsageError("--slow is a run of its own: name no scenario with it");
   if (options.fault.length > 0 && named.join() !== "faults") throw new UsageError("--fault goes with the scenario faults alone");
   const faults = faultsNamed(options.fault);
   if (faults.length === 0) throw new UsageError(`there is no fault with ${options.fault.join(" or ")} in its name`);
+  if (options.cause.length > 0 && named.join() !== "causes") throw new UsageError("--cause goes with the scenario causes alone");
+  for (const text of options.cause) if (roundsNamed([text]).length === 0) throw new UsageError(`there is no cause with ${text} in its name`);
   const layout = newLayout(options);
   endOnInterrupt(new Processes(layout));
   // Not measured: the scenarios have deadlines in seconds.
   const secondsPerSlot = askedSlotSeconds(options) ?? SHORTEST_SLOT_SECONDS;
-  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, isShort: options.short });
+  process.exitCode = await runScenarios({ names: options.slow ? ["slow"] : named, dir: options.dir, basePort: layout.basePort, secondsPerSlot, binary: options.binary, faults, causes: options.cause, isShort: options.short });
 }
 
 /**
@@ -181,6 +186,7 @@ async function check(options, names) {
   if (names.length > 0 && options.stage !== undefined) throw new UsageError("a scenario has no stages: leave out its name or the option");
   if (names.length > 0 || options["all-duties"]) return checkScenarios(options, [...names, ...options.part]);
   if (options.part.length > 0 || options.slow || options.fault.length > 0) throw new UsageError("--part, --fault and --slow go with --all-duties");
+  if (options.cause.length > 0) throw new UsageError("--cause goes with the scenario causes alone");
   const stage = options.stage === undefined ? undefined : whole(options.stage, "--stage");
   const { runCheck } = await import("./scenarios/default/run.mjs");
   const startNetwork = async () => {

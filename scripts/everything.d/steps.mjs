@@ -24,9 +24,10 @@ import { usageOf } from "../vectors.d/usage.mjs";
 const BASE_PORT = 20000;
 
 const WITH_GETH = ["scripts/setup", "--geth"];
+const WITH_BROWSER = ["scripts/setup", "--browser"];
 const WITH_GO = ["scripts/setup", "--go"];
 /** @type {Record<string, string[] | undefined>} */
-const SETUPS = { geth: WITH_GETH, large: WITH_GETH, prysm: WITH_GETH, "go-peers": WITH_GO };
+const SETUPS = { geth: WITH_GETH, large: WITH_GETH, prysm: WITH_GETH, "go-peers": WITH_GO, monitoring: WITH_BROWSER, causes: WITH_BROWSER };
 
 /** The results are those of the full counts, whatever the shell has from a shorter run. */
 const FULL_COUNTS = {

@@ -1,4 +1,5 @@
 // A network namespace that has nothing but the loopback device, for programs that no flag keeps from listening or dialling elsewhere.
+// What is mounted in it ends with it.
 import { spawnSync } from "node:child_process";
 
 /**
@@ -7,7 +8,7 @@ import { spawnSync } from "node:child_process";
  */
 export const ISOLATED_NODE = {
   execPath: "unshare",
-  execArgv: ["--net", ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]), "sh", "-c", 'ip link set lo up && exec "$@"', "-", process.execPath],
+  execArgv: ["--net", "--mount", ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]), "sh", "-c", 'ip link set lo up && exec "$@"', "-", process.execPath],
 };
 
 /** Throws where there can be none. */

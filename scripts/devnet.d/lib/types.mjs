@@ -132,10 +132,16 @@
  */
 
 /**
+ * Something that is wrong, as a status names it. `explained_by` is the code of the cause that it follows from.
+ * @typedef {{ code: string, sentence: string, fault: string, is_obstacle: boolean, explained_by: string | null, operators: number[] }} Cause
+ */
+
+/**
  * What an operator says of itself (`GET /v1/status`), as far as it is read here.
  * @typedef {object} Status
  * @property {boolean} ready
  * @property {string[]} not_ready_because
+ * @property {Cause[]} causes the root cause first
  * @property {string[]} notes what the operator should know although the node may be ready
  * @property {{ block: number | null, block_hash: string | null, digest: string | null }} registry
  * @property {{ node: string | null }} beacon

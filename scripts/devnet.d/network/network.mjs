@@ -66,17 +66,17 @@ export class Network {
   }
 
   /**
-   * Starts everything in an empty folder and waits for genesis.
-   * @param {{ secondsPerSlot: number, step: (text: string) => void, beaconOptions?: BeaconOptions }} input
+   * Starts everything in an empty folder and waits for genesis, unless the caller `isEarly` and has work to do before it.
+   * @param {{ secondsPerSlot: number, step: (text: string) => void, beaconOptions?: BeaconOptions, isEarly?: boolean }} input
    */
-  async start({ secondsPerSlot, step, beaconOptions }) {
+  async start({ secondsPerSlot, step, beaconOptions, isEarly = false }) {
     const { layout, processes, program, plan } = this;
     const genesisTime = await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step, beaconOptions });
     await startProxies(layout, processes);
     for (const operator of plan.operators) this.startOperator(operator);
     await awaitOperators(layout);
     step(`${plan.operators.length} operators found their validators on chain, ${genesisTime - Math.floor(Date.now() / 1000)} s before genesis`);
-    await awaitGenesis(layout);
+    if (!isEarly) await awaitGenesis(layout);
     await this.open();
   }
 

@@ -7,6 +7,8 @@ import { needsBadDays, runBadDays } from "./bad-days/run.mjs";
 import { lostSlots, planOf, readSchedule } from "./bad-days/schedule.mjs";
 import { BEST_BLOCK, SPARE, runBestBlock } from "./best-block/run.mjs";
 import { runBlinded } from "./blinded/run.mjs";
+import { CAUSES } from "./causes/plan.mjs";
+import { needsCauses, runCauses, startCauses } from "./causes/run.mjs";
 import { runCeremony } from "./ceremony/run.mjs";
 import { runChain } from "./chain/run.mjs";
 import { CLIENTS, runClients } from "./clients/run.mjs";
@@ -65,7 +67,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
 
 /**
  * What the command line asks for.
- * @typedef {{ dir?: string, basePort: number, secondsPerSlot: number, binary?: string, faults?: Fault[], isShort?: boolean }} Options
+ * @typedef {{ dir?: string, basePort: number, secondsPerSlot: number, binary?: string, faults?: Fault[], causes?: string[], isShort?: boolean }} Options
  */
 
 /**
@@ -82,7 +84,7 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  * @property {Pick<Scenario, "plan" | "start" | "run">} [short] what differs with `--short`, where it has such a form
  * @property {number} [secondsPerSlot]
  * @property {number} [minSecondsPerSlot] the command line may ask for more
- * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone
+ * @property {boolean} [isIsolated] it runs in a network namespace that has the loopback device alone, and with mounts of its own
  * @property {boolean} [isOnRequest] it runs only when it is named
  * @property {boolean} [isOpenEnded] its length is configurable or of no concern, so a run with it has no deadline
  * @property {number} [budgetSeconds] its own deadline, in the place of a share in that of all scenarios
@@ -131,6 +133,7 @@ export const SCENARIOS = {
   // Slots as in the scenario gloas.
   geth: { plan: GETH, needs: needsGeth, before: beforeGeth, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGeth, secondsPerSlot: 6, isOnRequest: true },
   monitoring: { plan: MONITORING, needs: faketimeLibrary, run: runMonitoring, isOnRequest: true },
+  causes: { plan: CAUSES, needs: needsCauses, start: startCauses, run: runCauses, isIsolated: true, isOnRequest: true },
   events: { plan: EVENTS, needs: natsServer, run: runEvents, isOnRequest: true },
   finality: { plan: { ...EVENTS, name: "finality" }, run: runFinality, isOnRequest: true },
   // The earlier release's data is of a chain with these slots.

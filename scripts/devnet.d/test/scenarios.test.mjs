@@ -18,7 +18,7 @@ test("the usage names every scenario, those of --all-duties first, and each has 
 });
 
 test("an unknown name is answered with the known ones, and an option that a scenario would ignore is refused", async () => {
-  for (const [line, expected] of Object.entries({ "chain nothing": `choose from ${names.join(", ")}`, "chain --short": "no shorter version", "chain --fault A": "faults alone", "faults --fault unheard": "no fault with unheard" })) {
+  for (const [line, expected] of Object.entries({ "chain nothing": `choose from ${names.join(", ")}`, "chain --short": "no shorter version", "chain --fault A": "faults alone", "chain --cause disk": "causes alone", "causes --cause disk --cause unheard": "no cause with unheard", "faults --fault unheard": "no fault with unheard" })) {
     const { code, stderr } = await devnet("check", ...line.split(" "), "--binary", "absent");
     assert.ok(code === 2 && stderr.split("\n")[0].includes(expected), `${line}: ${stderr}`);
   }
