@@ -50,7 +50,12 @@ fn register_outcomes(registry: &mut Registry, figures: &Figures) {
         labels.extend(end.in_dead_committee.then(|| ("dead_committee", true.to_string())));
         (labels, *count)
     });
-    counters(registry, "capstan_duties_ended", "Finished duties, by role, outcome and reason; failures of dead or acknowledged committees also have the label dead_committee", ended);
+    counters(
+        registry,
+        "capstan_duties_ended",
+        "Finished duties, by role, outcome and reason; failures of dead or acknowledged committees also have the label dead_committee",
+        ended,
+    );
     let included = by("role", figures.included.iter().map(|(role, count)| (role.name(), *count)));
     counters(
         registry,

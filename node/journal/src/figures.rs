@@ -161,8 +161,12 @@ impl Figures {
     pub fn end_in(&mut self, record: &DutyRecord, is_committee_dead: bool) {
         let in_dead_committee = is_committee_dead && record.outcome == Outcome::Failed;
         let reason = record.reason.clone().filter(|_| record.outcome == Outcome::Failed);
-        let end =
-            End { role: record.role, outcome: record.outcome.name(), reason: reason.unwrap_or_default(), in_dead_committee };
+        let end = End {
+            role: record.role,
+            outcome: record.outcome.name(),
+            reason: reason.unwrap_or_default(),
+            in_dead_committee,
+        };
         count(&mut self.ended, end);
     }
 
@@ -267,7 +271,12 @@ mod tests {
         record.outcome = Outcome::Failed;
         record.reason = Some("not_decided".to_owned());
         figures.end(&record);
-        let of = |outcome, reason: &str| End { role: DutyRole::Attester, outcome, reason: reason.to_owned(), in_dead_committee: false };
+        let of = |outcome, reason: &str| End {
+            role: DutyRole::Attester,
+            outcome,
+            reason: reason.to_owned(),
+            in_dead_committee: false,
+        };
         assert_eq!(figures.ended, [(of("failed", "not_decided"), 1), (of("submitted", ""), 2)].into());
     }
 }

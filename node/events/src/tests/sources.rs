@@ -289,7 +289,8 @@ fn judged(journal: &Journal, slot: u64, heard: [u64; 3], evidence: Evidence) {
     let others = || operators[1..].iter().copied().zip(heard.map(Slot)).filter(|(_, slot)| *slot > Slot(0));
     let missed = others().map(|(operator, slot)| (operator, slot.next())).collect();
     let evidence = Evidence { heard: others().collect(), missed, decided: Some(Slot(1)), ..evidence };
-    let health = evidence.judge(&operators, Some(OperatorId(1)), Some(Slot(slot).saturating_sub(3)), Slot(slot));
+    let health =
+        evidence.judge(&operators, Some(OperatorId(1)), Some(Slot(slot).saturating_sub(3)), Slot(slot));
     let committee = Committee {
         id: COMMITTEE,
         operators,
@@ -329,6 +330,30 @@ fn a_committee_that_never_decides_is_at_risk_until_it_does() {
     }
     assert_eq!(journal.kinds(), ["quorum.at_risk", "quorum.restored"]);
     assert_eq!(journal.all()[0].data["state"], "never_decides");
+}
+
+#[test]
+fn restored_is_not_the_last_word_on_a_committee_that_still_never_decides() {
+    let journal = Journal::new();
+    let stuck = |first, last| Evidence { undecided: Some((Slot(first), Slot(last))), ..Evidence::default() };
+    judged(&journal, 20, [19, 19, 5], stuck(10, 18));
+    let journal = journal.restarted();
+    // The fourth operator is back, and nothing is known of decisions yet.
+    let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
+    let heard = operators.iter().map(|operator| (*operator, Slot(30))).collect();
+    let health = Evidence { heard, ..Evidence::default() }.judge(&operators, None, None, Slot(31));
+    let committee = Committee {
+        id: COMMITTEE,
+        operators,
+        owners: Vec::new(),
+        validators: 1,
+        is_acknowledged: false,
+        health,
+    };
+    journal.log.report_committees(Slot(31), &Committees::new([committee], true)).unwrap();
+    judged(&journal, 40, [39; 3], stuck(30, 38));
+    let last = journal.all().pop().unwrap();
+    assert_eq!((last.kind.as_str(), &last.data["state"]), ("quorum.at_risk", &json!("never_decides")));
 }
 
 #[test]
