@@ -97,7 +97,7 @@ impl State {
 pub struct Evidence {
     /// The first duty since it is watched.
     pub first: Slot,
-    /// The newest slot that each operator spoke about.
+    /// The newest vote that each operator spoke about. Other messages do not count: registrations come also from one that cannot attest.
     pub heard: BTreeMap<OperatorId, Slot>,
     /// The first slot that each operator spoke about after its last pause.
     pub returned: BTreeMap<OperatorId, Slot>,
@@ -112,14 +112,13 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Whether an operator has said nothing about the duties from slot `due` on, and patience is at an end.
+    /// Whether an operator whose last word was about `newest` has said nothing about the duties from slot `due` on, and patience is at an end.
     #[must_use]
-    pub fn is_silent(&self, operator: OperatorId, due: Slot, now: Slot) -> bool {
-        let newest = self.heard.get(&operator);
+    pub fn is_silent(&self, newest: Option<&Slot>, due: Slot, now: Slot) -> bool {
         newest.is_none_or(|slot| *slot < due) && newest.unwrap_or(&self.first).saturating_add(PATIENCE) <= now
     }
 
-    /// Notes that an operator spoke about a slot.
+    /// Notes that an operator spoke about the vote of a slot.
     pub fn hear(&mut self, operator: OperatorId, slot: Slot) {
         let newest = self.heard.get(&operator).copied();
         if newest.is_none_or(|newest| newest.saturating_add(PATIENCE / 2) < slot) {
@@ -157,7 +156,7 @@ impl Evidence {
         for member in members.iter().copied() {
             if Some(member) == own {
                 present.insert(member, self.first);
-            } else if let Some(due) = due.filter(|due| self.is_silent(member, *due, now)) {
+            } else if let Some(due) = due.filter(|due| self.is_silent(self.heard.get(&member), *due, now)) {
                 silent.insert(member, self.missed.get(&member).copied().unwrap_or(due));
             } else if let Some(slot) = self.heard.get(&member) {
                 present.insert(member, *self.returned.get(&member).unwrap_or(slot));

@@ -54,6 +54,10 @@ impl LastSlots {
 #[derive(Debug, Default)]
 struct Heard {
     evidence: Evidence,
+    /// It was found never to decide, and has been failing ever since.
+    was_stuck: bool,
+    /// The newest slot that each operator spoke about in any role.
+    spoke: BTreeMap<OperatorId, Slot>,
     duties: LastSlots,
     /// Those that this node took part in.
     decisions: LastSlots,
@@ -157,7 +161,7 @@ impl QuorumWatch {
 
     /// Whether enough others have skipped a leader too, and needed no word of this one for it.
     pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
-        let spoke = |heard: &Heard| heard.evidence.heard.get(&silent).copied().max(heard.probed);
+        let spoke = |heard: &Heard| heard.spoke.get(&silent).copied().max(heard.probed);
         self.lock().get(&committee).is_some_and(|heard| heard.skipped_together > spoke(heard))
     }
 
@@ -170,27 +174,38 @@ impl QuorumWatch {
             .members
             .iter()
             .copied()
-            .filter(|member| heard.evidence.is_silent(*member, since, now))
+            .filter(|member| heard.evidence.is_silent(heard.spoke.get(member), since, now))
             .collect()
     }
 
-    /// These operators of a committee of ours spoke about this slot; their signatures hold.
+    /// These operators of a committee of ours spoke about its vote of this slot.
+    #[cfg(test)]
     pub(crate) fn hear(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
+        self.hear_in(RunnerRole::Committee, committee, operators, slot);
+    }
+
+    /// These operators of a committee of ours spoke about a duty of this slot; their signatures hold.
+    fn hear_in(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
         // Without a duty of ours there is nothing to measure by.
         let Some(heard) = all.get_mut(&committee) else { return };
         for operator in operators {
-            heard.evidence.hear(*operator, slot);
+            let newest = heard.spoke.entry(*operator).or_insert(slot);
+            *newest = slot.max(*newest);
+            if role == RunnerRole::Committee {
+                heard.evidence.hear(*operator, slot);
+            }
         }
     }
 
-    /// As [`Self::hear`], for an accepted message that counts as one about `slot`.
+    /// As [`Self::hear_in`], for an accepted message that counts as one about `slot`.
     pub(crate) fn hear_message(&self, candidate: &Candidate, slot: Slot) {
         let (committee, operators) = (candidate.committee, &candidate.message.operator_ids);
-        self.hear(committee, operators, slot);
+        let role = candidate.message.ssv_message.msg_id.role();
+        self.hear_in(role, committee, operators, slot);
         if let Content::PartialSignatures(bundle) = &candidate.content
             && bundle.msg_type == PartialSignatureType::PostConsensus
-            && candidate.message.ssv_message.msg_id.role() == RunnerRole::Committee
+            && role == RunnerRole::Committee
         {
             self.hear_signatures(committee, operators, slot);
         }
@@ -214,7 +229,7 @@ impl QuorumWatch {
         slot: Slot,
         now: Slot,
     ) -> bool {
-        let is_unheard = |heard: &Heard| heard.evidence.heard.get(&operator) < heard.duties.0.back();
+        let is_unheard = |heard: &Heard| heard.spoke.get(&operator) < heard.duties.0.back();
         let is_new = |heard: &Heard| heard.early.get(&operator) != Some(&slot);
         slot > now.next()
             && self.lock().get(&committee).is_some_and(|heard| is_unheard(heard) && is_new(heard))
@@ -238,8 +253,7 @@ impl QuorumWatch {
     ) -> Option<Slot> {
         let reached = |(id, heard): (&CommitteeId, &Heard)| {
             let (size, last_duty) = (directory.committee(*id)?.members.len(), heard.duties.over(now).next()?);
-            let is_silent =
-                |operator| heard.evidence.heard.get(operator).is_none_or(|slot| *slot < last_duty);
+            let is_silent = |operator| heard.spoke.get(operator).is_none_or(|slot| *slot < last_duty);
             let early =
                 heard.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
             let mut slots: Vec<Slot> = early.map(|(_, slot)| *slot).collect();
@@ -292,14 +306,16 @@ impl QuorumWatch {
             let (evidence, due) = (&mut heard.evidence, heard.duties.since(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
-                // Those votes lacked operators. They must not count as disagreement when these are back.
-                evidence.undecided = None;
+                // Those votes lacked operators. They must not count as disagreement when these are back, nor end one that was there before.
+                evidence.undecided = evidence.undecided.filter(|_| heard.was_stuck);
                 // A quorum has signed what is in the chain, so it is this node that did not hear it.
                 if let Some(slot) = heard.duties.over(now).take(DUTIES).find(|slot| is_in_chain(*id, *slot)) {
                     evidence.deaf_at = evidence.deaf_at.max(Some(slot));
                     health = evidence.judge(members, directory.operator, due, now);
                 }
             }
+            heard.was_stuck =
+                health.state == State::NeverDecides || (heard.was_stuck && health.state.is_failing());
             verdicts.insert(*id, health);
             true
         });

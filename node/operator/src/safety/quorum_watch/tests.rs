@@ -80,6 +80,38 @@ fn a_lost_quorum_is_no_disagreement_when_it_goes_or_when_it_returns() {
 }
 
 #[test]
+fn a_committee_that_never_decides_does_not_work_because_its_operators_paused() {
+    let ((directory, id), watch) = (directory(), QuorumWatch::default());
+    undecided(&watch, 9..10, 1, &[2, 3, 4]);
+    watch.has_decided(id, Slot(9));
+    let mut states = undecided(&watch, 10..30, 1, &[2, 3, 4]);
+    states.extend(undecided(&watch, 30..50, 1, &[2]));
+    states.extend(undecided(&watch, 50..70, 1, &[2, 3, 4]));
+    states.dedup();
+    assert_eq!(states, [State::Working, State::NeverDecides, State::NoQuorum, State::NeverDecides]);
+    watch.has_decided(id, Slot(69));
+    assert_eq!(health(&watch, &directory, Slot(70)).unwrap().state, State::Working);
+}
+
+/// So does an operator whose beacon node is gone: registrations need none.
+#[test]
+fn an_operator_that_sends_registrations_and_no_votes_is_silent_and_still_leads_its_rounds() {
+    let ((directory, id), watch, idle) = (directory(), QuorumWatch::default(), OperatorId(4));
+    for slot in (1..=20).map(Slot) {
+        watch.has_duty(id, slot);
+        watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], slot);
+        watch.hear_in(RunnerRole::ValidatorRegistration, id, &[idle], slot);
+        watch.has_decided(id, slot);
+        health(&watch, &directory, slot);
+    }
+    let verdict = health(&watch, &directory, Slot(21)).unwrap();
+    assert_eq!((verdict.state, verdict.silent), (State::NeedsEveryone, [(idle, Slot(1))].into()));
+    assert_eq!(watch.left_out(directory.committee(id).unwrap(), Slot(21)), []);
+    watch.hear(id, &[idle], Slot(20));
+    assert_eq!(health(&watch, &directory, Slot(21)).unwrap().state, State::Working);
+}
+
+#[test]
 fn nobody_is_named_while_the_votes_are_in_the_chain_or_this_node_is_deaf() {
     for (is_in_chain, is_deaf, state) in
         [(false, false, State::NoQuorum), (true, false, State::NotHeard), (false, true, State::NotHeard)]
