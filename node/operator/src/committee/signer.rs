@@ -271,8 +271,8 @@ impl Signer {
 
     /// Tells of a write that has not ended for a slot. A disk that hangs reports no error.
     pub(crate) fn hang(&self) -> Option<String> {
-        let elsewhere = self.times.remote_signer.oldest().max(self.times.etcd.oldest());
-        let waited = self.waits.oldest().saturating_sub(elsewhere);
+        let waited =
+            self.waits.oldest_without(&self.times.etcd).saturating_sub(self.times.remote_signer.oldest());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
         })

@@ -78,13 +78,12 @@ impl SigningTimes {
     /// The longest call of each party that is under way or has ended within this time, and the processor's lag.
     pub(crate) fn within(&self, time: Duration, lag: Lag) -> Waited {
         let longest = |waits: &Waits| waits.longest(time).map(micros);
-        let etcd = longest(&self.etcd);
         Waited {
             beacon_node: None,
             remote_signer: longest(&self.remote_signer),
-            // A transaction stays open while etcd is written.
-            disk: longest(&self.history).map(|whole| whole.saturating_sub(etcd.unwrap_or(0))),
-            etcd,
+            // A transaction stays open while etcd is written, and the next ones wait for it.
+            disk: self.history.longest_without(&self.etcd, time).map(micros),
+            etcd: longest(&self.etcd),
             cpu: Some(lag.millis.saturating_mul(1_000)),
         }
     }
@@ -131,6 +130,22 @@ mod tests {
         assert_eq!(named(&[Awaited::Remote]).await, slow(Party::RemoteSigner));
         assert_eq!(named(&[Awaited::History, Awaited::Fence]).await, slow(Party::Etcd));
         assert_eq!(named(&[]).await, None);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn writes_that_queue_behind_etcd_say_nothing_of_the_disk() {
+        for (millis, named) in [(1_500, Some(Party::Etcd)), (600, None)] {
+            let times = SigningTimes::default();
+            let queued = [Awaited::History; 3].map(|write| times.start(write));
+            for write in queued {
+                let fence = times.start(Awaited::Fence);
+                tokio::time::sleep(Duration::from_millis(millis)).await;
+                drop((fence, write));
+            }
+            let waited = times.within(Duration::from_secs(12), Lag::default());
+            let slow = Slow::of(NotDecided, waited, Lag::default(), 12_000);
+            assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
+        }
     }
 
     #[test]
