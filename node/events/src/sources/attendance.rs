@@ -33,8 +33,10 @@ impl EventLog {
         })?;
         self.update_states("undecided", all(), |transaction, _, one, was_stuck: &mut bool| {
             let state = one.health.state;
-            let is_stuck = state == State::NeverDecides || (*was_stuck && !state.works());
-            if std::mem::replace(was_stuck, is_stuck) != is_stuck && !told.contains(&one.id) {
+            // An event of this slot has replaced the one that said so.
+            let is_told = told.contains(&one.id);
+            let is_stuck = state == State::NeverDecides || (*was_stuck && !state.works() && !is_told);
+            if std::mem::replace(was_stuck, is_stuck) != is_stuck && !is_told {
                 report_quorum(transaction, slot, one, &one.health.silent.keys().copied().collect())?;
             }
             Ok(())
