@@ -2,8 +2,52 @@
 
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
 
+use arc_swap::ArcSwap;
 use health::{Disk, Space};
+
+/// The pause between two measurements.
+const PAUSE: Duration = Duration::from_secs(1);
+/// An older measurement is not known to hold.
+const MOST_AGE: Duration = Duration::from_secs(30);
+
+/// The latest measurement. A thread of its own takes it, since a file system that hangs must not hold up the duties' runtime or a standby group's
+/// election. The thread ends with this value.
+pub struct Disks(Arc<ArcSwap<(Instant, Vec<Disk>)>>);
+
+impl Disks {
+    /// Measures now, and then in the background.
+    pub(crate) fn watch(data_dir: &Path) -> std::io::Result<Self> {
+        let data_dir = data_dir.to_owned();
+        Self::watch_by(move || measure(&data_dir))
+    }
+
+    fn watch_by(mut measure: impl FnMut() -> Vec<Disk> + Send + 'static) -> std::io::Result<Self> {
+        let latest = Arc::new(ArcSwap::from_pointee((Instant::now(), measure())));
+        let watched = Arc::downgrade(&latest);
+        std::thread::Builder::new().name("disks".to_owned()).spawn(move || {
+            loop {
+                std::thread::sleep(PAUSE);
+                let Some(latest) = watched.upgrade() else { return };
+                latest.store(Arc::new((Instant::now(), measure())));
+            }
+        })?;
+        Ok(Self(latest))
+    }
+
+    /// Never waits.
+    pub(crate) fn latest(&self) -> Vec<Disk> {
+        self.at(Instant::now())
+    }
+
+    fn at(&self, now: Instant) -> Vec<Disk> {
+        let (taken, disks) = &**self.0.load();
+        let is_fresh = now.saturating_duration_since(*taken) <= MOST_AGE;
+        disks.iter().map(|disk| Disk { space: disk.space.filter(|_| is_fresh), ..disk.clone() }).collect()
+    }
+}
 
 /// The file system of the data folder, and then that of the signing history if a link or a mount puts it on another.
 #[must_use]
@@ -60,6 +104,27 @@ mod tests {
 
         std::os::unix::fs::symlink("/dev/null", folder.path().join("history.redb")).unwrap();
         assert_eq!(holds(), [(true, false), (false, true)]);
+    }
+
+    #[test]
+    fn a_file_system_that_hangs_holds_nobody_up_and_becomes_unmeasured() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut first = Some(measure(folder.path()));
+        let (hangs, is_hanging) = std::sync::mpsc::sync_channel(1);
+        let (_release, released) = std::sync::mpsc::sync_channel::<()>(1);
+        let disks = Disks::watch_by(move || {
+            first.take().unwrap_or_else(|| {
+                hangs.send(()).unwrap();
+                released.recv().unwrap_err();
+                Vec::new()
+            })
+        })
+        .unwrap();
+        is_hanging.recv().unwrap();
+        let taken = disks.0.load().0;
+        assert!(disks.at(taken + MOST_AGE)[0].space.is_some());
+        let reason = disks.at(taken + MOST_AGE + PAUSE).remove(0).reason();
+        assert_eq!(reason.map(|reason| reason.code()), Some(health::Code::DiskUnmeasured));
     }
 
     #[test]

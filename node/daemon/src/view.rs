@@ -15,7 +15,6 @@ pub(crate) mod standby_group;
 mod upcoming;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
@@ -39,7 +38,7 @@ use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 pub use self::reasons::causes;
 use crate::checkpoints::{self, Checkpoints};
 use crate::deafness::Deafness;
-use crate::disks;
+use crate::disks::{self, Disks};
 use crate::keys::network_key::KeyLock;
 use crate::operator_names::NamesFile;
 use crate::reach;
@@ -79,8 +78,8 @@ pub struct View {
     pub operator_names: arc_swap::ArcSwap<NamesFile>,
     /// The committees that the operator knows to be dead.
     pub acknowledged: Arc<arc_swap::ArcSwap<std::collections::BTreeSet<types::CommitteeId>>>,
-    /// Where the databases are.
-    pub data_dir: PathBuf,
+    /// Free space where the databases are.
+    pub disks: Disks,
     /// What made duties fail last.
     pub aftermath: Mutex<health::Aftermath>,
     /// On the network key's file.
@@ -235,6 +234,8 @@ impl NodeView for View {
         let mut reasons = self.reasons(known, conductor.as_ref());
         reasons.extend(readiness::of_validators(&validators, is_at_work));
         reasons.extend(slashings::reasons(&brake));
+        // Only here, on the API's threads: it asks the file system.
+        reasons.extend(self.key_lock.conflict().map(|detail| health::Reason::NetworkKeyShared { detail }));
         let report = self.judged(reasons);
         let troubled = known.map(|known| known.deafness.troubled()).unwrap_or_default();
         let (status, registry) =
@@ -277,7 +278,7 @@ impl NodeView for View {
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
             journal_failure: self.log.failure(),
-            disks: disks::measure(&self.data_dir).into_iter().map(disks::status).collect(),
+            disks: self.disks.latest().into_iter().map(disks::status).collect(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
             safety: safety(&status, self.overview.load().as_deref(), brake),

@@ -132,7 +132,7 @@ async fn start_tasks(
         lost_at_finality: 0.into(),
         acknowledged: Arc::new(arc_swap::ArcSwap::from_pointee(setup.config.committees.acknowledged())),
         operator_names: arc_swap::ArcSwap::from_pointee(names),
-        data_dir: setup.config.data_dir.clone(),
+        disks: crate::disks::Disks::watch(&setup.config.data_dir)?,
         aftermath: std::sync::Mutex::default(),
         key_lock,
         stop: stop.clone(),

@@ -6,7 +6,7 @@ use health::{Cause, Code, Disk, Reason, Report, Role, judge};
 use types::OperatorId;
 
 use super::{Known, View, beacon_nodes, hex};
-use crate::{checkpoints, disks, reach, readiness};
+use crate::{checkpoints, reach, readiness};
 
 impl Known {
     fn reasons(&self, conductor: Option<&operator::Status>) -> Vec<Reason> {
@@ -40,7 +40,7 @@ impl View {
         self.reasons(self.known.load_full().as_deref(), self.conductor().as_ref())
     }
 
-    /// The health of the status but for the notes on single validators, which take a pass over all of them.
+    /// The health of the status but for the notes on single validators, which take a pass over all of them, and that on the network key.
     pub(crate) fn report(&self) -> Report {
         self.judged(self.own_reasons())
     }
@@ -57,9 +57,8 @@ impl View {
         reasons.extend(
             forks.iter().map(readiness::fork_reason).filter(|fork| fork.code() != Code::BeaconNodeOutdated),
         );
-        reasons.extend(disks::measure(&self.data_dir).into_iter().filter_map(Disk::reason));
+        reasons.extend(self.disks.latest().into_iter().filter_map(Disk::reason));
         reasons.extend(self.log.failure().map(|why| Reason::JournalFailed { why }));
-        reasons.extend(self.key_lock.conflict().map(|detail| Reason::NetworkKeyShared { detail }));
         reasons.extend(known.map_or_else(|| vec![Reason::Starting], |known| known.reasons(conductor)));
         reasons
     }
