@@ -18,6 +18,10 @@ groups:
             "part", "committee", "code", "committee_no_quorum|committee_never_decides"),
             "part", "standby", "code", "etcd_unavailable|standby_.*")
 
+      # `without` and not `by`, here and below: an alert keeps its target's labels, by which it may be routed.
+      - record: capstan:paging_part
+        expr: group without (code, fault, stops, urgency, is_obstacle, is_root) (capstan:paging_cause)
+
       - alert: CapstanDown
         expr: up{job=~".*capstan.*"} == 0
         for: 2m
@@ -30,7 +34,7 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstandown'
 
       - alert: CapstanDiskFull
-        expr: group by (instance, job, part) (capstan:paging_cause{part="disk_full"})
+        expr: capstan:paging_part{part="disk_full"}
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
         annotations:
@@ -41,7 +45,7 @@ groups:
 
       - alert: CapstanHistoryFailed
         expr: >-
-          group by (instance, job, part) (capstan:paging_cause{part="history_failed"})
+          capstan:paging_part{part="history_failed"}
           unless on (instance, job) ALERTS{part="disk_full"}
         for: 1m
         keep_firing_for: 5m
@@ -54,7 +58,7 @@ groups:
 
       - alert: CapstanJournalFailed
         expr: >-
-          group by (instance, job, part) (capstan:paging_cause{part="journal_failed"})
+          capstan:paging_part{part="journal_failed"}
           unless on (instance, job) ALERTS{part=~"disk_full|history_failed"}
         for: 1m
         keep_firing_for: 5m
@@ -66,7 +70,7 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanjournalfailed'
 
       - alert: CapstanClockOff
-        expr: group by (instance, job, part) (capstan:paging_cause{part="clock"})
+        expr: capstan:paging_part{part="clock"}
         for: 2m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -82,7 +86,7 @@ groups:
             {{ first . | label "code" }}{{ else }}the-node-is-not-ready{{ end }}
 
       - alert: CapstanExecutionClientFailing
-        expr: group by (instance, job, part) (capstan:paging_cause{part="execution_client"})
+        expr: capstan:paging_part{part="execution_client"}
         for: 3m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -93,7 +97,7 @@ groups:
           runbook_url: *remedy
 
       - alert: CapstanBeaconNodeFailing
-        expr: group by (instance, job, part) (capstan:paging_cause{part="beacon_node"})
+        expr: capstan:paging_part{part="beacon_node"}
         for: 2m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -108,7 +112,7 @@ groups:
 
       - alert: CapstanRegistryTooOld
         expr: >-
-          group by (instance, job, part) (capstan:paging_cause{part="registry"})
+          capstan:paging_part{part="registry"}
           unless on (instance, job) ALERTS{part=~"disk_full|execution_client"}
         for: 1m
         keep_firing_for: 5m
@@ -120,7 +124,7 @@ groups:
           runbook_url: *remedy
 
       - alert: CapstanSignerDown
-        expr: group by (instance, job, part) (capstan:paging_cause{part="signer"})
+        expr: capstan:paging_part{part="signer"}
         for: 1m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -131,7 +135,7 @@ groups:
           runbook_url: *remedy
 
       - alert: CapstanNoPeers
-        expr: group by (instance, job, part) (capstan:paging_cause{part="peers"})
+        expr: capstan:paging_part{part="peers"}
         for: 3m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -171,14 +175,12 @@ groups:
       # Every part that has no rule of its own, and nodes of a version without causes.
       - alert: CapstanNotReady
         expr: >-
-          group by (instance, job, part) (
-            capstan:paging_cause{
-              part!~"disk_full|history_failed|journal_failed|clock|execution_client|beacon_node|registry|signer|peers|subnet_deaf",
-              part!~"standby|committee|validator_slashed|slashing_brake"
-            }
-            or capstan:paging_cause{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
-            or capstan_ready == 0 unless on (instance, job) capstan_cause
-          )
+          capstan:paging_part{
+            part!~"disk_full|history_failed|journal_failed|clock|execution_client|beacon_node|registry|signer|peers|subnet_deaf",
+            part!~"standby|committee|validator_slashed|slashing_brake"
+          }
+          or capstan:paging_part{part="standby"} unless on (instance, job) capstan_standby_lease_held == 0
+          or capstan_ready == 0 unless on (instance, job) capstan_cause
         for: 5m
         keep_firing_for: 5m
         labels: { severity: page, stops: duties }
@@ -190,30 +192,45 @@ groups:
           code: *codes
           runbook_url: *remedy
 
-      # Causes that come and go, or take turns, outlast none of the waits above: this pages when they fill ten minutes of thirty.
+      # Crashes, and causes that come and go or take turns, outlast none of the waits above: this pages when they fill ten minutes of thirty.
       - alert: CapstanKeepsFailing
         expr: >-
-          count_over_time(group by (instance, job) (capstan:paging_cause{is_obstacle="true"})[30m:15s]) > 40
+          count_over_time(group without (part, code, fault, stops, urgency, is_obstacle, is_root) (
+            capstan:paging_cause{is_obstacle="true"} or up{job=~".*capstan.*"} == 0
+          )[30m:15s]) > 40
           unless on (instance, job) max_over_time(ALERTS{alertstate="firing", alertname!="CapstanKeepsFailing", stops="duties"}[30m])
           unless on (instance, job) max_over_time(ALERTS{alertstate="firing", part="journal_failed"}[30m])
         labels: { severity: page, stops: duties }
         annotations:
-          summary: "{{ $labels.instance }} is not ready again and again"
-          description: "`capstan events --type node.not_ready` has each time with its cause."
+          summary: "{{ $labels.instance }} is down or not ready again and again"
+          description: "`capstan events --type node.not_ready` has each time with its cause, and the log has crashes."
           code: >-
             {{ range $at, $cause := printf "group by (code) (max_over_time(capstan:paging_cause{instance=%q, job=%q, is_obstacle='true'}[1800s]))" $labels.instance $labels.job | query | sortByLabel "code" -}}
             {{ if $at }} {{ end }}{{ $cause.Labels.code }}{{ end }}
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstankeepsfailing'
 
       # The dead committees that nobody has acknowledged and that no trouble of this node explains.
-      - record: capstan:dead_committee
+      - record: capstan:dead_committee:now
         expr: >-
           capstan_committee_validators{state=~"no_quorum|never_decides", acknowledged="false"}
           and on (instance, job) capstan:paging_cause{part="committee"}
 
+      # One that has died twice in half an hour, for more than ten minutes in all, counts as dead in between too.
+      - record: capstan:dead_committee
+        expr: >-
+          capstan:dead_committee:now
+          or on (instance, job, committee) (
+            topk by (instance, job, committee) (1, last_over_time(capstan:dead_committee:now[10m]))
+            and on (instance, job, committee) count_over_time(group by (instance, job, committee) (capstan:dead_committee:now)[30m:1m]) > 10
+            and on (instance, job, committee) count_over_time(group by (instance, job, committee) (
+              capstan:dead_committee:now unless on (instance, job, committee) capstan:dead_committee:now offset 60s
+            )[30m:1m]) > 1
+            unless on (instance, job, committee) capstan_committee_validators{acknowledged="true"}
+          )
+
       - alert: CapstanCommitteeWithoutQuorum
         expr: >-
-          max by (instance, job, committee, operators, owner) (capstan:dead_committee{common_operator=""})
+          max without (state, acknowledged) (capstan:dead_committee{common_operator=""})
           and on (instance, job) count by (instance, job) (capstan:dead_committee{common_operator=""}) <= 3
         for: 10m
         keep_firing_for: 5m
@@ -229,8 +246,8 @@ groups:
       # One page for all the committees that lack the same operator, and one for more than three others.
       - alert: CapstanCommitteesDown
         expr: >-
-          count by (instance, job, common_operator) (capstan:dead_committee{common_operator!=""})
-          or count by (instance, job) (capstan:dead_committee{common_operator=""}) > 3
+          count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator!=""})
+          or count without (committee, operators, owner, state, acknowledged) (capstan:dead_committee{common_operator=""}) > 3
         for: 10m
         keep_firing_for: 5m
         labels: { severity: page }
@@ -245,7 +262,7 @@ groups:
             {{ if $at }} {{ end }}committee_{{ $one.Labels.state }}{{ end }}
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstancommitteesdown'
 
-      # The next four wait for nothing, and rest on gauges: `increase` misses what happened before the first scrape after a start.
+      # The next four rest on gauges: `increase` misses what happened before the first scrape after a start.
       - alert: CapstanValidatorSlashed
         expr: capstan_validator_slashed == 1
         labels: { severity: page }
@@ -287,6 +304,8 @@ groups:
           unless on (instance, job) (
             capstan:failed_proposals:15m{dead_committee="true"} > 0 unless on (instance, job) capstan:failed_proposals:15m{dead_committee=""} > 0
           )
+        # The node needs a few slots to know the cause.
+        for: 1m
         labels: { severity: page }
         annotations:
           summary: "A proposal failed at {{ $labels.instance }}"
@@ -301,16 +320,21 @@ groups:
           description: "Search the log for `proposal lost`; `capstan duty SLOT` shows when it was submitted. Look at the relay and the beacon node."
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanproposallost'
 
-      # Registrations and preferences are sent again, and have alerts of their own. So do the brake and dead committees,
-      # whose first failures come before the node knows that they are dead.
-      - alert: CapstanDutiesFail
+      # Registrations and preferences are sent again, and have alerts of their own. So do the brake and dead committees.
+      - record: capstan:failed_duties:ratio15m
         expr: >-
           sum by (instance, job) (increase(capstan_duties_ended_total{outcome="failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m]))
-          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m])) > 0.05
+          / sum by (instance, job) (increase(capstan_duties_ended_total{outcome=~"submitted|failed", dead_committee="", reason!="slashing_brake", role!~"validator_registration|proposer_preferences"}[15m]))
+
+      # A committee's first failures come before the node knows that it is dead. That does not excuse what failed an hour ago too.
+      - alert: CapstanDutiesFail
+        expr: >-
+          capstan:failed_duties:ratio15m > 0.05
           unless on (instance, job) capstan:failures_explained
           unless on (instance, job) (
             capstan_committee_validators{state=~"no_quorum|never_decides"}
             unless on (instance, job, committee) capstan_committee_validators{state=~"no_quorum|never_decides"} offset 15m
+            unless on (instance, job) capstan:failed_duties:ratio15m offset 1h > 0.05
           )
         for: 10m
         labels: { severity: page }
@@ -409,7 +433,7 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanclusterliquidated'
 
       - alert: CapstanDiskLow
-        expr: group by (instance, job) (capstan_cause{code="disk_low", is_root="true"})
+        expr: group without (code, fault, stops, urgency, is_obstacle, is_root) (capstan_cause{code="disk_low", is_root="true"})
         for: 10m
         keep_firing_for: 30m
         labels: { severity: ticket }
@@ -707,7 +731,7 @@ groups:
       # Every other cause that is worth a ticket, once it has filled 25 minutes of an hour, at a stretch or not.
       - alert: CapstanNeedsAttention
         expr: >-
-          count_over_time(group by (instance, job, code) (capstan_cause{
+          count_over_time(group without (fault, stops, urgency, is_obstacle, is_root) (capstan_cause{
             urgency="ticket", is_root="true",
             code!~"disk_low|spare_beacon_node_down|beacon_node_(optimistic|wrong_date|outdated)|relay_failing|fee_recipients_refused|fork_ahead",
             code!~"cluster_liquidated|share_unusable|committee_needs_everyone|subnet_(silent|no_mesh)|nothing_observed"

@@ -114,11 +114,15 @@ tests:
         exp_samples:
           - { labels: '{alertname="CapstanValidatorSlashed", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanSlashingBrakeEngaged", instance="old"}', value: 1 }
-          - { labels: '{alertname="CapstanProposalFailed", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanProposalLost", instance="new"}', value: 1 }
           - { labels: '{alertname="CapstanDiskFull", instance="full"}', value: 1 }
-          - { labels: '{alertname="CapstanProposalFailed", instance="old"}', value: 1 }
           - { labels: '{alertname="CapstanProposalLost", instance="old"}', value: 1 }
+      # A failed proposal waits a minute for its cause.
+      - expr: 'count by (instance) (ALERTS{alertname="CapstanProposalFailed", alertstate="firing"})'
+        eval_time: 21m
+        exp_samples:
+          - { labels: '{instance="new"}', value: 1 }
+          - { labels: '{instance="old"}', value: 1 }
 
   - name: trouble that CapstanNotReady is too slow for, or does not see
     interval: 1m
@@ -527,8 +531,8 @@ tests:
         exp_alerts:
           - exp_labels: { job: capstan, instance: two parts, severity: page, stops: duties }
             exp_annotations:
-              summary: "two parts is not ready again and again"
-              description: "`capstan events --type node.not_ready` has each time with its cause."
+              summary: "two parts is down or not ready again and again"
+              description: "`capstan events --type node.not_ready` has each time with its cause, and the log has crashes."
               code: "duties_failing overloaded"
               runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstankeepsfailing"
 
@@ -720,3 +724,61 @@ tests:
               description: "Free space or enlarge the disk: on a full one the node stops signing."
               code: "disk_low"
               runbook_url: "file:///usr/share/doc/capstan/ALERTS.md#capstandisklow"
+
+  - name: a page keeps the labels of its target, by which it may be routed
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", team="x", code="clock_off", fault="this_machine", stops="all_duties", urgency="page", is_obstacle="true", is_root="true"}', values: '1x15' }
+      - { series: 'capstan_cause{job="capstan", instance="b", team="x", code="overloaded", fault="this_machine", stops="some_duties", urgency="page", is_obstacle="true", is_root="true"}', values: '1x15' }
+      - { series: 'capstan_ready{job="capstan", instance="old", team="x"}', values: '0x15' }
+      - { series: 'capstan_cause{job="capstan", instance="c", team="x", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x15' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="c", team="x", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x15' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="c", team="x", committee="0x02", common_operator="7", state="no_quorum", acknowledged="false"}', values: '2x15' }
+    promql_expr_test:
+      - expr: 'count by (alertname, team) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="CapstanClockOff", team="x"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", team="x"}', value: 2 }
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", team="x"}', value: 1 }
+          - { labels: '{alertname="CapstanCommitteesDown", team="x"}', value: 1 }
+
+  - name: a committee or a node that is dead again and again pages once, although it never outlasts its wait
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="a", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x7 stale _x3 1x7 stale _x3 1x7 stale _x3 1x7 stale' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x7 stale _x3 2x7 stale _x3 2x7 stale _x3 2x7 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="twice briefly", code="committee_no_quorum", fault="other_operators", urgency="page", is_obstacle="false", is_root="true"}', values: '1x2 stale _x3 1x2 stale' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="twice briefly", committee="0x01", state="no_quorum", acknowledged="false"}', values: '2x2 stale _x3 2x2 stale' }
+      - { series: 'up{job="capstan", instance="crashes"}', values: '0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 0 0 1 1x50' }
+      - { series: 'up{job="capstan", instance="down"}', values: '0x24 1x50' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="a"}', value: 1 }
+          - { labels: '{alertname="CapstanKeepsFailing", instance="crashes"}', value: 1 }
+          - { labels: '{alertname="CapstanDown", instance="down"}', value: 1 }
+      - { expr: 'count(ALERTS)', eval_time: 70m, exp_samples: [] }
+
+  - name: an acknowledged committee that comes and goes does not hide the failures of the others for ever
+    interval: 1m
+    input_series:
+      - { series: 'capstan_committee_validators{job="capstan", instance="a", committee="0x01", state="no_quorum", acknowledged="true"}', values: '2x7 stale _x3 2x7 stale _x3 2x7 stale _x3 2x7 stale _x3 2x7 stale _x3 2x7 stale _x3 2x7 stale' }
+      - { series: 'capstan_duties_ended_total{job="capstan", instance="a", role="attester", outcome="failed"}', values: '0+10x80' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{alertname="CapstanDutiesFail"}', value: 1 }
+
+  - name: a proposal that fails just before its cause is known does not page by itself
+    interval: 15s
+    input_series:
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="a"}', values: '0x3 1x48 0x28' }
+      - { series: 'capstan_cause{job="capstan", instance="a", code="beacon_unavailable", fault="beacon_node", urgency="page", is_obstacle="true", is_root="true"}', values: '_x7 1x73' }
+    promql_expr_test:
+      - expr: 'count by (alertname) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="CapstanBeaconNodeFailing"}', value: 1 }
