@@ -8,7 +8,7 @@ use types::NetworkRules;
 use url::Url;
 
 use super::report::{Finding, Grade, millis};
-use crate::chain::Registry;
+use crate::chain::{ChainError, Registry};
 use crate::commands::CLIENT_TIMEOUT;
 use crate::output::Output;
 
@@ -131,7 +131,7 @@ pub(super) async fn registration(
     if let Some(id) = running_as {
         return Grade::Ok.of(what, format!("operator {id}"), "");
     }
-    let mut problem = String::new();
+    let mut problems = Vec::new();
     for url in urls {
         let lookup = async {
             Registry::open(url.as_str(), rules)
@@ -157,15 +157,42 @@ pub(super) async fn registration(
                     )
                     .because(Reason::OperatorUnregistered);
             }
-            Err(error) => problem = error.to_string(),
+            Err(error) => problems.push(error),
         }
     }
+    not_looked_up(what, &problems)
+}
+
+/// A client that has answered tells more than one that is down, and its connection needs no fixing.
+fn not_looked_up(what: &'static str, problems: &[ChainError]) -> Finding {
+    let has_answered = |error: &&ChainError| {
+        !matches!(
+            error,
+            ChainError::Url { .. } | ChainError::Unreachable { .. } | ChainError::NotServed { .. }
+        )
+    };
+    if let Some(error) = problems.iter().find(has_answered) {
+        let advice = "the execution client answers, but not with what this check needs: fix what is named here, or \
+                      run this again while the node is running";
+        return Grade::Skipped.of(what, error.to_string(), advice);
+    }
+    let problem = problems.last().map(ToString::to_string).unwrap_or_default();
     Grade::Skipped.of(what, problem, "fix the execution client connection first")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_connection_is_blamed_only_if_no_client_has_answered() {
+        let down = || ChainError::NotServed { url: "a".into(), why: "502".into() };
+        let pruned = ChainError::Refused { method: "eth_getLogs", code: 4444, message: "pruned".into() };
+        let blames_connection = |found: &Finding| found.advice.as_deref().unwrap().contains("connection");
+        assert!(blames_connection(&not_looked_up("", &[down()])));
+        let found = not_looked_up("", &[pruned, down()]);
+        assert!(!blames_connection(&found) && found.detail.contains("pruned"), "{found:?}");
+    }
 
     #[test]
     fn only_a_beacon_node_that_is_ready_excuses_an_old_head() {
