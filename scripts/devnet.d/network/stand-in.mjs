@@ -14,7 +14,7 @@ import { sleep } from "../lib/wait.mjs";
 
 /**
  * With those that no bad day has. `slow` delays attestations by `amount` milliseconds, `unknown-fork` announces one for the epoch `amount`, `swallows`
- * passes no attestation and no block on, `publishing-refused` refuses blocks, aggregates and contributions, and `old-source` has justified one epoch fewer.
+ * passes no attestation and no block on, `publishing-refused` refuses blocks, aggregates and contributions and knows no block by its root, and `old-source` has justified one epoch fewer.
  * @typedef {Kind | "gone" | "spare-gone" | "syncing" | "slow" | "duties-refused" | "unknown-fork" | "relay-dead" | "recipients-refused" | "swallows" | "publishing-refused" | "old-source"} AnyKind
  */
 
@@ -203,6 +203,8 @@ export class StandIn {
     if (path === "/eth/v1/validator/prepare_beacon_proposer" && this.#strike("recipients-refused")) return refusal(403, "forbidden");
     if (method === "POST" && SUBMISSIONS.test(path) && this.#strike("swallows")) return { status: 200, json: {} };
     if (method === "POST" && /_and_proofs$|\/beacon\/(blinded_)?blocks/.test(path) && this.#strike("publishing-refused")) return refusal(400, "bad request");
+    // A block that another operator has published counts as done.
+    if (/\/beacon\/(blinded_)?blocks\/0x/.test(path) && this.#strike("publishing-refused")) return refusal(404, "unknown block");
     const unknown = path === "/eth/v1/config/spec" ? this.#strike("unknown-fork") : undefined;
     if (unknown) return answerOf({ ...(await this.#ask(path)), UNHEARD_FORK_EPOCH: String(unknown.amount), UNHEARD_FORK_VERSION: "0x7f000001" });
     if (path.startsWith(VOTE_DATA) && this.#strike("old-source")) {

@@ -260,7 +260,7 @@ class Run {
     await net.stopOperator(3);
     net.startOperator(3, { env: { CAPSTAN__BEACON__URLS: await startOddBeacon(net.layout.beaconUrl, "tells of no duties"), CAPSTAN__PROPOSALS__BUILDER: "false" } });
     const first = net.slot + 1;
-    await this.claimAlerts({ CapstanForkAhead: 3, CapstanBeaconNodeFailing: [3, /^duties_unknown$/], CapstanCommitteeWithoutQuorum: [1, /^committee_/], CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
+    await this.claimAlerts({ CapstanForkAhead: 3, CapstanBeaconNodeFailing: [3, /^duties_refused$/], CapstanCommitteeWithoutQuorum: [1, /^committee_/], CapstanOperatorMissing: 1, SSVValidatorPerformance: null });
     await this.claimAlerts({ CapstanCommitteeWithoutQuorum: OBSERVER });
     await net.reach(first + 18);
     const dead = (await this.prometheus.firing()).filter(({ alertname, instance }) => alertname === "CapstanCommitteeWithoutQuorum" && instance === "1");
