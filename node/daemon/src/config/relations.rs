@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 26] = [
+pub(super) const PARTS: [&str; 27] = [
     "api",
     "api-client",
     "app",
@@ -26,6 +26,7 @@ pub(super) const PARTS: [&str; 26] = [
     "duty",
     "events",
     "execution",
+    "health",
     "journal",
     "keyshares",
     "network",

@@ -258,6 +258,7 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__DKG__TLS_KEY_FILE", "tls.key"),
         variable("CAPSTAN__METRICS__PORT", "15000"),
         variable("CAPSTAN__API__TOKEN_FILE", "token"),
+        variable("CAPSTAN__API__OPERATOR_NAMES_FILE", "names.txt"),
         variable("CAPSTAN__TRACES__HEADERS_FILE", "headers.txt"),
         variable("CAPSTAN__EVENTS__SUBSCRIBERS_FILE", "subscribers.toml"),
         variable("CAPSTAN__STANDBY__NAME", "one"),
