@@ -47,6 +47,8 @@ pub struct Status {
     pub searching: Option<usize>,
     /// That takes longer than it should, and duties are left out for it.
     pub searches_in_vain: bool,
+    /// The first search is over. A later one follows a pause, such as one without peers.
+    pub has_worked: bool,
     /// Shares that can sign.
     pub ready_shares: usize,
     /// The health of our committees.
@@ -155,6 +157,7 @@ impl Overview {
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
+            has_worked: voice.is_some_and(|voice| voice.has_worked()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),

@@ -86,7 +86,7 @@ impl Status {
         let needs_peers = self.own_validators > 0;
         let is_in_vain = needs_peers && peers > 0 && self.searches_in_vain && self.silent_until.is_none();
         let is_starting = self.searching.is_some() && !self.searches_in_vain;
-        let alone = if is_starting { Reason::SeekingPeers } else { Reason::NoPeers };
+        let alone = if is_starting && !self.has_worked { Reason::SeekingPeers } else { Reason::NoPeers };
         let found = [
             (needs_peers && peers == 0).then_some(alone),
             is_in_vain.then_some(Reason::DuplicateCheckInconclusive),
@@ -255,6 +255,8 @@ mod tests {
         assert!(report(&Status { own_validators: 0, ..ready() }, 0).is_ready());
         let searching = |peers| report(&Status { searching: Some(peers), ..ready() }, 0);
         assert_eq!(searching(0).causes[0].code, Code::SeekingPeers);
+        let cut_off = report(&Status { searching: Some(0), has_worked: true, ..ready() }, 0);
+        assert_eq!(cut_off.causes[0].code, Code::NoPeers, "a node that has lost its peers searches anew");
         assert!(
             report(&Status { searching: Some(0), searches_in_vain: true, ..ready() }, 0).has(Code::NoPeers)
         );

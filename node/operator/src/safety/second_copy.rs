@@ -141,13 +141,15 @@ pub(crate) struct Voice {
     heard: Arc<watch::Sender<Option<SecondCopy>>>,
     presence: Arc<watch::Sender<Presence>>,
     in_vain: Arc<AtomicBool>,
+    has_worked: Arc<AtomicBool>,
 }
 
 impl Default for Voice {
     fn default() -> Self {
         let memory = Arc::new(Mutex::new(Memory::with_bound(REMEMBERED)));
         let (heard, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::AtWork));
-        Self { memory, heard: Arc::new(heard), presence: Arc::new(presence), in_vain: Arc::default() }
+        let (in_vain, has_worked) = Default::default();
+        Self { memory, heard: Arc::new(heard), presence: Arc::new(presence), in_vain, has_worked }
     }
 }
 
@@ -170,7 +172,13 @@ impl Voice {
 
     /// From now on this node is there in this way.
     pub(crate) fn appear(&self, presence: Presence) {
+        self.has_worked.fetch_or(presence == Presence::AtWork, Ordering::Relaxed);
         self.presence.send_replace(presence);
+    }
+
+    /// Whether a search has ended since the start.
+    pub(crate) fn has_worked(&self) -> bool {
+        self.has_worked.load(Ordering::Relaxed)
     }
 
     /// How this node is there, with every change.
