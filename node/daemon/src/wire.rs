@@ -237,7 +237,8 @@ async fn start_tasks(
     });
     let spare_clients = SpareClients::default();
     tasks.open("spare execution clients", STOP_TIMEOUT, |stop| {
-        let watch = spare_clients.clone().watch(execution_urls.clone(), Arc::clone(&setup.rules), registry.clone());
+        let watch =
+            spare_clients.clone().watch(execution_urls.clone(), Arc::clone(&setup.rules), registry.clone());
         async move {
             Box::pin(stop.run_until_cancelled(watch)).await;
             Ok(())
