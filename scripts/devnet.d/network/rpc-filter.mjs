@@ -11,7 +11,7 @@ import { bodyOf, listen, post } from "../lib/http.mjs";
  */
 export async function startRpcFilter(target, answerTo) {
   /** @param {Call} call */
-  const answerOne = async (call) => ({ ...(await (answerTo(call) ?? post(target, call))), jsonrpc: "2.0", id: call.id });
+  const answerOne = async (call) => ({ ...(await Promise.resolve(answerTo(call) ?? post(target, call))), jsonrpc: "2.0", id: call.id });
   const server = http.createServer({ keepAliveTimeout: 0 }, (request, response) => {
     const serve = async () => {
       /** @type {Call | Call[]} */
