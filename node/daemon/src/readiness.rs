@@ -1,5 +1,7 @@
 //! The states of the registry, of forks and of validators as reasons. The crates that find them do not know [`health`].
 
+use std::collections::HashSet;
+
 use api::Validator;
 use beacon::{ForkNotice, ForkProblem};
 use health::Reason;
@@ -70,25 +72,31 @@ pub fn fork_reason(fork: &ForkNotice) -> Reason {
 }
 
 /// All of them notes: anybody can register a validator with a share that nobody can use, and an owner may let a cluster run dry.
-pub(crate) fn of_validators(validators: &[Validator], is_at_work: bool) -> Vec<Reason> {
+/// The shares of `stopped` cannot sign for a failed write, which has its own reason and is no owner's fault.
+pub(crate) fn of_validators(
+    validators: &[Validator],
+    stopped: &HashSet<String>,
+    is_at_work: bool,
+) -> Vec<Reason> {
     let mut slashed = validators.iter().filter(|one| one.is_slashed_here());
     let first_slashed = slashed.next().map(|one| one.public_key.clone());
-    let found =
-        [
-            first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
-            in_state(validators, "share_unusable")
-                .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
-            in_state(validators, "liquidated")
-                .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),
-            (is_at_work && validators.iter().all(|one| one.state == "removed"))
-                .then_some(Reason::NoValidators),
-        ];
+    let found = [
+        first_slashed.map(|first| Reason::ValidatorSlashed { first, more: slashed.count() }),
+        in_state(validators.iter().filter(|one| !stopped.contains(&one.public_key)), "share_unusable")
+            .map(|(named, more, first_because)| Reason::ShareUnusable { named, more, first_because }),
+        in_state(validators.iter(), "liquidated")
+            .map(|(named, more, first_because)| Reason::ClusterLiquidated { named, more, first_because }),
+        (is_at_work && validators.iter().all(|one| one.state == "removed")).then_some(Reason::NoValidators),
+    ];
     found.into_iter().flatten().collect()
 }
 
 /// The first keys, how many more there are, and why the first is in this state.
-fn in_state(validators: &[Validator], state: &str) -> Option<(Vec<String>, usize, String)> {
-    let mut all = validators.iter().filter(|one| one.state == state).peekable();
+fn in_state<'a>(
+    validators: impl Iterator<Item = &'a Validator>,
+    state: &str,
+) -> Option<(Vec<String>, usize, String)> {
+    let mut all = validators.filter(|one| one.state == state).peekable();
     let because = all.peek()?.because.clone();
     let named = all.by_ref().take(NAMED).map(|one| one.public_key.clone()).collect();
     Some((named, all.count(), because))
@@ -169,7 +177,7 @@ mod tests {
     }
 
     fn notes(validators: &[Validator], is_at_work: bool) -> Vec<String> {
-        of_validators(validators, is_at_work).iter().map(Reason::to_string).collect()
+        of_validators(validators, &HashSet::new(), is_at_work).iter().map(Reason::to_string).collect()
     }
 
     fn validator(number: usize, state: &str) -> Validator {
@@ -183,10 +191,13 @@ mod tests {
 
     #[test]
     fn notes_name_what_an_owner_must_mend() {
-        assert_eq!(of_validators(&[], true), [Reason::NoValidators]);
-        assert_eq!(of_validators(&[validator(1, "removed")], true), [Reason::NoValidators]);
-        assert_eq!(of_validators(&[], false), []);
-        assert_eq!(of_validators(&[validator(1, "ready"), validator(2, "exiting")], true), []);
+        assert_eq!(of_validators(&[], &HashSet::new(), true), [Reason::NoValidators]);
+        assert_eq!(of_validators(&[validator(1, "removed")], &HashSet::new(), true), [Reason::NoValidators]);
+        assert_eq!(of_validators(&[], &HashSet::new(), false), []);
+        assert_eq!(
+            of_validators(&[validator(1, "ready"), validator(2, "exiting")], &HashSet::new(), true),
+            []
+        );
         let all: Vec<_> = (1..=5).map(|number| validator(number, "liquidated")).collect();
         let all = [vec![validator(9, "share_unusable")], all].concat();
         let expected = [
@@ -197,11 +208,22 @@ mod tests {
     }
 
     #[test]
+    fn a_share_that_the_disk_has_stopped_is_not_its_owners_fault() {
+        let all = [validator(1, "share_unusable"), validator(2, "share_unusable")];
+        let stopped = HashSet::from(["0x01".to_owned()]);
+        assert_eq!(of_validators(&all[..1], &stopped, true), []);
+        assert_eq!(
+            of_validators(&all, &stopped, true)[0].to_string(),
+            "share_unusable: 0x02 (the first: cause 2)"
+        );
+    }
+
+    #[test]
     fn a_slashing_is_a_note_until_the_validator_is_removed() {
         let slashed = |number, state| Validator { slashed: true, ..validator(number, state) };
         let all =
             [slashed(1, "removed"), validator(2, "exiting"), slashed(3, "exiting"), slashed(4, "liquidated")];
-        assert_eq!(of_validators(&all[..2], true), []);
+        assert_eq!(of_validators(&all[..2], &HashSet::new(), true), []);
         assert!(notes(&all, true)[0].starts_with("slashed: 0x03 and 1 more;"));
     }
 

@@ -14,7 +14,7 @@ mod results;
 pub(crate) mod standby_group;
 mod upcoming;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex};
 
@@ -180,8 +180,13 @@ impl View {
 
     /// The validators, explained with what the conductor knows of their shares.
     fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
+        self.described_with_stopped(conductor).0
+    }
+
+    /// With the keys of those whose share has stopped after a failed write.
+    fn described_with_stopped(&self, conductor: &operator::Status) -> (Vec<Validator>, HashSet<String>) {
         let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
-            return Vec::new();
+            return Default::default();
         };
         let (set, active) = (known.registry.set(), results::active(conductor, known.selection.is_observer()));
         let is_braked = |one: &AssignedValidator| {
@@ -196,7 +201,11 @@ impl View {
             let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
             Validator { committee_state, ..validator(one, &set, active) }
         };
-        self.slashings.validators(&overview).into_iter().map(describe).collect()
+        let all = self.slashings.validators(&overview);
+        let stopped =
+            all.iter().filter(|one| one.cause == operator::Cause::Unusable(operator::Unusable::Stopped));
+        let stopped = stopped.map(|one| one.public_key.to_string()).collect();
+        (all.into_iter().map(describe).collect(), stopped)
     }
 
     /// The names of this operator and of those in its committees.
@@ -228,11 +237,12 @@ impl NodeView for View {
     async fn status(&self) -> Status {
         let (known, conductor, beacon) = (self.known.load_full(), self.conductor(), self.beacon.status());
         let known = known.as_deref();
-        let validators = conductor.as_ref().map(|conductor| self.described(conductor)).unwrap_or_default();
+        let (validators, stopped) =
+            conductor.as_ref().map(|conductor| self.described_with_stopped(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
         let brake = self.slashings.status(&validators);
         let mut reasons = self.reasons(known, conductor.as_ref());
-        reasons.extend(readiness::of_validators(&validators, is_at_work));
+        reasons.extend(readiness::of_validators(&validators, &stopped, is_at_work));
         reasons.extend(slashings::reasons(&brake));
         // Only here, on the API's threads: it asks the file system.
         reasons.extend(self.key_lock.conflict().map(|detail| health::Reason::NetworkKeyShared { detail }));

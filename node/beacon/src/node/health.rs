@@ -310,6 +310,11 @@ impl Health {
         self.sync.is_none() && self.last_failure.is_none() && !matches!(self.identity, Identity::Refused(_))
     }
 
+    /// Whether nothing speaks against it but a call that has just failed. The probe that follows at once settles that.
+    pub fn is_doubted(&self) -> bool {
+        self.is_usable() && self.failures > 0 && self.sync.is_some_and(|sync| self.why_unfit(sync).is_none())
+    }
+
     fn why_unfit(&self, sync: SyncState) -> Option<String> {
         // A node whose verified head still moves has an execution client, whatever it says.
         let stands_still = self.offline_head >= Some(sync.head_slot) || sync.distance > STALLED;
@@ -371,6 +376,18 @@ pub(crate) mod tests {
         assert_eq!(node.why_not_ready().unwrap(), "gone");
         node.note_answer(Some(Duration::from_micros(5_000)));
         assert_eq!((node.failures, node.latency_micros), (0, Some(2_000)));
+    }
+
+    #[test]
+    fn a_failed_call_is_a_doubt_until_the_probe_has_told() {
+        let mut node = synced(1);
+        assert!(!node.is_doubted());
+        node.note_failure("attestation_data: request timed out".into());
+        assert!(node.is_doubted());
+        node.sync.as_mut().unwrap().optimistic = true;
+        assert!(!node.is_doubted());
+        node.sync = None;
+        assert!(!node.is_doubted());
     }
 
     #[test]

@@ -36,6 +36,8 @@ pub struct NodeStatus {
     pub not_ready_because: Option<String>,
     /// It is not ready only because its first answers are still to come.
     pub is_awaited: bool,
+    /// It is not ready only because a call has just failed, and it is being probed.
+    pub is_doubted: bool,
     /// The newest head seen at it.
     pub head_slot: Option<Slot>,
     /// It reports to be syncing; `None` while unknown.
@@ -109,6 +111,7 @@ impl NodeStatus {
             version: health.version.clone(),
             not_ready_because,
             is_awaited: health.is_awaited(),
+            is_doubted: score.is_some() && health.is_doubted(),
             head_slot: health.head_slot,
             syncing: health.sync.map(|sync| !sync.is_synced()),
             optimistic: health.sync.map(|sync| sync.optimistic || sync.execution_offline),

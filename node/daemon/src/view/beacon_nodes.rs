@@ -42,7 +42,10 @@ fn node(node: &beacon::NodeStatus) -> BeaconNode {
 /// Too few can serve duties, or what is wrong with single ones.
 pub(super) fn reasons(all: &beacon::Status) -> Vec<Reason> {
     let mut reasons: Vec<_> = all.notes().into_iter().map(noted).collect();
-    if let Some(obstacle) = obstacle(all) {
+    // A node whose calls time out answers the probe a moment later: it fails duties, and is not gone again in every slot.
+    let is_down = |node: &&beacon::NodeStatus| node.not_ready_because.is_some() && !node.is_doubted;
+    let up = all.nodes.iter().filter(|node| !is_down(node)).count();
+    if let Some(obstacle) = obstacle(all).filter(|_| up < all.agreement) {
         reasons.push(obstacle);
         return reasons;
     }
@@ -50,6 +53,7 @@ pub(super) fn reasons(all: &beacon::Status) -> Vec<Reason> {
     let spares = all
         .nodes
         .iter()
+        .filter(is_down)
         .filter(|node| !node.is_awaited && node.outdated.is_none() && node.optimistic != Some(true));
     reasons.extend(spares.filter_map(|node| {
         Some(Reason::SpareBeaconNodeDown {
