@@ -520,7 +520,7 @@ reasons! {
     "recovering" Recovering { after: Code, until: Slot } => {
         is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [FAILING, HELD_UP],
-        says: ("recovering from {after}: it ended in slot {until}, and no later attestation has failed"),
+        says: ("recovering from {after}: it ended by slot {until}, and no later attestation has failed"),
         remedy: "Wait for the next attestations.",
     }
     /// Duties are late, and the beacon node was measured to be slow.

@@ -124,7 +124,8 @@ fn failures_that_outlast_their_cause_are_no_new_one_until_a_later_attestation_fa
     assert_eq!(look(vec![Reason::NoPeers], 70), [NoPeers]);
     assert_eq!(look(Vec::new(), 71), []);
     assert_eq!(look(failed(70), 90), [Recovering]);
-    assert_eq!(look(failed(71), 90), [DutiesFailing, OthersHoldUpDuties]);
+    assert_eq!(look(failed(71), 90), [Recovering], "it may have ended just after that slot's attestation");
+    assert_eq!(look(failed(72), 90), [DutiesFailing, OthersHoldUpDuties]);
 
     assert_eq!(look(vec![example(ClockOff)], 9_000), [ClockOff]);
     assert_eq!(look(Vec::new(), 100), []);
