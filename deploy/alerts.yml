@@ -296,11 +296,19 @@ groups:
             or capstan_duties_ended_total{role="proposer", outcome="failed"}
           )
 
-      # Unless a cause has paged or is about to, or only dead committees have failed.
+      # Unless a cause has paged or is about to, a committee may be dying or has just died, or only dead committees have failed.
       - alert: CapstanProposalFailed
         expr: >-
           (capstan_recent_proposals_failed > 0 or increase(capstan_proposals_failed_total[10m]) > 0)
           unless on (instance, job) (capstan:failures_explained or ALERTS{stops="duties"})
+          unless on (instance, job) (
+            capstan_cause{code=~"others_hold_up_duties|duties_held_up"}
+            unless on (instance, job) capstan_cause{code=~"others_hold_up_duties|duties_held_up"} offset 3m
+          )
+          unless on (instance, job) (
+            capstan_committee_validators{state=~"no_quorum|never_decides", acknowledged="false"}
+            unless on (instance, job, committee) capstan_committee_validators{state=~"no_quorum|never_decides"} offset 15m
+          )
           unless on (instance, job) (
             capstan:failed_proposals:15m{dead_committee="true"} > 0 unless on (instance, job) capstan:failed_proposals:15m{dead_committee=""} > 0
           )
@@ -382,7 +390,7 @@ groups:
       - alert: CapstanSignerFailing
         expr: >-
           sum without (outcome) (increase(capstan_signer_requests_total{outcome!="signed"}[10m])) > 0 and capstan_signer_up == 1
-          unless on (instance, job) ALERTS{part="signer", alertstate="firing"}
+          unless on (instance, job) capstan:failures_explained
         for: 20m
         labels: { severity: page }
         annotations:
@@ -516,7 +524,9 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanfeerecipientsrefused'
 
       - alert: CapstanForkAhead
-        expr: capstan_fork_problem_begins_seconds - time() < 30 * 86400
+        expr: >-
+          capstan_fork_problem_begins_seconds - time() < 30 * 86400
+          unless on (instance, job) capstan_cause{code=~"fork_unsupported|fork_disputed"}
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} cannot follow the fork {{ $labels.fork }} in {{ $value | humanizeDuration }}"
@@ -534,7 +544,9 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstanstarved'
 
       - alert: CapstanSharesNotReady
-        expr: capstan_shares_ready < capstan_validators_mine unless on (instance, job) capstan_observer == 1
+        expr: >-
+          capstan_shares_ready < capstan_validators_mine
+          unless on (instance, job) (capstan_observer == 1 or capstan_cause{code="history_failed"})
         for: 30m
         labels: { severity: ticket }
         annotations:
@@ -547,7 +559,7 @@ groups:
           runbook_url: '{{ or $externalLabels.manual "file:///usr/share/doc/capstan" }}/ALERTS.md#capstansharesnotready'
 
       - alert: CapstanShareUnusable
-        expr: capstan_validators{state="share_unusable"} > 0
+        expr: capstan_validators{state="share_unusable"} > 0 unless on (instance, job) capstan_cause{code="history_failed"}
         for: 10m
         labels: { severity: ticket }
         annotations:

@@ -782,3 +782,35 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="CapstanBeaconNodeFailing"}', value: 1 }
+
+  - name: a committee that dies pages once, also if a proposal fails first; a hold-up that passes only delays that page
+    interval: 1m
+    input_series:
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="dies"}', values: '0 1x12 0x17' }
+      - { series: 'capstan_cause{job="capstan", instance="dies", code="duties_held_up", urgency="ticket", is_root="true"}', values: '_ 1x1 stale' }
+      - { series: 'capstan_cause{job="capstan", instance="dies", code="committee_never_decides", fault="not_known", urgency="page", is_root="true"}', values: '_x3 1x27' }
+      - { series: 'capstan_committee_validators{job="capstan", instance="dies", committee="0x01", state="never_decides", acknowledged="false"}', values: '_x3 2x27' }
+      - { series: 'capstan_recent_proposals_failed{job="capstan", instance="held"}', values: '0 1x12 0x17' }
+      - { series: 'capstan_cause{job="capstan", instance="held", code="duties_held_up", urgency="ticket", is_root="true"}', values: '_ 1x15 stale' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="CapstanCommitteeWithoutQuorum", instance="dies"}', value: 1 }
+          - { labels: '{alertname="CapstanProposalFailed", instance="held"}', value: 1 }
+
+  - name: a broken disk raises no ticket about the owner's shares, and a fork that pages none about itself
+    interval: 1m
+    input_series:
+      - { series: 'capstan_cause{job="capstan", instance="disk", code="history_failed", fault="this_machine", urgency="page", is_root="true"}', values: '1x40' }
+      - { series: 'capstan_validators{job="capstan", instance="disk", state="share_unusable"}', values: '4x40' }
+      - { series: 'capstan_shares_ready{job="capstan", instance="disk"}', values: '0x40' }
+      - { series: 'capstan_validators_mine{job="capstan", instance="disk"}', values: '4x40' }
+      - { series: 'capstan_cause{job="capstan", instance="fork", code="fork_unsupported", fault="this_machine", urgency="page", is_root="true"}', values: '1x40' }
+      - { series: 'capstan_fork_problem_begins_seconds{job="capstan", instance="fork", fork="heze", problem="unknown"}', values: '3600x40' }
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (max_over_time(ALERTS{alertstate="firing"}[1d]))'
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="CapstanHistoryFailed", instance="disk"}', value: 1 }
+          - { labels: '{alertname="CapstanNotReady", instance="fork"}', value: 1 }
