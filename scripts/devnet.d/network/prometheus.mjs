@@ -12,17 +12,21 @@ const PORT = 5;
  * Rules with the same conditions, and times that fit a run of minutes. The waits keep their order: one `step` for the pages of causes, three
  * for those of symptoms, and two for what is between and for tickets.
  * @param {string} rules
- * @param {{ step: number, keepsRanges?: boolean }} input `step` is in seconds; `keepsRanges` is for a rule that counts more events than fit into seconds
+ * @param {{ step: number, keepsRanges?: boolean, keepsOrder?: boolean }} input `step` is in seconds; `keepsRanges` is for a rule that counts more events than fit into seconds;
+ *   `keepsOrder` is for a run that asks which alert comes first, and how many: waits of hours stay, and no rule looks back further than the ranges
  */
-export function shortenWaits(rules, { step, keepsRanges }) {
+export function shortenWaits(rules, { step, keepsRanges, keepsOrder }) {
   const shorten = (/** @type {string} */ rule) =>
-    rule.replace(/\bfor: (\d+)([mhd])/, (_, number, unit) => {
+    rule.replace(/\bfor: (\d+)([mhd])/, (wait, number, unit) => {
+      if (keepsOrder && unit !== "m") return wait;
       const minutes = unit === "m" ? Number(number) : Infinity;
       if (minutes <= 3) return `for: ${step}s`;
       return `for: ${(minutes > 5 && rule.includes("severity: page") ? 3 : 2) * step}s`;
     });
-  const text = rules.split(/(?=- alert: )/).map(shorten).join("").replace(/keep_firing_for: \d+m/g, `keep_firing_for: ${step}s`);
-  return keepsRanges ? text : text.replace(/\[\d+[mhd]\]/g, "[30s]").replace(/offset \d+m/g, "offset 30s").replaceAll("[1h:1m]", "[30s:500ms]");
+  // This gauge has 64 slots, which on a public network are fewer than the ranges of the rules that hold its alert back.
+  const scaled = keepsOrder ? rules.replace("capstan_recent_proposals_failed > 0 or ", "") : rules;
+  const text = scaled.split(/(?=- alert: )/).map(shorten).join("").replace(/keep_firing_for: \d+m/g, `keep_firing_for: ${step}s`);
+  return keepsRanges ? text : text.replace(/\[\d+[mhd]\]/g, "[30s]").replace(/offset \d+m/g, "offset 30s").replaceAll("[1h:1m]", keepsOrder ? "[60s:1s]" : "[30s:500ms]");
 }
 
 /** @typedef {{ name: string, instance: string, severity: string, state: string, codes: string[], labels: Record<string, string>, annotations: Record<string, string> }} Alert */
@@ -39,11 +43,11 @@ const panelsOf = ({ panels = [] }) =>
 export class Prometheus {
   /**
    * @param {Network} net
-   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean, keepsRules?: boolean, step?: number }} input `jobs` has the URLs of the nodes of each job, by name
+   * @param {{ ruleFiles: string[], jobs: Record<string, Record<string, string>>, keepsRanges?: boolean, keepsOrder?: boolean, keepsRules?: boolean, step?: number }} input `jobs` has the URLs of the nodes of each job, by name
    */
-  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges, keepsRules, step = 6 }) {
+  constructor({ layout, processes }, { ruleFiles, jobs, keepsRanges, keepsOrder, keepsRules, step = 6 }) {
     rmSync(layout.path("prometheus"), { recursive: true, force: true });
-    const rules = ruleFiles.map((file) => readFileSync(file, "utf8")).map((text) => (keepsRules ? text : shortenWaits(text, { step, keepsRanges })));
+    const rules = ruleFiles.map((file) => readFileSync(file, "utf8")).map((text) => (keepsRules ? text : shortenWaits(text, { step, keepsRanges, keepsOrder })));
     rules.forEach((text, index) => writeFileSync(layout.path(`rules-${index}.yml`), text));
     /** The names of all alerts. */
     this.alerts = [...rules.join("\n").matchAll(/- alert: (\w+)/g)].map(([, name]) => name);

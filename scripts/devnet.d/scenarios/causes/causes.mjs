@@ -4,7 +4,6 @@ import { valueAt } from "../../lib/maps.mjs";
 import { clustersOf } from "../../lib/plans.mjs";
 import { liquidate, removeOperatorCalldata, send } from "../../network/calls.mjs";
 import { reactivate } from "../../network/emitter.mjs";
-import { farEnvironment } from "../../network/far/far.mjs";
 import { registerGarbled } from "../../network/garbled.mjs";
 import { fillDisk, freeDisk, leaveFree } from "./disk.mjs";
 import { CAUSES, CORE, GHOSTS, OPERATORS, REMOTE, validatorsOfStranger } from "./plan.mjs";
@@ -42,13 +41,16 @@ const switched = (deed) => ({ inject: (lab) => deed(lab, true), mend: (lab) => d
 /** @type {(kind: AnyKind, amount?: (net: Network) => number) => (operator: number) => Deeds} */
 const fault = (kind, amount) => (operator) => ({ faults: [{ kind, operator }], ...switched((lab, isPresent) => lab.setFault({ kind, operator, amount: amount?.(lab.net) }, isPresent)) });
 
+/** @type {(deed: (lab: Lab) => unknown, operator: number) => (lab: Lab) => Promise<unknown>} */
+const restarting = (deed, operator) => (lab) => Promise.all([deed(lab), valueAt(lab.hosts, operator).restart()]);
+
 /**
  * The same at a start. A running node would go on for epochs with what it has learnt before.
  * @type {(deeds: (operator: number) => Deeds) => (operator: number) => Deeds}
  */
 const atStart = (deeds) => (operator) => {
   const own = deeds(operator);
-  return { ...own, inject: (lab) => Promise.all([own.inject(lab), valueAt(lab.hosts, operator).restart()]) };
+  return { ...own, inject: restarting(own.inject, operator) };
 };
 
 /** @type {(lab: Lab, operators: number[], isDead: boolean) => Promise<unknown>} */
@@ -72,7 +74,8 @@ const beaconGone = obstacle("beacon node gone", "beacon_unavailable", "beacon no
 const beaconSyncing = obstacle("beacon node syncing", "beacon_unavailable", "beacon node", fault("syncing", (net) => Math.max(1, net.slot - 64)));
 // It is its execution client that has not verified the head.
 const beaconOptimistic = obstacle("beacon node optimistic", "beacon_optimistic", "execution client", fault("optimistic"));
-const beaconSlow = obstacle("beacon node slow", "beacon_node_slow", "beacon node", fault("slow", (net) => 0.8 * net.slotMillis));
+// The calls time out, so no answer has a time that could be named.
+const beaconSlow = obstacle("beacon node slow", "beacon_node_fails_duties", "beacon node", fault("slow", (net) => 0.8 * net.slotMillis));
 const dutiesRefused = obstacle("beacon node refuses duties", "duties_refused", "beacon node", atStart(fault("duties-refused")));
 const validatorsRefused = obstacle("beacon node refuses validators", "validators_unknown", "beacon node", atStart(fault("validators-refused")));
 const spareGone = note("spare beacon node gone", "spare_beacon_node_down", "beacon node", fault("spare-gone"));
@@ -85,12 +88,13 @@ const diskBroken = obstacle("disk broken", "history_failed", "disk", fault("fail
 const clockAhead = obstacle("clock 2 s ahead", "clock_off", "clock", fault("clock-ahead", () => 2));
 // It stands still for a third of a slot at a time, so Prometheus still gets its answers.
 const starved = obstacle("process starved", "overloaded", "processor", fault("starved", () => 0.3));
-// Within a day.
-const unknownFork = obstacle("unknown fork", "fork_unsupported", "version", fault("unknown-fork", (net) => net.epoch + 100));
+// Within a day. A running node asks for the forks only every five minutes, so the end takes a restart too.
+const unknownFork = obstacle("unknown fork", "fork_unsupported", "version", (operator) => {
+  const own = fault("unknown-fork", (net) => net.epoch + 100)(operator);
+  return { ...own, inject: restarting(own.inject, operator), mend: restarting(own.mend, operator) };
+});
 const signerDown = obstacle("remote signer down", "signer_down", "signer", () => switched(({ signer }, isPresent) => (isPresent ? signer.stop("SIGKILL") : signer.start())));
-const noPeers = obstacle("no peers", "no_peers", "network", (operator) =>
-  switched(async (lab, isPresent) => valueAt(lab.hosts, operator).restart(isPresent ? await farEnvironment(lab.net) : {})),
-);
+const noPeers = obstacle("no peers", "no_peers", "network", (operator) => switched((lab, isPresent) => lab.setCutOff(operator, isPresent)));
 
 /** One cause with two signs: the beacon node has the same execution client. @type {(operator: number) => Injection} */
 function sharedExecutionGone(operator) {
@@ -177,7 +181,7 @@ const evenSplit = {
 
 /**
  * The causes of a round are there at the same time. Validators that are reactivated have no duties for two epochs, so the next cause of
- * their operator needs none.
+ * their operator needs none. A node judges by its last eight slots, so a committee that names nobody does not follow one that names two.
  * @type {Injection[][]}
  */
 export const ROUNDS = [
@@ -186,8 +190,8 @@ export const ROUNDS = [
   [beaconSyncing(4), executionStalled(5), beaconOptimistic(6), beaconSlow(7), starved(8)],
   [dutiesRefused(4), validatorsRefused(5), unknownFork(6), diskBroken(7), noPeers(8)],
   [pair(diskFull(4), beaconGone(4)), pair(clockAhead(5), executionGone(5)), pair(beaconGone(6), diskLow(6)), sharedExecutionGone(7), pair(signerDown(REMOTE), spareGone(REMOTE))],
-  [twoDead],
   [evenSplit],
+  [twoDead],
   [oneDead(4), spareGone(5), garbled(6), diskLow(7), removed(8)],
 ];
 

@@ -166,7 +166,9 @@ export function leftOf({ statuses, alerts }, operator, truths) {
   const causes = status.causes.filter((cause) => cause.isRoot && !isJust(cause, operator, lasting)).map(({ code }) => code);
   // An alert without a code cannot be told from a consequence of what lasts.
   const isExcused = (/** @type {Alert} */ { codes }) => lasting.some(({ absent }) => absent.length > 0) && codes.every((code) => isJust({ code }, operator, lasting));
-  const raised = alerts.filter((alert) => alert.operator === operator && !OF_THE_PAST.includes(alert.name) && !(alert.severity !== "page" && isExcused(alert)));
+  // A ticket without a code may wait for hours, on the figures of the last 64 slots.
+  const isOverlooked = (/** @type {Alert} */ alert) => alert.severity !== "page" && ((!alert.isFiring && alert.codes.length === 0) || isExcused(alert));
+  const raised = alerts.filter((alert) => alert.operator === operator && !OF_THE_PAST.includes(alert.name) && !isOverlooked(alert));
   return [...(status.isReady ? [] : ["not ready"]), ...causes, ...raised.map(({ name }) => name)];
 }
 

@@ -3,6 +3,7 @@ import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { post, rpc, setListening } from "../../lib/http.mjs";
 import { senderArgs } from "../../lib/capstan.mjs";
 import { valueAt } from "../../lib/maps.mjs";
+import { farEnvironment } from "../../network/far/far.mjs";
 import { Host } from "../../network/host.mjs";
 import { buildDiskLibrary } from "../../network/preload.mjs";
 import { startRpcFilter } from "../../network/rpc-filter.mjs";
@@ -14,8 +15,10 @@ import { CORE, GHOSTS, REMOTE } from "./plan.mjs";
 /** @import { Call } from "../../network/rpc-filter.mjs" */
 /** @import { AnyFault, AnyKind } from "../../network/stand-in.mjs" */
 
-/** A validator has duties so many epochs after that of its registration. */
+/** A validator attests so many epochs after that of its registration. */
 const WAITED_EPOCHS = 2;
+/** Above the base port: in no record that the other operators have. */
+const UNKNOWN_PORT = 99;
 
 /** An operator's execution client. */
 class Client {
@@ -112,6 +115,18 @@ export class Lab {
   }
 
   /**
+   * Restarts an operator where no connection comes about and discovery finds nobody, or back among its peers.
+   * @param {number} operator
+   * @param {boolean} isCutOff
+   */
+  async setCutOff(operator, isCutOff) {
+    const { net } = this;
+    changeConfiguration(net.layout, operator, (text) => (isCutOff ? text.replace(/^bootnodes/m, "#bootnodes") : text.replace("#bootnodes", "bootnodes")));
+    const hidden = { ...(await farEnvironment(net)), CAPSTAN__P2P__UDP_PORT: String(net.layout.basePort + UNKNOWN_PORT) };
+    await valueAt(this.hosts, operator).restart(isCutOff ? hidden : {});
+  }
+
+  /**
    * Changes the configuration of a running operator.
    * @param {number} operator
    * @param {(text: string) => string} change
@@ -133,7 +148,7 @@ export class Lab {
   }
 
   /**
-   * Registers validators with `operator` and three that never run. Returns the slot in which their duties begin.
+   * Registers validators with `operator` and three that never run. Returns the slot in which their attestations begin.
    * @param {{ account: number, operator: number, indices: number[] }} input
    */
   async registerWithGhosts({ account, operator, indices }) {

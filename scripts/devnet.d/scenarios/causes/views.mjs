@@ -26,7 +26,7 @@ export class Views {
   constructor(net) {
     this.#net = net;
     const nodes = Object.fromEntries(net.plan.operators.map((operator) => [operator, net.layout.apiUrl(operator)]));
-    this.#prometheus = new Prometheus(net, { ruleFiles: [path.join(repository, "deploy", "alerts.yml")], jobs: { capstan: nodes } });
+    this.#prometheus = new Prometheus(net, { ruleFiles: [path.join(repository, "deploy", "alerts.yml")], jobs: { capstan: nodes }, keepsOrder: true });
   }
 
   async open() {
