@@ -197,7 +197,7 @@ reasons! {
     /// The execution client answers, but lacks blocks that a beacon node has.
     "execution_stalled" ExecutionStalled { age: RegistryAge } => {
         is: Obstacle, fault: ExecutionClient, stops: Signing, urgency: Page, fitness: Unable,
-        explains: [&[C::BeaconOptimistic, C::DutiesFailing]],
+        explains: [&[C::BeaconOptimistic], FAILING],
         says: ("{age}"),
         remedy: "See its log and restart it, or add another client to execution.urls.",
     }
@@ -276,7 +276,7 @@ reasons! {
     /// The registry is too old to sign by.
     "registry_too_old" RegistryTooOld { age: RegistryAge } => {
         is: Obstacle, fault: NotKnown, stops: Signing, urgency: Page, fitness: Unable,
-        explains: [&[C::DutiesFailing]],
+        explains: [FAILING],
         says: ("{age}"),
         remedy: "The sentence in `capstan status` ends with what the registry waits for. See GUARDS.md.",
     }

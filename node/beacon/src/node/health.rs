@@ -97,6 +97,8 @@ pub struct Health {
     pub deaf_streams: u32,
     /// When it said last that it was far behind the clock.
     pub behind_at: Option<Instant>,
+    /// When it first told its sync state.
+    first_probed_at: Option<Instant>,
     /// The version that it reports.
     pub version: Option<String>,
     /// Smoothed time of small calls, in microseconds.
@@ -128,6 +130,7 @@ impl Default for Health {
             untold: Untold::default(),
             deaf_streams: 0,
             behind_at: None,
+            first_probed_at: None,
             version: None,
             latency_micros: None,
             failures: 0,
@@ -198,6 +201,7 @@ impl Health {
 
     /// It answered the syncing probe. After a restart on a shorter chain the head may go back. What the node said after it was `asked` stands.
     pub fn note_sync(&mut self, sync: SyncState, asked: Instant, now: Instant) {
+        self.first_probed_at.get_or_insert(now);
         self.sync = Some(sync);
         let told_since = self.head_slot.filter(|_| self.told_at.is_some_and(|at| at > asked));
         self.head_slot = told_since.max(Some(sync.head_slot));
@@ -307,7 +311,9 @@ impl Health {
 
     /// Whether it has neither told its sync state nor failed yet.
     pub fn is_awaited(&self) -> bool {
-        self.sync.is_none() && self.last_failure.is_none() && !matches!(self.identity, Identity::Refused(_))
+        self.first_probed_at.is_none()
+            && self.last_failure.is_none()
+            && !matches!(self.identity, Identity::Refused(_))
     }
 
     /// Whether nothing speaks against it but a call that has just failed. The probe that follows at once settles that.
@@ -388,6 +394,16 @@ pub(crate) mod tests {
         assert!(!node.is_doubted());
         node.sync = None;
         assert!(!node.is_doubted());
+    }
+
+    #[test]
+    fn a_node_that_was_lost_is_not_awaited_as_at_a_start() {
+        let mut node = synced(1);
+        let (sync, now) = (node.sync.unwrap(), Instant::now());
+        node.note_sync(sync, now, now);
+        node.sync = None;
+        node.note_answer(None);
+        assert!(!node.is_awaited() && Health::default().is_awaited());
     }
 
     #[test]
