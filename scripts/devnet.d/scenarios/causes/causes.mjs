@@ -189,7 +189,7 @@ export const ROUNDS = [
   [beaconGone(4), executionGone(5), diskFull(6), clockAhead(7), signerDown(REMOTE)],
   [beaconSyncing(4), executionStalled(5), beaconOptimistic(6), beaconSlow(7), starved(8)],
   [dutiesRefused(4), validatorsRefused(5), unknownFork(6), diskBroken(7), noPeers(8)],
-  [pair(diskFull(4), beaconGone(4)), pair(clockAhead(5), executionGone(5)), pair(beaconGone(6), diskLow(6)), sharedExecutionGone(7), pair(signerDown(REMOTE), spareGone(REMOTE))],
+  [pair(beaconGone(4), executionGone(4)), pair(clockAhead(5), executionGone(5)), pair(beaconGone(6), diskLow(6)), sharedExecutionGone(7), pair(signerDown(REMOTE), spareGone(REMOTE))],
   [evenSplit],
   [twoDead],
   [oneDead(4), spareGone(5), garbled(6), diskLow(7), removed(8)],

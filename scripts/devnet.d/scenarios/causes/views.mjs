@@ -4,10 +4,14 @@ import path from "node:path";
 import { launch } from "../../../page.d/browser.mjs";
 import { capture } from "../../lib/command.mjs";
 import { repository } from "../../lib/layout.mjs";
+import { sleep } from "../../lib/wait.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
 /** @import { Cause } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Look, Named, Reading } from "./judge.mjs" */
+
+/** Each decrypts a key first. Five at once would starve the beacon node, which would be one more cause. */
+const DOCTOR_GAP_MILLIS = 1_000;
 
 /** @typedef {{ grade: string, what: string, code?: string | null, explained_by?: string | null }} Check */
 
@@ -21,6 +25,7 @@ export class Views {
   #tab = launch().then((browser) => browser.newPage());
   /** @type {Promise<unknown>} */
   #browsing = Promise.resolve();
+  #nextDoctor = 0;
 
   /** @param {Network} net */
   constructor(net) {
@@ -105,6 +110,9 @@ export class Views {
    */
   async doctor(operator, env) {
     const { program, layout } = this.#net;
+    const turn = Math.max(Date.now(), this.#nextDoctor);
+    this.#nextDoctor = turn + DOCTOR_GAP_MILLIS;
+    await sleep(turn - Date.now());
     const { stdout } = await capture(program, ["doctor", "--config", "capstan.toml", "--json"], { cwd: layout.operatorDir(operator), env });
     /** @type {{ causes?: Cause[], checks: Check[] }} */
     const { causes, checks } = JSON.parse(stdout);
