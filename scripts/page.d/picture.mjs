@@ -17,8 +17,8 @@ export async function picture(node) {
     await demandText(page, "#rewards-big", /earned/).catch(() => {
       throw new Error(`${node} knows no rewards yet: try again in a few epochs`);
     });
-    // down to the charts
-    const height = await page.locator("#history").evaluate((section) => Math.ceil(section.getBoundingClientRect().bottom) + 8);
+    // With the charts it would be too large.
+    const height = await page.locator("#blocks").evaluate((section) => Math.ceil(section.getBoundingClientRect().bottom) + 8);
     const image = await page.screenshot({ clip: { x: 0, y: 0, width: WIDTH, height } });
     if (image.length >= MOST_BYTES) throw new Error(`the picture has ${image.length} bytes, and must stay below ${MOST_BYTES}`);
     writeFileSync(FILE, image);
