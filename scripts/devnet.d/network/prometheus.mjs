@@ -21,6 +21,8 @@ export function shortenWaits(rules, { step, keepsRanges, keepsOrder }) {
       if (keepsOrder && unit !== "m") return wait;
       const minutes = unit === "m" ? Number(number) : Infinity;
       if (minutes <= 3) return `for: ${step}s`;
+      // Half an hour outlasts the two epochs for which a new or reactivated validator has no duties.
+      if (keepsOrder && minutes >= 30 && rule.includes("severity: page")) return `for: ${9 * step}s`;
       return `for: ${(minutes > 5 && rule.includes("severity: page") ? 3 : 2) * step}s`;
     });
   // This gauge has 64 slots, which on a public network are fewer than the ranges of the rules that hold its alert back.
