@@ -283,6 +283,10 @@ fn a_failed_proposal_has_an_event_of_its_own() {
     assert_eq!(found[0].id, format!("31337:proposal-missed:1:proposer:5:{COMMITTEE}:7"));
 }
 
+fn committee(operators: Vec<OperatorId>, health: health::committee::Health) -> Committee {
+    Committee { id: COMMITTEE, operators, owners: Vec::new(), validators: 1, is_acknowledged: false, health }
+}
+
 /// Reports operator 1's verdict in `slot`, when operators 2, 3 and 4 were last heard about these slots (0: never).
 fn judged(journal: &Journal, slot: u64, heard: [u64; 3], evidence: Evidence) {
     let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
@@ -291,15 +295,10 @@ fn judged(journal: &Journal, slot: u64, heard: [u64; 3], evidence: Evidence) {
     let evidence = Evidence { heard: others().collect(), missed, decided: Some(Slot(1)), ..evidence };
     let health =
         evidence.judge(&operators, Some(OperatorId(1)), Some(Slot(slot).saturating_sub(3)), Slot(slot));
-    let committee = Committee {
-        id: COMMITTEE,
-        operators,
-        owners: Vec::new(),
-        validators: 1,
-        is_acknowledged: false,
-        health,
-    };
-    journal.log.report_committees(Slot(slot), &Committees::new([committee], false)).unwrap();
+    journal
+        .log
+        .report_committees(Slot(slot), &Committees::new([committee(operators, health)], false))
+        .unwrap();
 }
 
 #[test]
@@ -342,15 +341,7 @@ fn restored_is_not_the_last_word_on_a_committee_that_still_never_decides() {
     let operators = [1, 2, 3, 4].map(OperatorId).to_vec();
     let heard = operators.iter().map(|operator| (*operator, Slot(30))).collect();
     let health = Evidence { heard, ..Evidence::default() }.judge(&operators, None, None, Slot(31));
-    let committee = Committee {
-        id: COMMITTEE,
-        operators,
-        owners: Vec::new(),
-        validators: 1,
-        is_acknowledged: false,
-        health,
-    };
-    journal.log.report_committees(Slot(31), &Committees::new([committee], true)).unwrap();
+    journal.log.report_committees(Slot(31), &Committees::new([committee(operators, health)], true)).unwrap();
     judged(&journal, 40, [39; 3], stuck(30, 38));
     let last = journal.all().pop().unwrap();
     assert_eq!((last.kind.as_str(), &last.data["state"]), ("quorum.at_risk", &json!("never_decides")));
