@@ -224,7 +224,9 @@ impl Search<'_> {
     /// Whether somebody passes on to us what our committees say. Whom no mesh takes in for a while is still told what there is, and heard.
     async fn has_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
-        let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected);
+        // Discovery leads the temporary peer to this very node too, which proves no way to anybody else.
+        let own = self.newcomer.context.network.peer_id();
+        let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
             let peers = connected.clone().count();
             self.newcomer.context.identity.voice().appear(Presence::Hidden { peers });

@@ -299,6 +299,24 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     searching.abort();
 }
 
+/// Behind a firewall that lets discovery through, the only node that the temporary peer reaches is this one.
+#[tokio::test(flavor = "multi_thread")]
+async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
+    let mut world = World::new().await;
+    let (context, intake) = (Arc::clone(&world.context), intake(&world));
+    context.network.subscribe([topic()]).await.unwrap();
+    let stranger =
+        NetworkConfig { bootnodes: vec![context.network.local_enr()], ..NetworkConfig::loopback() };
+    let newcomer =
+        Newcomer { context, intake, stranger: Some(stranger), spoken: Slot(0), used: Default::default() };
+    let mut search = newcomer.search().await;
+    while !matches!(world.events.recv().await.unwrap(), NetworkEvent::PeerSubscribed { .. }) {}
+    for _ in 0..2 {
+        assert_eq!(search.through_a_slot().await.1, Found::Nothing);
+        assert_eq!(*world.context.identity.voice().presence().borrow(), Presence::Hidden { peers: 0 });
+    }
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomer_ends_at_an_answer() {
     let mut world = World::new().await;
