@@ -526,7 +526,7 @@ reasons! {
     /// Duties are late, and the beacon node was measured to be slow.
     "beacon_node_slow" BeaconNodeSlow { millis: u64 } => {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
-        explains: [&[C::BeaconNodeFailsDuties, C::DutiesFailing], HELD_UP],
+        explains: [&[C::BeaconNodeFailsDuties, C::DutiesFailing, C::RelayFailing], HELD_UP],
         says: ("the beacon node is slow: it took {millis} ms to answer"),
         remedy: "Check its load and the way to it, or add a faster one to beacon.urls.",
     }
@@ -554,7 +554,7 @@ reasons! {
     /// Recent attestations failed at the beacon nodes.
     "beacon_node_fails_duties" BeaconNodeFailsDuties { failures: Failures, advice: String } => {
         is: Obstacle, fault: BeaconNode, stops: SomeDuties, urgency: Page, fitness: Impaired,
-        explains: [],
+        explains: [&[C::RelayFailing]],
         says: ("duties fail at this node: {failures}. {advice}"),
         remedy: "See the beacon node's log, and add another one to beacon.urls. `capstan duties --failed` has its answers.",
     }

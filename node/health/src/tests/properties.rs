@@ -46,6 +46,14 @@ fn a_cause_precedes_what_it_explains_so_there_is_no_cycle() {
     }
 }
 
+/// Registrations time out at such a node as at one that waits for its relay.
+#[test]
+fn a_slow_beacon_node_explains_what_looks_like_a_failing_relay() {
+    for cause in [Code::BeaconNodeSlow, Code::BeaconNodeFailsDuties] {
+        assert!(cause.explains(Code::RelayFailing), "{cause}");
+    }
+}
+
 #[test]
 fn no_page_hides_behind_a_ticket() {
     // The operator has asked for the one, and the other holds only for failures that are over.
