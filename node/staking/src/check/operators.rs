@@ -155,12 +155,18 @@ fn obstacles(status: &Status, validator: Option<&Validator>) -> Vec<String> {
 
 fn at_head(status: &Status, validator: Option<&Validator>, readable: u64) -> Verdict {
     let why = obstacles(status, validator);
+    let state = validator.and_then(|validator| validator.committee_state.as_deref());
+    let is_unjudged = state.is_some_and(|state| State::parse(state).is_none_or(|it| it == State::Unknown));
     match status.registry.block {
         None => (Answer::No, "its node has not synced the registry yet".to_owned()),
         Some(block) if block.saturating_add(LAG_BLOCKS) < readable => {
             (Answer::No, format!("its node has synced the registry to block {block} of {readable}"))
         }
         Some(_) if !why.is_empty() => (Answer::No, format!("its node is not ready: {}", why.join("; "))),
+        Some(_) if is_unjudged => (
+            Answer::Unknown,
+            "its node has seen too few duties of this committee; ask again later".to_owned(),
+        ),
         Some(block) => (Answer::Yes, format!("ready, with the registry synced (block {block})")),
     }
 }
@@ -215,6 +221,14 @@ mod tests {
         }
         let cut_off = unready(&["?", "?"], &[Code::NoPeers, Code::NoCommitteeWorks]);
         assert_eq!(answer(&cut_off, "0x02", Some("idle")), Answer::No);
+    }
+
+    #[test]
+    fn a_committee_that_is_not_judged_is_not_known_to_work() {
+        let ready = Status { ready: true, ..Status::default() };
+        for state in ["unknown", "of_a_later_version"] {
+            assert_eq!(answer(&ready, "0x02", Some(state)), Answer::Unknown, "{state}");
+        }
     }
 
     #[test]
