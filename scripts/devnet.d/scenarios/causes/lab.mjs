@@ -17,8 +17,6 @@ import { CORE, GHOSTS, REMOTE } from "./plan.mjs";
 
 /** A validator attests so many epochs after that of its registration. */
 const WAITED_EPOCHS = 2;
-/** Above the base port: in no record that the other operators have. */
-const UNKNOWN_PORT = 99;
 
 /** An operator's execution client. */
 class Client {
@@ -115,15 +113,12 @@ export class Lab {
   }
 
   /**
-   * Restarts an operator where no connection comes about and discovery finds nobody, or back among its peers.
+   * Restarts an operator where discovery works and no connection comes about, or back among its peers.
    * @param {number} operator
    * @param {boolean} isCutOff
    */
   async setCutOff(operator, isCutOff) {
-    const { net } = this;
-    changeConfiguration(net.layout, operator, (text) => (isCutOff ? text.replace(/^bootnodes/m, "#bootnodes") : text.replace("#bootnodes", "bootnodes")));
-    const hidden = { ...(await farEnvironment(net)), CAPSTAN__P2P__UDP_PORT: String(net.layout.basePort + UNKNOWN_PORT) };
-    await valueAt(this.hosts, operator).restart(isCutOff ? hidden : {});
+    await valueAt(this.hosts, operator).restart(isCutOff ? await farEnvironment(this.net) : {});
   }
 
   /**
