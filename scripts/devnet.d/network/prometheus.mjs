@@ -72,10 +72,11 @@ export class Prometheus {
   /**
    * The labels of the series that have a number.
    * @param {string} query
+   * @param {number} [time] in Unix seconds; now by default
    */
-  async query(query) {
+  async query(query, time) {
     /** @type {{ data: { result: { metric: Record<string, string>, value: [number, string] }[] } }} */
-    const { data } = await request(`${this.url}/api/v1/query?${new URLSearchParams({ query })}`);
+    const { data } = await request(`${this.url}/api/v1/query?${new URLSearchParams({ query, ...(time && { time: String(time) }) })}`);
     return data.result.filter(({ value }) => value[1] !== "NaN").map(({ metric }) => metric);
   }
 
@@ -108,12 +109,13 @@ export class Prometheus {
    * How many panels a dashboard has, and those without data for `node`.
    * @param {string} file
    * @param {string} node
+   * @param {number} [time] as for `query`
    */
-  async emptyPanels(file, node) {
+  async emptyPanels(file, node, time) {
     const panels = panelsOf(JSON.parse(readFileSync(file, "utf8")));
     const empty = [];
     for (const { title, queries } of panels) {
-      const answers = queries.map((query) => this.query(query.replace(/\$(pod|instance)/g, node).replaceAll("$__rate_interval", "10m")));
+      const answers = queries.map((query) => this.query(query.replace(/\$(pod|instance)/g, node).replaceAll("$__rate_interval", "10m"), time));
       if ((await Promise.all(answers)).flat().length === 0) empty.push(title);
     }
     return { all: panels.length, empty };

@@ -271,14 +271,28 @@ class Run {
     await claimSameLedger(net, { operator: 1, cluster: FUNDED, slots: { first, last: first + 7 }, outcome: "failed" });
   }
 
+  /**
+   * A time at which the node's newest epoch has rewards. Lodestar reports none if the next epoch ends with an empty slot, as many do without a quorum.
+   * @param {number} node
+   */
+  async #momentWithRewards(node) {
+    const { net, prometheus } = this;
+    const hasRewards = async () => {
+      const time = Date.now() / 1_000;
+      return (await prometheus.query(`capstan_rewards_earned_gwei{instance="${node}"}`, time)).length > 0 ? time : undefined;
+    };
+    return waitFor("an epoch whose rewards are known", hasRewards, { deadlineMillis: PATIENCE_SLOTS * net.slotMillis });
+  }
+
   async views() {
     const { net, prometheus } = this;
     net.report.section("dashboards and the page");
     const files = readdirSync(DASHBOARDS).map((name) => ({ file: path.join(DASHBOARDS, name), allowed: 0 }));
     if (STACK) files.push({ file: path.join(STACK, "ssv-grafana-dashboard", "ssv-operational.json"), allowed: EMPTY_PANELS });
     else net.report.note("NOT RUN: the dashboard and alerts of ssvlabs/ssv-stack, whose checkout CAPSTAN_SSV_STACK names");
+    const time = await this.#momentWithRewards(2);
     for (const { file, allowed } of files) {
-      const { all, empty } = await prometheus.emptyPanels(file, "2");
+      const { all, empty } = await prometheus.emptyPanels(file, "2", time);
       const missing = empty.filter((title) => allowed > 0 || !OPTIONAL_PANELS.test(title));
       net.report.check(`the panels of ${path.basename(file)} have data`, missing.length <= allowed, [`${all - empty.length} of ${all}`, ...empty].join("; empty: "));
     }
