@@ -66,6 +66,8 @@ struct Imported<'a> {
     written: Vec<&'a PathBuf>,
     /// Names only: values may be secrets.
     not_taken_over: BTreeMap<&'a str, &'static str>,
+    /// Whether the configuration has a port for metrics.
+    metrics_port: bool,
 }
 
 /// Runs the command.
@@ -94,6 +96,7 @@ pub fn run(ImportCommand::Ssv(args): &ImportCommand, out: Output) -> anyhow::Res
     let done = Imported {
         written: plan.files.iter().map(|(path, _)| path).collect(),
         not_taken_over: plan.go.names().map(|name| (name, go_node::instead(name))).collect(),
+        metrics_port: plan.config.get("metrics").is_some_and(|metrics| metrics.get("port").is_some()),
     };
     out.result(&done, &done)
 }
@@ -227,6 +230,13 @@ impl fmt::Display for Imported<'_> {
             f,
             "API and metrics listen on 127.0.0.1 only, unlike the Go node's (api.listen, metrics.listen)."
         )?;
-        write!(f, "Stop the Go node permanently before you start Capstan.")
+        if !self.metrics_port {
+            writeln!(
+                f,
+                "This file has no MetricsAPIPort, so /metrics is on the API's port alone. If the Go node gets one from elsewhere, as in \
+                 the official compose file, set metrics.port: Prometheus usually reads 15000."
+            )?;
+        }
+        write!(f, "Run `capstan doctor` now. Stop the Go node permanently before you start Capstan.")
     }
 }

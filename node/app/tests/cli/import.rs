@@ -58,6 +58,8 @@ fn the_go_nodes_files_become_a_configuration_or_nothing_is_written() {
         done["not_taken_over"].as_object().unwrap().keys().collect::<Vec<_>>(),
         ["db.Path", "p2p.Subnets"]
     );
+    assert_eq!(done["metrics_port"], false);
+    assert!(place.run(&import).stdout.contains("set metrics.port"));
     let config = written(&place, "new/capstan.toml");
     assert_eq!(config.beacon.urls, ["http://127.0.0.1:1", "http://127.0.0.1:2"]);
     assert_eq!(
