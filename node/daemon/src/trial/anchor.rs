@@ -40,6 +40,28 @@ pub(super) fn is_its_command(text: &str) -> bool {
     words.contains(&"--execution-rpc") || words.contains(&"--beacon-nodes") || words.windows(2).any(starts)
 }
 
+/// The flags whose value is a variable that a shell, a unit or a compose file fills in, each with the beginning of the keys that replace it.
+pub(super) fn variables(text: &str) -> Vec<(&'static str, &'static str)> {
+    // A process has none left, but a password may hold a `$`.
+    if text.contains('\0') {
+        return Vec::new();
+    }
+    let begins_name = |letter: char| "{(@".contains(letter) || letter.is_ascii_uppercase();
+    let words = words(text);
+    let precedes_one = |flag: &str| {
+        let mut values = words.iter().zip(words.iter().skip(1)).filter(|(word, _)| **word == flag);
+        values.any(|(_, value)| value.split('$').skip(1).any(|rest| rest.starts_with(begins_name)))
+    };
+    let taken = SETTINGS.into_iter().filter(|(_, key, _)| !key.ends_with("port"));
+    let taken = taken.map(|(flag, key, _)| (flag, key)).chain([("--network", "network.")]);
+    let mut found: Vec<_> = taken.filter(|(flag, _)| precedes_one(flag)).collect();
+    // With all flags in a variable, the defaults would be tried in their place.
+    if precedes_one("node") && !words.contains(&"--beacon-nodes") {
+        found.push(("anchor node", "beacon.urls"));
+    }
+    found
+}
+
 /// Its settings in our words, and its folders.
 ///
 /// # Errors

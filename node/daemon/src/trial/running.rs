@@ -15,11 +15,12 @@ use crate::errors::usage;
 const MAX_FILE: u64 = 1024 * 1024;
 
 /// All that a trial takes over. Keys, folders, ports, subscribers and signers are the running node's alone.
-const TAKEN: [&str; 14] = [
+const TAKEN: [&str; 15] = [
     "network.name",
     "network.file",
     "execution.urls",
     "execution.history_urls",
+    "execution.audit_requests_per_s",
     "beacon.urls",
     "beacon.agreement",
     "proposals.gas_limit",
@@ -76,6 +77,8 @@ pub struct RunningNode {
     pub folders: Vec<PathBuf>,
     /// Its settings in our words.
     settings: Table,
+    /// See [`anchor::variables`].
+    variables: Vec<(&'static str, &'static str)>,
 }
 
 impl std::fmt::Debug for RunningNode {
@@ -97,7 +100,13 @@ impl RunningNode {
 
     /// Relative paths begin at `near`.
     fn parse(text: &str, near: &Path) -> anyhow::Result<Self> {
-        let own = text.parse::<Table>().ok().filter(|table| table.contains_key("beacon"));
+        let own = match text.parse::<Table>() {
+            Ok(table) => Some(table).filter(|table| table.contains_key("beacon")),
+            Err(error) if is_meant_as_toml(text) => {
+                return Err(usage(format!("invalid TOML: {}", toml_problem(text, &error))));
+            }
+            Err(_) => None,
+        };
         let (client, (mut settings, folders)) = match own {
             Some(table) => (Client::Capstan, of_capstan(table, near)),
             None if anchor::is_its_command(text) => (Client::Anchor, anchor::settings(text)?),
@@ -115,14 +124,21 @@ impl RunningNode {
         let api =
             port.and_then(|port| format!("http://{}", std::net::SocketAddr::new(host, port)).parse().ok());
         let folders = folders.iter().map(|folder| near.join(folder)).chain([near.to_owned()]).collect();
-        Ok(Self { client, api, folders, settings })
+        let variables = if client == Client::Anchor { anchor::variables(text) } else { Vec::new() };
+        Ok(Self { client, api, folders, settings, variables })
     }
 
     /// The configuration of a trial beside it: `flags`, then what is taken over. The environment is left out, since it may be the running node's.
     ///
     /// # Errors
-    /// The network is not known, or a port is the running node's.
+    /// A setting is a variable, the network is not known, or a port is the running node's.
     pub fn layers(&self, operator: OperatorId, mut flags: Vec<Flag>) -> anyhow::Result<Layers> {
+        let is_given = |key: &str| flags.iter().any(|flag| flag.key.starts_with(key));
+        if let Some((flag, _)) = self.variables.iter().find(|(_, key)| !is_given(key)) {
+            return Err(usage(format!(
+                "`{flag}` is followed by a variable in this file: give /proc/PID/cmdline of the running Anchor instead, which has its value"
+            )));
+        }
         let has_network = flags.iter().any(|flag| flag.key.starts_with("network."));
         let taken = TAKEN.into_iter().filter(|key| !(has_network && key.starts_with("network.")));
         let taken = taken.map(|key| Flag { key, values: values(&self.settings, key) });
@@ -156,6 +172,23 @@ impl RunningNode {
         flags.push(Flag { key: "observer.operators", values: vec![operator.to_string()] });
         Ok(Layers { flags, ..Layers::default() })
     }
+}
+
+/// Whether it has one of our sections, or a key of one, where neither a unit nor YAML nor a file of variables has.
+fn is_meant_as_toml(text: &str) -> bool {
+    let is_ours = |line: &str| {
+        let name = line.strip_prefix('[').map_or_else(|| line.split_once('=').map(|(key, _)| key), Some);
+        let section = name.and_then(|name| name.split(['.', ']']).next());
+        section.is_some_and(|section| ["beacon", "execution", "data_dir"].contains(&section.trim()))
+    };
+    text.lines().any(is_ours)
+}
+
+/// Without the line itself, which may hold a password.
+fn toml_problem(text: &str, error: &toml::de::Error) -> String {
+    let before = error.span().and_then(|span| text.get(..span.start));
+    let line = before.map(|before| format!("line {}: ", before.split('\n').count()));
+    format!("{}{}", line.unwrap_or_default(), error.message())
 }
 
 /// The value of `section.name` as text, or those of a list.
@@ -296,6 +329,32 @@ mod tests {
         }
         let several = format!("{words}\nlighthouse bn --network mainnet");
         assert!(RunningNode::parse(&several, Path::new("/")).unwrap_err().to_string().contains("--network"));
+    }
+
+    #[test]
+    fn a_broken_capstan_toml_is_called_that_and_not_quoted() {
+        for text in ["[beacon]\nurls = ['http://a:s3cret@b:1]\n", "data_dir = 'a'\nbeacon.urls = ['s3cret\n"]
+        {
+            let said = RunningNode::parse(text, Path::new("/")).unwrap_err().to_string();
+            assert!(said.starts_with("invalid TOML: line 2: ") && !said.contains("s3cret"), "{said}");
+        }
+    }
+
+    #[test]
+    fn a_variable_in_anchors_command_line_is_named_unless_a_flag_replaces_it() {
+        let node = |words: &str| RunningNode::parse(&format!("anchor node {words}"), Path::new("/")).unwrap();
+        for (words, name, flag) in [
+            ("--network ${CHAIN}", "--network", ("network.name", "hoodi")),
+            ("--beacon-nodes=http://$HOST:5052", "--beacon-nodes", ("beacon.urls", "http://a:1")),
+            ("$OPTIONS", "anchor node", ("beacon.urls", "http://a:1")),
+        ] {
+            let said = config(&node(words), &[]).unwrap_err().to_string();
+            assert!(said.contains(name) && said.contains("variable") && said.contains("cmdline"), "{said}");
+            config(&node(words), &[flag]).unwrap();
+        }
+        for words in ["--port $PORT --data-dir $HOME/a", "\0--execution-rpc\0http://me:pa$S@a:1"] {
+            config(&node(words), &[]).unwrap();
+        }
     }
 
     #[test]
