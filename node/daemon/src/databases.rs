@@ -1,5 +1,7 @@
 //! What is checked, and what the user is told, when a database is opened.
 
+use std::fs::{self, File};
+use std::io;
 use std::path::Path;
 
 use common::Reporter;
@@ -61,7 +63,7 @@ fn lost_history(folder: &Path, remedy: &str) -> anyhow::Error {
 }
 
 fn is_absent(path: &Path) -> bool {
-    path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound)
+    path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
 }
 
 /// Moving the registry away too is how an operator decides for a new history.
@@ -86,6 +88,24 @@ pub fn look_for_history(folder: &Path) -> anyhow::Result<Option<&'static str>> {
     ))
 }
 
+/// Copies the history of the data folder `from` into `to`, and opens the copy. That needs no lock and changes nothing.
+///
+/// # Errors
+/// As [`HistoryDb::open_existing`]. A copy from the middle of a commit fails its verification.
+pub fn open_history_copy(from: &Path, to: &Path) -> Result<HistoryDb, StoreError> {
+    let copy = |name: &str| io::copy(&mut File::open(from.join(name))?, &mut File::create(to.join(name))?);
+    // The lock file names the last commit. It is copied first, so that a copy which lacks that commit is refused.
+    if copy("history.lock").is_err() {
+        let _absent = fs::remove_file(to.join("history.lock"));
+    }
+    let (file, path) = (DatabaseFile::History, from.join("history.redb"));
+    match copy("history.redb") {
+        Ok(_) => HistoryDb::open_existing(to),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Err(StoreError::Missing { file, path }),
+        Err(source) => Err(StoreError::Io { file, action: "copying", path, source }),
+    }
+}
+
 /// What to say of a history that cannot be opened. A disk that is full or failing may work at the next start. Whatever else the engine fails
 /// with may mean a file that is none of its own any more; the file is irreplaceable, so an operator must look.
 pub fn unopened(error: StoreError) -> anyhow::Error {
@@ -100,8 +120,6 @@ pub fn unopened(error: StoreError) -> anyhow::Error {
 
 #[cfg(test)]
 mod tests {
-    use std::io;
-
     use super::*;
 
     #[derive(Debug)]

@@ -219,7 +219,7 @@ pub fn key_text(key: Option<&OperatorPublicKey>) -> String {
 ///
 /// # Errors
 /// The file cannot be read or opened.
-fn open_operator_key(
+pub(crate) fn open_operator_key(
     config: &NodeConfig,
     out: impl Reporter + Copy,
 ) -> anyhow::Result<Option<OperatorPrivateKey>> {

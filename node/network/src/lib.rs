@@ -57,7 +57,7 @@ pub use reach::names::Resolver;
 pub use reach::upnp::Upnp;
 pub use reach::{Reach, TrustedStatus};
 pub use record::{RecordContent, RecordDomains, RecordError};
-pub use start::Network;
+pub use start::{Network, count_bootnodes};
 pub use subnets::{SubnetBits, SubnetBitsError};
 pub use topic::Topic;
 pub use traffic::{ByDirection, Traffic};

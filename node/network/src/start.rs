@@ -158,6 +158,14 @@ fn agent(version: &str) -> String {
     version.replace('/', ":")
 }
 
+/// Reads the bootnodes as a start does, and counts them.
+///
+/// # Errors
+/// [`StartError::Bootnode`]
+pub fn count_bootnodes(configured: &[String], of_rules: &[String]) -> Result<usize, StartError> {
+    bootnodes(configured, of_rules).map(|records| records.len())
+}
+
 fn bootnodes(configured: &[String], of_rules: &[String]) -> Result<Vec<Enr>, StartError> {
     configured
         .iter()

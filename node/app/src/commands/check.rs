@@ -1,6 +1,6 @@
 //! `capstan run --check`: the effective configuration, and whether what it points to is there.
 //!
-//! Nothing is created and nothing is waited for. The worst finding decides the exit code: a wrong network or key (3) before a
+//! The data directory is not changed, and no client that is down is waited for. The worst finding decides the exit code: a wrong network or key (3) before a
 //! configuration that cannot be used (2) before something that does not answer (1); a node would wait for the last.
 
 use std::fmt::{self, Display, Write as _};
@@ -9,13 +9,13 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::Path;
 
 use beacon::{BeaconNodes, ForkNotice};
-use crypto::rsa::OperatorPublicKey;
 use daemon::config::{Loaded, NodeConfig, Row};
 use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
-use daemon::keys::network_key;
+use daemon::inspection::{self, Keys};
+use daemon::keys::network_key::{self, KeyLock};
 use daemon::operator_names::NamesFile;
-use daemon::setup::{beacon_settings, check_registry_max_age, operator_public_key, rules};
+use daemon::setup::{beacon_settings, check_registry_max_age, rules};
 use daemon::tasks::ceremonies::certificate;
 use daemon::tasks::remote_signer::ConfiguredSigner;
 use daemon::tasks::standby_group;
@@ -24,8 +24,11 @@ use rustix::fs::{Access, access};
 use serde::Serialize;
 use tokio::time::timeout;
 use types::NetworkRules;
+use types::text::printable;
 
 use super::CLIENT_TIMEOUT;
+use super::doctor::report::{self as graded, Grade};
+use super::doctor::start;
 use crate::chain::Registry;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -55,6 +58,19 @@ impl Finding {
             Err(error) => Self::bad(what, Exit::of(&error), format!("{error:#}")),
         }
     }
+
+    /// One of the doctor's. What could not be told is not ok either.
+    fn graded(graded::Finding { grade, what, detail, advice, .. }: graded::Finding, exit: Exit) -> Self {
+        let detail = advice.map_or_else(|| detail.clone(), |advice| format!("{detail}; {advice}"));
+        // A source chooses parts of this text, and must not steer the terminal.
+        let detail = printable(&detail, " ", usize::MAX);
+        match grade {
+            Grade::Ok => Self::good(what, detail),
+            Grade::Warning => Self::good(what, format!("warning: {detail}")),
+            Grade::Skipped => Self::bad(what, exit, format!("not known: {detail}")),
+            Grade::Failed => Self::bad(what, exit, detail),
+        }
+    }
 }
 
 /// The whole report.
@@ -72,7 +88,8 @@ struct Report {
 pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     let config = &loaded.config;
     let mut checks = Vec::new();
-    let rules = rules(config);
+    let (rules, keys) = (rules(config), Keys::open(config, out));
+    let is_running = inspection::is_running(&config.data_dir);
     match &rules {
         Ok(rules) => {
             checks.push(Finding::good(
@@ -80,26 +97,39 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
                 format!("{} (chain {}, {} preset)", rules.name, rules.chain_id, rules.preset),
             ));
             checks.extend(rules.warning().map(|why| Finding::good("network", format!("warning: {why}"))));
-            checks.extend(registry_max_age(config, rules));
-            checks.extend(execution_clients(config, rules).await);
-            checks.extend(
-                daemon::checkpoints::probe(config, rules).await.map(|found| Finding::of("checkpoint", found)),
+            checks.extend(settings(config, rules));
+            let start = async {
+                let keys = keys.as_ref().ok().filter(|_| !is_running)?;
+                Some(Box::pin(start::check(config, rules, keys.as_ref(), out)).await)
+            };
+            let (clients, outlook, nodes) = tokio::join!(
+                Box::pin(execution_clients(config, rules)),
+                start,
+                Box::pin(beacon_nodes(config, rules))
             );
-            checks.extend(beacon_nodes(config, rules).await);
+            let start::Outlook { databases, history, findings, .. } = outlook.unwrap_or_default();
+            checks.extend(clients);
+            checks.extend(databases.map(|(found, exit)| Finding::graded(found, exit)));
+            checks.extend(
+                history.into_iter().chain(findings).map(|found| Finding::graded(found, Exit::Failed)),
+            );
+            checks.extend(nodes);
             if let Some(signer) = ConfiguredSigner::read(config, rules).transpose() {
                 checks.push(Finding::of("signer", async { Ok(signer?.probe().await?.0) }.await));
             }
         }
         Err(error) => checks.push(Finding::bad("network", Exit::of(error), format!("{error:#}"))),
     }
-    let key = operator_public_key(config, out);
-    let signs = !matches!(key, Ok(None));
+    let signs = !matches!(keys, Ok(None));
     if config.standby.is_on()
-        && let (Ok(Some(key)), Ok(rules)) = (&key, &rules)
+        && let (Ok(Some(keys)), Ok(rules)) = (&keys, &rules)
     {
-        checks.push(Finding::of("standby group", standby_group::probe(&config.standby, rules, key).await));
+        checks.push(Finding::of(
+            "standby group",
+            standby_group::probe(&config.standby, rules, &keys.public).await,
+        ));
     }
-    checks.push(Finding::of("operator key", key.map(|key| operator_key(config, key.as_ref()))));
+    checks.push(Finding::of("operator key", keys.map(|keys| operator_key(keys.as_ref()))));
     checks.push(Finding::of("network key", network_key_file(&config.p2p.key_file)));
     match certificate(&config.dkg) {
         Ok(None) => {}
@@ -120,6 +150,13 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
         checks.push(Finding::of("traces", receivers.map(|_| "the settings are valid".into())));
     }
     checks.push(Finding::of("data folder", data_folder(&config.data_dir)));
+    checks.extend(match is_running {
+        true => {
+            let why = "not known: a running node has them open; `capstan doctor` asks it for its registry and shares";
+            Some(Finding::bad("databases", Exit::Failed, why))
+        }
+        false => shared_network_key(config, !signs),
+    });
     if signs && let Some(found) = look_for_history(&config.data_dir).transpose() {
         checks.push(Finding::of("slashing protection", found.map(|why| format!("warning: {why}"))));
     }
@@ -136,23 +173,35 @@ pub async fn run(loaded: Loaded, out: Output) -> anyhow::Result<()> {
     Err(reported(worst, "the check found problems, see above"))
 }
 
-/// Nothing is said of a limit that is as it should be.
-fn registry_max_age(config: &NodeConfig, rules: &NetworkRules) -> Option<Finding> {
-    let checked = check_registry_max_age(config.safety.registry_max_age_s, rules).transpose()?;
-    Some(Finding::of("registry age", checked.map(|warning| format!("dangerous: {warning}"))))
+/// Those that loading cannot judge. Nothing is said of one that is as it should be.
+pub(super) fn settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+    let age = check_registry_max_age(config.safety.registry_max_age_s, rules).transpose();
+    let age = age.map(|age| Finding::of("registry age", age.map(|warning| format!("dangerous: {warning}"))));
+    let bootnodes = network::count_bootnodes(&config.p2p.bootnodes, &rules.bootnodes).err();
+    age.into_iter().chain(bootnodes.map(|error| Finding::of("bootnodes", Err(error.into())))).collect()
 }
 
-pub(super) fn operator_key_state(config: &NodeConfig, key: Option<&OperatorPublicKey>) -> &'static str {
-    match key {
+/// If another node has it. An observer's start is refused then.
+pub(super) fn shared_network_key(config: &NodeConfig, is_observer: bool) -> Option<Finding> {
+    let (what, why) = ("network key", KeyLock::in_use(&config.p2p.key_file)?);
+    Some(if is_observer {
+        Finding::bad(what, Exit::Decide, why)
+    } else {
+        Finding::good(what, format!("warning: {why}"))
+    })
+}
+
+pub(super) const fn operator_key_state(keys: Option<&Keys>) -> &'static str {
+    match keys {
         None => "none: this is an observer",
-        Some(_) if config.operator.key_file.is_some() => "opens",
+        Some(Keys { secret: Some(_), .. }) => "opens",
         Some(_) => "not on this node",
     }
 }
 
-fn operator_key(config: &NodeConfig, key: Option<&OperatorPublicKey>) -> String {
-    let fingerprint = key.map(|key| format!("; fingerprint 0x{}", hex::encode(key.fingerprint())));
-    format!("{}{}", operator_key_state(config, key), fingerprint.unwrap_or_default())
+fn operator_key(keys: Option<&Keys>) -> String {
+    let fingerprint = keys.map(|keys| format!("; fingerprint 0x{}", hex::encode(keys.public.fingerprint())));
+    format!("{}{}", operator_key_state(keys), fingerprint.unwrap_or_default())
 }
 
 /// The folder itself, or the one that it would be created in.

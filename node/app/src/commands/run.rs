@@ -44,7 +44,8 @@ does.
 
 Examples:
   capstan run --config capstan.toml --check
-      shows every setting with its source; tests keys, directories, ports and nodes; exits
+      shows every setting with its source; tests keys, databases, ports, nodes and the checkpoint
+      as a start would; says how many shares would sign, and when; exits
   capstan run --config capstan.toml
 
 Exit codes:

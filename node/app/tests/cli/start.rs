@@ -2,6 +2,7 @@
 //! decide.
 
 mod causes;
+mod checks;
 mod control;
 mod deafness;
 mod events;

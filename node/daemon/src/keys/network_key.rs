@@ -56,9 +56,19 @@ pub struct KeyLock {
 }
 
 impl KeyLock {
+    fn of(path: &Path) -> Self {
+        Self { path: path.to_owned(), file: File::open(path).ok() }
+    }
+
+    /// What a start would say if another node has the key now.
+    #[must_use]
+    pub fn in_use(path: &Path) -> Option<String> {
+        Self::of(path).conflict()
+    }
+
     /// An observer is refused a key that is in use. An operator is only told: having few peers is better than doing no duties.
     pub(crate) async fn take(path: &Path, is_observer: bool) -> anyhow::Result<Self> {
-        let lock = Self { path: path.to_owned(), file: File::open(path).ok() };
+        let lock = Self::of(path);
         for _ in 0..LOCK_TRIES {
             if lock.conflict().is_none() {
                 return Ok(lock);

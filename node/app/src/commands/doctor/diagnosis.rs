@@ -56,6 +56,16 @@ impl Display for Diagnosis {
         let is_named = |first: &&Cause| {
             causes::is_obstructing(first, all) || (causes::needs_remedy(first, all) && !has_worse)
         };
+        let mut failed = self.report.checks.iter().filter(|found| found.grade == Grade::Failed).peekable();
+        let is_port =
+            |found: &Finding| found.detail.starts_with("cannot listen on") && found.detail.contains("in use");
+        let is_unseen = |found: &Finding| found.what == "shares" && found.grade == Grade::Skipped;
+        if failed.peek().is_some() && failed.all(is_port) && !self.report.checks.iter().any(is_unseen) {
+            return writeln!(
+                f,
+                "\nonly ports are taken: if the node that this one replaces holds them, nothing else fails"
+            );
+        }
         let Some(first) = all.first().filter(is_named) else { return Ok(()) };
         writeln!(f)?;
         causes::write(f, "first cause:", first, all)?;
@@ -104,6 +114,17 @@ mod tests {
 
         let idle = status_with(vec![Reason::NoValidators]);
         assert_eq!(Diagnosis::new(Vec::new(), Some(&idle), Role::Operator).to_string(), "");
+    }
+
+    #[test]
+    fn taken_ports_are_called_all_that_fails_only_if_the_shares_were_counted() {
+        let says_so = |shares: Grade| {
+            let port =
+                Grade::Failed.of("api port", "cannot listen on 127.0.0.1:1: Address already in use", "");
+            let diagnosis = Diagnosis::new(vec![shares.of("shares", "", ""), port], None, Role::Operator);
+            diagnosis.to_string().contains("only ports are taken")
+        };
+        assert_eq!([Grade::Ok, Grade::Skipped, Grade::Failed].map(says_so), [true, false, false]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Execution clients, and the operator's registration on their chain.
+//! Execution clients.
 
 use common::SafeUrl;
 use futures::future::join_all;
@@ -8,9 +8,7 @@ use types::NetworkRules;
 use url::Url;
 
 use super::report::{Finding, Grade, millis};
-use crate::chain::{ChainError, Registry};
 use crate::commands::CLIENT_TIMEOUT;
-use crate::output::Output;
 
 /// Slots since the chain's last block, as the running node's beacon nodes tell; 0 unless one of them is fit to tell.
 pub(super) fn empty_slots(status: &api::Status) -> u64 {
@@ -119,80 +117,9 @@ pub(crate) async fn check_history(url: Url, rules: &NetworkRules) -> Finding {
     )
 }
 
-/// `running_as` is the id that the running node has found; it saves reading the contract's logs.
-pub(super) async fn registration(
-    urls: &[Url],
-    rules: &NetworkRules,
-    key: &str,
-    running_as: Option<u64>,
-    out: Output,
-) -> Finding {
-    let what = "registration";
-    if let Some(id) = running_as {
-        return Grade::Ok.of(what, format!("operator {id}"), "");
-    }
-    let mut problems = Vec::new();
-    for url in urls {
-        let lookup = async {
-            Registry::open(url.as_str(), rules)
-                .await?
-                .with_reporter(std::sync::Arc::new(out))
-                .operator_with_key(key)
-                .await
-        };
-        match Box::pin(lookup).await {
-            Ok(Some(terms)) => {
-                let detail = format!("operator {}, owned by {}", terms.id, terms.owner);
-                return Grade::Failed
-                    .when(terms.is_removed)
-                    .of(what, detail, "the operator was removed from the contract: register a new key")
-                    .because(Reason::OperatorRemoved);
-            }
-            Ok(None) => {
-                return Grade::Warning
-                    .of(
-                        what,
-                        "this key is not registered",
-                        "run `capstan operator register`, or check operator.key_file",
-                    )
-                    .because(Reason::OperatorUnregistered);
-            }
-            Err(error) => problems.push(error),
-        }
-    }
-    not_looked_up(what, &problems)
-}
-
-/// A client that has answered tells more than one that is down, and its connection needs no fixing.
-fn not_looked_up(what: &'static str, problems: &[ChainError]) -> Finding {
-    let has_answered = |error: &&ChainError| {
-        !matches!(
-            error,
-            ChainError::Url { .. } | ChainError::Unreachable { .. } | ChainError::NotServed { .. }
-        )
-    };
-    if let Some(error) = problems.iter().find(has_answered) {
-        let advice = "the execution client answers, but not with what this check needs: fix what is named here, or \
-                      run this again while the node is running";
-        return Grade::Skipped.of(what, error.to_string(), advice);
-    }
-    let problem = problems.last().map(ToString::to_string).unwrap_or_default();
-    Grade::Skipped.of(what, problem, "fix the execution client connection first")
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_connection_is_blamed_only_if_no_client_has_answered() {
-        let down = || ChainError::NotServed { url: "a".into(), why: "502".into() };
-        let pruned = ChainError::Refused { method: "eth_getLogs", code: 4444, message: "pruned".into() };
-        let blames_connection = |found: &Finding| found.advice.as_deref().unwrap().contains("connection");
-        assert!(blames_connection(&not_looked_up("", &[down()])));
-        let found = not_looked_up("", &[pruned, down()]);
-        assert!(!blames_connection(&found) && found.detail.contains("pruned"), "{found:?}");
-    }
 
     #[test]
     fn only_a_beacon_node_that_is_ready_excuses_an_old_head() {

@@ -9,9 +9,12 @@ pub(super) mod machine;
 mod node;
 pub(super) mod peers;
 mod processor;
+mod registration;
 pub(super) mod report;
+pub(super) mod shares;
 mod signer;
 mod standby;
+pub(super) mod start;
 mod traces;
 
 use std::net::SocketAddr;
@@ -23,10 +26,12 @@ use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::databases::look_for_history;
 use daemon::events::EventSettings;
-use daemon::setup::{execution_urls, operator_public_key, rules};
+use daemon::inspection::Keys;
+use daemon::setup::{execution_urls, rules};
 use daemon::tasks::ceremonies;
 use futures::future::join_all;
 use health::Role;
+use types::NetworkRules;
 
 use self::diagnosis::Diagnosis;
 use self::report::{Finding, Grade};
@@ -43,10 +48,11 @@ const NEED_THE_NODE: [&str; 4] = ["lag", "peers", "committees", "reachable"];
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
 Checks disk, memory, CPU, open files, keys, execution clients, beacon nodes, forks, clock and the
-registration, and says what to do about each problem. If the node is running, also checks its
-readiness, lag, peers, committees and inbound reachability; a node that is not ready fails the
-check. Ends with the first cause, the same that `capstan status` names. Run this command as the
-node's user; it changes nothing.
+registration, and says what to do about each problem. If the node is stopped, tries its databases
+and its checkpoint as a start would, and says how many shares would sign, and when. If it is
+running, checks its readiness, lag, peers, committees and inbound reachability; a node that is not
+ready fails the check. Ends with the first cause, the same that `capstan status` names. Run this
+command as the node's user; it changes nothing.
 
 Example:
   capstan doctor --config capstan.toml
@@ -71,8 +77,8 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     let process = control.and_then(|mut node| node.ask(&Request::Process));
     let mut checks = machine::check(&config.data_dir, process.ok());
 
-    let key = operator_public_key(&config, out);
-    let opens = key.as_ref().map(|key| check::operator_key_state(&config, key.as_ref()));
+    let keys = Keys::open(&config, out);
+    let opens = keys.as_ref().map(|keys| check::operator_key_state(keys.as_ref()));
     checks.push(Grade::Failed.on_error(
         "operator key",
         opens,
@@ -92,7 +98,8 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             "the node will not start: fix the file, or remove the setting that names it",
         ),
     );
-    let role = if matches!(key, Ok(None)) { Role::Observer } else { Role::Operator };
+    checks.extend(refused_settings(&config, &rules));
+    let role = if matches!(keys, Ok(None)) { Role::Observer } else { Role::Operator };
     if role == Role::Operator {
         let (what, advice) = ("slashing protection", "see BACKUP.md in the manual");
         checks.extend(look_for_history(&config.data_dir).transpose().map(|found| match found {
@@ -100,23 +107,30 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             Err(error) => Grade::Failed.of(what, error, advice),
         }));
     }
-    let key = key.ok().flatten();
+    let (key_opens, keys) = (keys.is_ok(), keys.ok().flatten());
+    let key = keys.as_ref().map(|keys| &keys.public);
 
     let node = Source::configured(&config)?;
     // Another operator's node may have this port.
     let is_ours = |status: &api::Status| {
-        key.as_ref()
-            .is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
+        key.is_none_or(|key| status.operator.public_key_sha256.ends_with(&hex::encode(key.fingerprint())))
     };
 
     out.note("testing the clients; this takes a few slots");
     let clients = async {
         let status = node.status().await.ok().filter(is_ours);
         let empty_slots = status.as_ref().map_or(0, execution::empty_slots);
-        let (history, has_read) =
-            (&config.execution.history_urls, status.is_some_and(|status| status.operator.id.is_some()));
+        let outlook = match status.is_none() && !is_running && key_opens {
+            true => Some(Box::pin(start::check(&config, &rules, keys.as_ref(), out)).await),
+            false => None,
+        };
         // A node that has read the history needs it again only if it loses its registry.
-        let if_pruned = if has_read { Grade::Warning } else { Grade::Failed }
+        let can_do_without = match &outlook {
+            Some(outlook) => outlook.history.as_ref().is_none_or(|found| found.grade != Grade::Failed),
+            None => status.is_some_and(|status| status.operator.id.is_some()),
+        };
+        let history = &config.execution.history_urls;
+        let if_pruned = if can_do_without { Grade::Warning } else { Grade::Failed }
             .when(history.is_empty() && config.checkpoint.sources.is_empty());
         let mut findings = execution::check(&urls, &rules, empty_slots, if_pruned).await;
         findings.push(
@@ -125,19 +139,26 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             )
             .await,
         );
-        findings
+        (findings, outlook.unwrap_or_default())
     };
-    let (clients, beacon_nodes) = tokio::join!(clients, beacon_node::check(&config, &rules));
+    let ((clients, outlook), beacon_nodes) =
+        tokio::join!(Box::pin(clients), beacon_node::check(&config, &rules));
+    checks.extend(outlook.databases.map(|(found, _)| found));
     checks.extend(clients.into_iter().flatten().chain(beacon_nodes));
 
     let status = node.status().await.ok().filter(is_ours);
-    if let Some(key) = &key {
+    if let Some(key) = key {
         checks.push(gas_limit::check(config.proposals.gas_limit, &urls, &rules).await);
         checks.extend(standby::check(&config.standby, &rules, key, status.as_ref()).await);
         checks.extend(signer::check(&config, &rules, status.as_ref()).await);
         let running_as = status.as_ref().and_then(|status| status.operator.id);
-        checks.push(execution::registration(&urls, &rules, &key.to_base64(), running_as, out).await);
+        checks.push(match (running_as, outlook.registration) {
+            (Some(id), _) => Grade::Ok.of("registration", format!("operator {id}"), ""),
+            (None, Some(found)) => found,
+            (None, None) => registration::look_up(&config, &rules, key, None, out).await.finding(),
+        });
     }
+    checks.extend(outlook.findings);
     checks.extend(traces::check(&config.traces).await);
     checks.extend(status.iter().flat_map(node::check));
     // A node that runs has tried all this itself, and says in its notes what fails.
@@ -149,7 +170,7 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
             .await
             .unwrap_or_else(|error| vec![Grade::Failed.of("peers", error, "see the node's log")]),
         None if is_running => without_api(&config),
-        None => without_node(&config),
+        None => without_node(&config, role),
     });
 
     let diagnosis = Diagnosis::new(checks, status.as_ref(), role);
@@ -159,6 +180,19 @@ pub async fn run(args: &DoctorArgs, out: Output) -> anyhow::Result<()> {
     } else {
         Ok(())
     }
+}
+
+/// Settings that only a start would find fault with.
+fn refused_settings(config: &NodeConfig, rules: &NetworkRules) -> Vec<Finding> {
+    let found = |found: check::Finding| {
+        let (grade, advice) = if found.ok {
+            (Grade::Warning, "correct the setting")
+        } else {
+            (Grade::Failed, "the node will not start: correct the setting")
+        };
+        grade.of(found.what, found.detail, advice)
+    };
+    check::settings(config, rules).into_iter().map(found).collect()
 }
 
 fn without_api(config: &NodeConfig) -> Vec<Finding> {
@@ -174,11 +208,15 @@ fn without_api(config: &NodeConfig) -> Vec<Finding> {
     std::iter::once(silent).chain(NEED_THE_NODE.map(skipped)).collect()
 }
 
-fn without_node(config: &NodeConfig) -> Vec<Finding> {
+fn without_node(config: &NodeConfig, role: Role) -> Vec<Finding> {
     let ports = check::ports(config).into_iter().map(|port| {
         Grade::Failed.when(!port.ok).of(port.what, port.detail, "free the port before starting the node")
     });
     let skipped =
         |what| Grade::Skipped.of(what, "the node is not running", "start the node and run this again");
-    ports.chain(NEED_THE_NODE.map(skipped)).collect()
+    let key = check::shared_network_key(config, role == Role::Observer).map(|key| {
+        let grade = if key.ok { Grade::Warning } else { Grade::Failed };
+        grade.of(key.what, key.detail, "check p2p.key_file")
+    });
+    ports.chain(key).chain(NEED_THE_NODE.map(skipped)).collect()
 }

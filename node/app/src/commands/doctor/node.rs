@@ -24,6 +24,10 @@ pub(super) fn check(status: &Status) -> Vec<Finding> {
     });
     let mut findings = vec![readiness(status), lag.because(Reason::Overloaded { millis })];
     findings.extend(basis);
+    findings.extend(status.registry.completeness.audit.iter().map(|audit| Grade::Ok.of("audit", audit, "")));
+    // Why others do not is among the node's causes.
+    let api::ValidatorsStatus { ready, mine, .. } = status.validators;
+    findings.extend((ready > 0).then(|| Grade::Ok.of("shares", format!("{ready} of {mine} can sign"), "")));
     let all = &status.causes;
     if all.is_empty() {
         // An older node has only sentences.

@@ -1,13 +1,9 @@
 //! The signing history, from a copy of its file: that needs no lock, changes nothing, and costs a running node no work.
 
-use std::fs::{self, File};
-use std::io;
-use std::path::Path;
-
 use anyhow::Context;
 use common::words::plural;
 use daemon::control::Request;
-use store::{HistoryDb, StoreError};
+use daemon::databases::open_history_copy;
 use vault::HistoryBackup;
 use vault::interchange::{self, Interchange, ShareAccount};
 
@@ -16,7 +12,6 @@ use super::contents::{Contents, Part};
 use super::{Subject, ask, disks, within};
 
 const FILE: &str = "history.redb";
-const LOCK: &str = "history.lock";
 const MARKS: &str = "slashing-protection.json";
 const SHARES: &str = "shares.json";
 /// A copy from the middle of a commit fails its verification, and another is taken.
@@ -95,26 +90,10 @@ async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<Sha
     let scratch = subject.disks.scratch(disks::size(&folder.join(FILE), None))?;
     let (to, attempts) = (scratch.path().to_owned(), if subject.disks.is_in_use() { ATTEMPTS } else { 1 });
     let work = move || {
-        let db = (1..attempts)
-            .fold(open_copy(&folder, &to), |opened, _| opened.or_else(|_| open_copy(&folder, &to)))?;
+        let open = || open_history_copy(&folder, &to);
+        let db = (1..attempts).fold(open(), |opened, _| opened.or_else(|_| open()))?;
         let marks = interchange::chain(&db)?.map(|_| interchange::export(&db)).transpose()?;
         Ok((marks, interchange::show(&db)?))
     };
     within(subject.database_timeout(), "copying the slashing protection database", work).await
-}
-
-fn open_copy(from: &Path, to: &Path) -> anyhow::Result<HistoryDb> {
-    let copy = |name: &str| io::copy(&mut File::open(from.join(name))?, &mut File::create(to.join(name))?);
-    // The lock file names the last commit. It is copied first, so that a copy which lacks that commit is refused.
-    if copy(LOCK).is_err() {
-        let _absent = fs::remove_file(to.join(LOCK));
-    }
-    let (file, path) = (store::DatabaseFile::History, from.join(FILE));
-    match copy(FILE) {
-        Ok(_) => Ok(HistoryDb::open_existing(to)?),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            Err(StoreError::Missing { file, path }.into())
-        }
-        Err(source) => Err(StoreError::Io { file, action: "copying", path, source }.into()),
-    }
 }

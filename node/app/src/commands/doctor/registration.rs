@@ -1,0 +1,137 @@
+//! The operator's registration in the contract.
+
+use crypto::rsa::OperatorPublicKey;
+use daemon::config::NodeConfig;
+use health::Reason;
+use types::{NetworkRules, OperatorId};
+
+use super::report::{Finding, Grade};
+use crate::chain::{ChainError, OperatorTerms, Registry};
+use crate::output::Output;
+
+const WHAT: &str = "registration";
+
+/// What the contract says of the operator.
+pub(super) enum Terms {
+    Found(OperatorTerms),
+    Unregistered,
+    /// With what each client has failed.
+    NotKnown(Vec<ChainError>),
+}
+
+/// With its `id`, no log is read. Without, a history client stands in for clients that have pruned them.
+pub(super) async fn look_up(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    key: &OperatorPublicKey,
+    id: Option<OperatorId>,
+    out: Output,
+) -> Terms {
+    let mut problems = Vec::new();
+    let history = config.execution.history_urls.iter().filter(|_| id.is_none());
+    for url in config.execution.urls.iter().chain(history) {
+        let lookup = async {
+            let registry = Registry::open(url, rules).await?.with_reporter(std::sync::Arc::new(out));
+            match id {
+                Some(id) => registry.operator_terms(id).await.map(Some),
+                None => registry.operator_with_key(&key.to_base64()).await,
+            }
+        };
+        match Box::pin(lookup).await {
+            Ok(terms) => return terms.map_or(Terms::Unregistered, Terms::Found),
+            Err(error) => problems.push(error),
+        }
+    }
+    Terms::NotKnown(problems)
+}
+
+impl Terms {
+    pub(super) const fn is_removed(&self) -> bool {
+        matches!(self, Self::Found(terms) if terms.is_removed)
+    }
+
+    pub(super) fn finding(&self) -> Finding {
+        match self {
+            Self::Found(terms) => Grade::Failed
+                .when(terms.is_removed)
+                .of(
+                    WHAT,
+                    format!("operator {}, owned by {}", terms.id, terms.owner),
+                    "the operator was removed from the contract: register a new key",
+                )
+                .because(Reason::OperatorRemoved),
+            Self::Unregistered => Grade::Warning
+                .of(
+                    WHAT,
+                    "this key is not registered",
+                    "run `capstan operator register`, or check operator.key_file",
+                )
+                .because(Reason::OperatorUnregistered),
+            Self::NotKnown(problems) => not_looked_up(problems),
+        }
+    }
+}
+
+/// No client has the logs in which the key would be found.
+pub(super) fn pruned() -> Finding {
+    Grade::Skipped.of(
+        WHAT,
+        "the execution client has pruned the contract's events",
+        "set checkpoint.sources or execution.history_urls, or run this again while the node is running",
+    )
+}
+
+/// A client that has answered tells more than one that is down, and its connection needs no fixing.
+fn not_looked_up(problems: &[ChainError]) -> Finding {
+    let has_answered = |error: &&ChainError| {
+        !matches!(
+            error,
+            ChainError::Url { .. } | ChainError::Unreachable { .. } | ChainError::NotServed { .. }
+        )
+    };
+    match problems.iter().find(has_answered) {
+        Some(ChainError::Pruned { .. }) => pruned(),
+        Some(error) => {
+            let advice = "the execution client answers, but not with what this check needs: fix what is named here, or \
+                          run this again while the node is running";
+            Grade::Skipped.of(WHAT, in_settings(error), advice)
+        }
+        None => {
+            let problem = problems.last().map(in_settings).unwrap_or_default();
+            Grade::Skipped.of(WHAT, problem, "fix the execution client connection first")
+        }
+    }
+}
+
+/// These errors name the flags of the staking commands, which `doctor` lacks.
+fn in_settings(error: &ChainError) -> String {
+    let text = error.to_string().replace("--execution-url; ", "");
+    text.replace("--execution-url", "execution.urls").replace("--network", "network.name")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn down() -> ChainError {
+        ChainError::NotServed { url: "a".into(), why: "502".into() }
+    }
+
+    #[test]
+    fn the_connection_is_blamed_only_if_no_client_has_answered() {
+        let pruned = ChainError::Refused { method: "eth_getLogs", code: 4444, message: "pruned".into() };
+        let blames_connection = |found: &Finding| found.advice.as_deref().unwrap().contains("connection");
+        assert!(blames_connection(&not_looked_up(&[down()])));
+        let found = not_looked_up(&[pruned, down()]);
+        assert!(!blames_connection(&found) && found.detail.contains("pruned"), "{found:?}");
+    }
+
+    #[test]
+    fn no_flag_is_advised() {
+        for error in [down(), ChainError::Pruned { block: 7 }] {
+            assert!(error.to_string().contains("--"));
+            let found = not_looked_up(&[error]);
+            assert!(!format!("{found:?}").contains("--"), "{found:?}");
+        }
+    }
+}

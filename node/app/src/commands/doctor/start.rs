@@ -1,0 +1,260 @@
+//! What a start would come to, for a node that does not run: its databases, where its registry would come from, and its shares.
+//!
+//! `doctor` and `run --check` both print this. A source or a history client is asked only if the start would ask it.
+
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
+
+use anyhow::Context;
+use daemon::config::NodeConfig;
+use daemon::inspection::{self, Keys, Stored};
+use daemon::rehearsal::{NotTaken, Operator, rehearse};
+use futures::future::join_all;
+use health::Reason;
+use registry::{Probe, Timing};
+use types::NetworkRules;
+use url::Url;
+
+use super::report::{Finding, Grade};
+use super::{registration, shares};
+use crate::commands::CLIENT_TIMEOUT;
+use crate::exit::Exit;
+use crate::output::Output;
+
+/// All that was found.
+#[derive(Default)]
+pub(crate) struct Outlook {
+    /// Nothing is said of a data directory without a registry that is in order.
+    pub databases: Option<(Finding, Exit)>,
+    /// Why the logs that are needed cannot be read, if no checkpoint takes their place.
+    pub history: Option<Finding>,
+    /// The checkpoint, the shares and the audit.
+    pub findings: Vec<Finding>,
+    /// The operator in the contract.
+    pub registration: Option<Finding>,
+}
+
+/// Whether the logs from some block on can be read.
+pub(crate) enum Logs {
+    /// They can; with the chain's newest block.
+    Kept { head: u64 },
+    /// Every client answers, and none has them.
+    Pruned(Finding),
+    /// A client that may have them does not answer, or syncs.
+    NotKnown(String),
+}
+
+/// `keys` is `None` for an observer.
+pub(crate) async fn check(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    keys: Option<&Keys>,
+    out: Output,
+) -> Outlook {
+    let stored = match inspect(config, rules, keys).await {
+        Ok(stored) => stored,
+        Err(refusal) => {
+            let findings = keys.iter().map(|_| shares::not_known("see `databases`")).collect();
+            return Outlook { databases: Some(refusal), findings, ..Outlook::default() };
+        }
+    };
+    let databases = stored.as_ref().map(|stored| {
+        (
+            Grade::Ok.of("databases", format!("usable; the registry is at block {}", stored.block), ""),
+            Exit::Ok,
+        )
+    });
+    let next = stored.as_ref().map_or(rules.deploy_block, |stored| stored.block.saturating_add(1));
+    let has_sources = !config.checkpoint.sources.is_empty();
+    let start = Start { config, rules, keys, stored: stored.as_ref(), out };
+    if has_sources && stored.is_none() {
+        return start.by_checkpoint().await;
+    }
+    let outlook = match logs_from(next, config, rules).await {
+        Logs::Pruned(_) if has_sources => start.by_checkpoint().await,
+        Logs::Kept { head } => start.by_logs(head).await,
+        Logs::Pruned(found) => start.stuck(found),
+        Logs::NotKnown(why) => {
+            start.stuck(Grade::Skipped.of("execution history", why, "fix the execution client first"))
+        }
+    };
+    Outlook { databases, ..outlook }
+}
+
+async fn inspect(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    keys: Option<&Keys>,
+) -> Result<Option<Stored>, (Finding, Exit)> {
+    let folder = &config.data_dir;
+    let names = ["history.redb", "registry", "journal"];
+    if names.iter().all(|name| matches!(folder.join(name).try_exists(), Ok(false))) {
+        return Ok(None);
+    }
+    let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
+        Exit::Ok | Exit::Failed => {
+            let advice = "run this as the node's user, with room for a copy of the databases in TMPDIR";
+            (Grade::Skipped.of("databases", text, advice), Exit::Failed)
+        }
+        exit @ (Exit::Usage | Exit::Decide) => {
+            (Grade::Failed.of("databases", text, "the node will not start"), exit)
+        }
+    };
+    let private = Permissions::from_mode(0o700);
+    let scratch = tempfile::Builder::new().prefix("capstan-check-").permissions(private).tempdir();
+    let scratch = scratch
+        .context("cannot copy the databases")
+        .map_err(|error| refusal(&error, format!("{error:#}")))?;
+    let inspected = Box::pin(inspection::inspect(config, rules, keys, scratch.path(), CLIENT_TIMEOUT)).await;
+    inspected.map_err(|error| {
+        let text = format!("{error:#}");
+        // A copy that cannot be written is named as it is.
+        let [copy, original] = [scratch.path(), folder].map(|path| path.display().to_string());
+        refusal(&error, if Exit::of(&error) == Exit::Failed { text } else { text.replace(&copy, &original) })
+    })
+}
+
+/// Asks the execution clients, and the history clients if none of those has block `next`.
+pub(crate) async fn logs_from(next: u64, config: &NodeConfig, rules: &NetworkRules) -> Logs {
+    let parsed = |urls: &[String]| urls.iter().filter_map(|url| url.parse().ok()).collect::<Vec<Url>>();
+    let ask = async |url: Url| {
+        let client = Probe::connect(&url, rules, CLIENT_TIMEOUT).await.map_err(|error| error.to_string())?;
+        if client.lags {
+            return Err(format!("{} is still syncing", client.name));
+        }
+        let oldest = client.oldest_block(rules).await.map_err(|error| error.to_string())?;
+        Ok((client, oldest))
+    };
+    let answers = join_all(parsed(&config.execution.urls).into_iter().map(|url| Box::pin(ask(url)))).await;
+    let silent = answers.iter().find_map(|answer| answer.as_ref().err());
+    let Some((client, oldest)) = answers.iter().flatten().min_by_key(|(_, oldest)| *oldest) else {
+        return Logs::NotKnown(silent.cloned().unwrap_or_default());
+    };
+    if *oldest <= next.max(rules.deploy_block) {
+        return Logs::Kept { head: client.head };
+    }
+    let mut detail =
+        format!("{}: has logs only from block {oldest} on, but a start needs block {next}", client.name);
+    for url in parsed(&config.execution.history_urls) {
+        match Probe::history(&url, rules, CLIENT_TIMEOUT).await {
+            Ok(_) => return Logs::Kept { head: client.head },
+            Err(error) => detail = format!("{detail}; history client {error}"),
+        }
+    }
+    match silent {
+        Some(why) => Logs::NotKnown(format!("{detail}; {why}")),
+        None => Logs::Pruned(Grade::Failed.of("execution history", detail, client.advice_on_history().await)),
+    }
+}
+
+struct Start<'a> {
+    config: &'a NodeConfig,
+    rules: &'a NetworkRules,
+    keys: Option<&'a Keys>,
+    stored: Option<&'a Stored>,
+    out: Output,
+}
+
+impl Start<'_> {
+    fn stuck(&self, history: Finding) -> Outlook {
+        let found = |_| match history.grade {
+            Grade::Failed => Grade::Failed.of("shares", "no share would sign", "see `execution history`"),
+            Grade::Ok | Grade::Skipped | Grade::Warning => shares::not_known("no execution client tells"),
+        };
+        Outlook {
+            findings: self.keys.iter().map(found).collect(),
+            registration: self
+                .keys
+                .filter(|_| history.grade == Grade::Failed)
+                .map(|_| registration::pruned()),
+            history: Some(history),
+            databases: None,
+        }
+    }
+
+    async fn by_logs(&self, head: u64) -> Outlook {
+        let Self { config, rules, stored, .. } = *self;
+        let mut outlook = Outlook::default();
+        if !config.checkpoint.sources.is_empty() {
+            let detail = "not needed, so no source was asked: the registry goes on from the logs";
+            outlook.findings.push(Grade::Ok.of("checkpoint", detail, ""));
+        }
+        if let Some(keys) = self.keys {
+            let id = stored.and_then(|stored| stored.operator);
+            let terms = registration::look_up(config, rules, &keys.public, id, self.out).await;
+            outlook.findings.push(match stored {
+                Some(stored) if id.is_some() && !terms.is_removed() => shares::of_registry(stored, config),
+                Some(_) | None => shares::of_contract(&terms, config),
+            });
+            outlook.registration = Some(terms.finding());
+        }
+        let rests_on_checkpoint = stored.is_some_and(|stored| stored.checkpoint.is_some());
+        let is_long = head.saturating_sub(rules.deploy_block) > Timing::of(rules).proven_first;
+        if rests_on_checkpoint || (stored.is_none() && is_long) {
+            outlook.findings.push(audit(config, rules, rests_on_checkpoint).await);
+        }
+        outlook
+    }
+
+    async fn by_checkpoint(&self) -> Outlook {
+        let Self { config, rules, keys, stored, out } = *self;
+        out.note("trying the checkpoint as a start would; on a public network this takes minutes");
+        let operator = keys.map(|keys| Operator { key: keys.public.clone(), opener: keys.opener() });
+        let mut rehearsal = match Box::pin(rehearse(config, rules, operator)).await {
+            Some(Ok(rehearsal)) => rehearsal,
+            Some(Err(why)) => {
+                let (cause, advice) = ("no checkpoint was taken", "fix `checkpoint` first");
+                let shares = keys.map(|_| shares::not_known(cause));
+                return Outlook {
+                    findings: std::iter::once(not_taken(&why)).chain(shares).collect(),
+                    registration: keys.map(|_| Grade::Skipped.of("registration", cause, advice)),
+                    ..Outlook::default()
+                };
+            }
+            None => return Outlook::default(),
+        };
+        let mut outlook = Outlook { findings: vec![shares::checkpoint(&rehearsal)], ..Outlook::default() };
+        if let Some(keys) = keys {
+            if let Some(stored) = stored {
+                shares::keep_proven(&mut rehearsal.taken, stored);
+            }
+            outlook.findings.push(shares::of_checkpoint(&rehearsal, config));
+            let terms = match rehearsal.taken.operator {
+                None => registration::Terms::Unregistered,
+                id => registration::look_up(config, rules, &keys.public, id, out).await,
+            };
+            outlook.registration = Some(terms.finding());
+        }
+        outlook.findings.push(audit(config, rules, true).await);
+        outlook
+    }
+}
+
+/// A checkpoint that a start would not take.
+pub(crate) fn not_taken(why: &NotTaken) -> Finding {
+    match why {
+        NotTaken::Unconfirmed(_) => {
+            Grade::Skipped.of("checkpoint", why, "fix the execution client, and try again")
+        }
+        NotTaken::Unavailable(_) | NotTaken::Refused(_) => Grade::Failed
+            .of(
+                "checkpoint",
+                why,
+                "use another checkpoint, or correct its digest: see CHECKPOINTS.md in the manual",
+            )
+            .failed_because(|detail| Reason::CheckpointMissing { detail: detail.to_owned() }),
+    }
+}
+
+/// What reading the whole history in the background will take. No duty waits for it, but only it shows a false checkpoint.
+pub(crate) async fn audit(config: &NodeConfig, rules: &NetworkRules, rests_on_checkpoint: bool) -> Finding {
+    let advice = "no duty waits for it, but the registry rests on the checkpoint until the audit has run: see CHECKPOINTS.md in the manual";
+    match Box::pin(daemon::audit::forecast(config, rules)).await {
+        Ok(audit) => {
+            Grade::Warning.when(rests_on_checkpoint && !audit.is_running()).of("audit", audit, advice)
+        }
+        Err(error) => {
+            Grade::Warning.of("audit", format!("its cost is not known: {error:#}"), "no duty waits for it")
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! What a start would make of the data directory: its own steps, on copies of the databases.
+//!
+//! Opening a database locks, repairs and migrates it, and a check may do none of that to the original.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use beacon::{BeaconNodes, Expectations};
+use common::Reporter;
+use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
+use registry::{
+    ArmFailed, Armer, Arming, ExitRequest, Finding, HistoryMark, Nobody, Registry, RegistryConfig,
+    ShareFault, ShareKey, ShareOpener, SharePlace, ShareToArm, Timing,
+};
+use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+use types::{ChainRules, NetworkRules, OperatorId, PublicKeyBytes};
+use vault::{HistoryError, Vault, interchange};
+
+use crate::config::NodeConfig;
+use crate::control::client::Control;
+use crate::databases::{open_history_copy, unopened};
+use crate::setup::{beacon_settings, execution_urls, key_text, open_operator_key, stated_public_key};
+use crate::tasks::takeover;
+
+/// An operator's key, as far as this machine has it.
+#[derive(Clone)]
+pub struct Keys {
+    /// Its identity.
+    pub public: OperatorPublicKey,
+    /// `None` if a remote signer has it.
+    pub secret: Option<Arc<OperatorPrivateKey>>,
+}
+
+impl Keys {
+    /// Those of a configuration; an observer has none.
+    ///
+    /// # Errors
+    /// As at a start.
+    pub fn open(config: &NodeConfig, out: impl Reporter + Copy) -> anyhow::Result<Option<Self>> {
+        let secret = open_operator_key(config, out)?.map(Arc::new);
+        let public = secret.as_ref().map(|key| key.public_key().clone()).or(stated_public_key(config)?);
+        Ok(public.map(|public| Self { public, secret }))
+    }
+
+    /// What decrypts shares here.
+    #[must_use]
+    pub fn opener(&self) -> Option<Arc<dyn ShareOpener>> {
+        self.secret.clone().map(|secret| secret as _)
+    }
+}
+
+/// A registry that a start would go on from.
+#[derive(Debug)]
+pub struct Stored {
+    /// The last block that it has read.
+    pub block: u64,
+    /// Ours, if it was registered by then.
+    pub operator: Option<OperatorId>,
+    /// Validators whose share signs.
+    pub signing: BTreeSet<PublicKeyBytes>,
+    /// The other validators of ours that are not liquidated; without a fault where only the remote signer can tell it.
+    pub not_signing: Vec<(PublicKeyBytes, Option<ShareFault>)>,
+    /// The checkpoint that it rests on.
+    pub checkpoint: Option<registry::Basis>,
+}
+
+/// Whether a node runs in this data directory.
+#[must_use]
+pub fn is_running(folder: &Path) -> bool {
+    Control::connect(folder).is_ok()
+}
+
+/// Opens copies of the databases in the empty folder `scratch`. `None`: a start would be a first one. A beacon node is waited for
+/// until `patience` is over; without one, what depends on the chain is left out.
+///
+/// # Errors
+/// What a start would end with; or the copies cannot be made, which is no decision ([`crate::errors`]).
+pub async fn inspect(
+    config: &NodeConfig,
+    rules: &NetworkRules,
+    keys: Option<&Keys>,
+    scratch: &Path,
+    patience: Duration,
+) -> anyhow::Result<Option<Stored>> {
+    let (from, to, signs) = (config.data_dir.clone(), scratch.to_owned(), keys.is_some());
+    let (has_registry, history) = spawn_blocking(move || copy(&from, &to, signs)).await??;
+    let rules = Arc::new(rules.clone());
+    let mark = history
+        .as_ref()
+        .map_or_else(|| Nobody.mark(), |db| HistoryMark { id: db.id(), generation: db.generation() });
+    if let Some(history) = history {
+        check_history(history, config, &rules, patience).await?;
+    }
+    if !has_registry {
+        return Ok(None);
+    }
+    let config = RegistryConfig {
+        folder: scratch.to_owned(),
+        urls: execution_urls(config)?,
+        operator_key_text: key_text(keys.map(|keys| &keys.public)),
+        timing: Timing::of(&rules),
+        rules,
+    };
+    let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(Unopened));
+    spawn_blocking(move || Ok(stored(&Registry::open(config, opener, Arc::new(Unarmed(mark)))?.0))).await?
+}
+
+/// Whether there is a registry, and the history if there is one.
+fn copy(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<HistoryDb>)> {
+    let history = match signs.then(|| open_history_copy(from, to)) {
+        None | Some(Err(StoreError::Missing { .. })) => None,
+        Some(opened) => Some(opened.map_err(unopened)?),
+    };
+    match JournalDb::open_view(from, to) {
+        // A start begins a damaged journal anew.
+        Ok(_) | Err(StoreError::Missing { .. } | StoreError::Damaged { .. } | StoreError::Engine { .. }) => {}
+        Err(error) => return Err(error.into()),
+    }
+    match RegistryDb::open_copy(from, to) {
+        Ok(_) => Ok((true, history)),
+        Err(StoreError::Missing { .. }) => Ok((false, history)),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn check_history(
+    history: HistoryDb,
+    config: &NodeConfig,
+    rules: &Arc<NetworkRules>,
+    patience: Duration,
+) -> anyhow::Result<()> {
+    let is_in_group = vault::group::position(&history)?.is_some();
+    if is_in_group && !config.standby.is_on() {
+        return Err(HistoryError::InGroup.into());
+    }
+    let expected = Expectations::of(rules, interchange::chain(&history)?);
+    let nodes = BeaconNodes::start(&beacon_settings(config, rules), expected)?;
+    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(()) };
+    let chain = Arc::new(ChainRules::new(Arc::clone(rules), spec?)?);
+    // That of a group opens only with the group's lease.
+    if !is_in_group {
+        takeover::prepare(&Arc::new(spawn_blocking(move || Vault::open(history, chain)).await??)).await?;
+    }
+    Ok(())
+}
+
+fn stored(registry: &Registry) -> Option<Stored> {
+    let (set, known) = (registry.set(), *registry.completeness().borrow());
+    let checkpoint = known.checkpoint.filter(|basis| basis.finding == Finding::Unread);
+    // Nothing is signed by a snapshot: the history is read as at a first start.
+    if checkpoint.is_none() && known.origin.is_some_and(|origin| origin.finding == Finding::Unread) {
+        return None;
+    }
+    let is_held = |key: &PublicKeyBytes| {
+        set.own_share(key).is_some_and(|share| !share.usable)
+            && set.validator(key).is_some_and(|row| !row.liquidated)
+    };
+    let held = set.validators().keys().filter(|key| is_held(key));
+    Some(Stored {
+        block: registry.status().block?.number,
+        operator: set.own_operator,
+        signing: set.own_active().map(|(row, _)| row.key).collect(),
+        not_signing: held.map(|key| (*key, set.share_fault(key))).collect(),
+        checkpoint,
+    })
+}
+
+/// Stands for a remote signer that is not asked, as at a start while it is down.
+struct Unopened;
+
+impl ShareOpener for Unopened {
+    fn check(&self, _: &[u8], _: &PublicKeyBytes) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
+        Err("the remote signer is not asked".into())
+    }
+
+    fn reopen(&self, ciphertext: &[u8], _: &PublicKeyBytes) -> Option<ShareKey> {
+        Some(ShareKey::Encrypted(ciphertext.to_vec()))
+    }
+}
+
+/// Arms nothing, and names this history.
+struct Unarmed(HistoryMark);
+
+impl Armer for Unarmed {
+    fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
+        Nobody.claim(given)
+    }
+
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Nobody.rebind(firsts)
+    }
+
+    fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
+        Nobody.arm(shares, arming)
+    }
+
+    fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
+        Nobody.disarm(places)
+    }
+
+    fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+        Nobody.remove_exits(validators)
+    }
+
+    fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {
+        Nobody.keep_exits(requests)
+    }
+
+    fn mark(&self) -> HistoryMark {
+        self.0
+    }
+}
