@@ -22,7 +22,7 @@ use types::OperatorId;
 pub use self::running::{Client, RunningNode};
 pub use self::usage::Usage;
 pub use self::validators::Comparison;
-pub use self::watch::{Seen, Trip};
+pub use self::watch::{Seen, Start, Trip};
 use crate::config::{Layers, Loaded};
 use crate::control::reload::Reloader;
 use crate::lifecycle::stop_on_signals;
@@ -75,10 +75,10 @@ pub async fn run(
     let dry_run = Arc::new(DryRun::new(order.operator, setup.proposals(), order.asks_block));
     let trial = Arc::new(Trial { dry_run, view: OnceLock::new() });
     setup.trial = Some(Arc::clone(&trial));
-    let p2p = loaded.config.p2p.clone();
+    let config = loaded.config.clone();
     let reloader = Reloader::new(layers, loaded, Arc::clone(&setup.rules), filter)?;
     let watch = async {
-        let seen = watch::watch(&trial, order, &p2p, [&interrupt, &stop], &out).await;
+        let seen = watch::watch(&trial, order, &config, [&interrupt, &stop], &out).await;
         stop.cancel();
         seen
     };

@@ -11,16 +11,18 @@ use common::Reporter;
 use futures::future::select_all;
 use health::{Code, Report};
 use operator::dry_run::{DryRun, Tally};
+use registry::Problem;
 use serde::Serialize;
 use tokio::net::{TcpStream, lookup_host};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
-use types::Slot;
+use types::{OperatorId, Slot};
 
 use super::usage::{Reading, Usage};
 use super::validators::{self, Comparison};
 use super::{Order, Trial};
-use crate::config::P2pSection;
+use crate::config::NodeConfig;
+use crate::rehearsal::{NotTaken, Operator, Rehearsal, rehearse};
 use crate::view::{Known, View};
 
 const POLL: Duration = Duration::from_millis(500);
@@ -51,11 +53,24 @@ pub struct Trip {
     pub slots: u64,
 }
 
+/// What the operator's own first start would come to. The trial is an observer, for which no share waits.
+#[derive(Debug)]
+pub enum Start {
+    /// It would read the logs, and find so many validators that are not liquidated.
+    Logs(usize),
+    /// It would take a checkpoint.
+    Checkpoint(Box<Rehearsal>),
+    /// It would not take the checkpoint.
+    NotTaken(NotTaken),
+}
+
 /// All that a trial has seen.
 #[derive(Debug, Default)]
 pub struct Seen {
     /// Why the node ended, or never came to its duties.
     pub failure: Option<String>,
+    /// `None` if the trial ended before that was known, or the contract has no such operator.
+    pub start: Option<Start>,
     /// The first slot that was judged.
     pub first_slot: Option<u64>,
     /// The duties.
@@ -82,13 +97,13 @@ pub struct Seen {
 pub(super) async fn watch(
     trial: &Trial,
     order: &Order,
-    p2p: &P2pSection,
+    config: &NodeConfig,
     ends: [&CancellationToken; 2],
     out: &dyn Reporter,
 ) -> Seen {
     let mut watch = Watch { trial, out, seen: Seen::default(), reading: None };
     tokio::select! {
-        () = watch.follow(order.epochs) => {}
+        () = watch.follow(order, config) => {}
         _ = select_all(ends.map(|end| Box::pin(end.cancelled()))) => {}
     }
     let Watch { mut seen, reading, .. } = watch;
@@ -97,8 +112,8 @@ pub(super) async fn watch(
     (seen.status, seen.counters, seen.peers) =
         (view.status().await, view.counters().await, view.peers().await.peers);
     let Some(known) = view.known.load_full().filter(|_| view.overview.load().is_some()) else { return seen };
-    if let Some(host) = &p2p.external_address {
-        seen.port = dial(host.to_string(), p2p.tcp_port).await;
+    if let Some(host) = &config.p2p.external_address {
+        seen.port = dial(host.to_string(), config.p2p.tcp_port).await;
     }
     for left in (0..COMPARISONS).rev() {
         let comparison = validators::compare(&order.node, order.operator, &view.validators()).await;
@@ -129,7 +144,7 @@ struct Watch<'a> {
 }
 
 impl Watch<'_> {
-    async fn follow(&mut self, epochs: u64) {
+    async fn follow(&mut self, order: &Order, config: &NodeConfig) {
         let trial = self.trial;
         let view = loop {
             match trial.view.get() {
@@ -145,15 +160,25 @@ impl Watch<'_> {
         if view.status().await.validators.mine == 0 {
             return;
         }
+        if !config.checkpoint.sources.is_empty() {
+            self.out.note(format_args!("proving the operator's shares as its start would"));
+        }
+        self.seen.start = start_of(order.operator, config, &known).await;
         self.out.note(format_args!("registry synced; looking for peers"));
         meet_peers(view, &known).await;
-        self.judge(view, &known, epochs).await;
+        self.judge(view, &known, order.epochs).await;
     }
 
     async fn read_contract(&self, view: &View) -> Result<(), String> {
         let (mut progress, mut moved, mut told) = (None, Instant::now(), Instant::now());
         while view.overview.load().is_none() {
             let Status { registry, not_ready_because, .. } = view.status().await;
+            // A node would try again for ever.
+            if let Some(problem @ Problem::Checkpoint { .. }) =
+                view.known.load_full().and_then(|known| known.registry.status().problem)
+            {
+                return Err(problem.to_string());
+            }
             let now = Some((registry.block, registry.completeness.proven_block));
             if now != progress {
                 (progress, moved) = (now, Instant::now());
@@ -197,6 +222,21 @@ impl Watch<'_> {
             sleep(POLL).await;
         }
     }
+}
+
+/// The registry has the operator's public key, and that is all that proving its shares needs.
+async fn start_of(operator: OperatorId, config: &NodeConfig, known: &Known) -> Option<Start> {
+    let set = known.registry.set();
+    if config.checkpoint.sources.is_empty() {
+        let own = set.validators().values().filter(|row| !row.liquidated && row.share_of(operator).is_some());
+        return Some(Start::Logs(own.count()));
+    }
+    let key = std::str::from_utf8(&set.operators().get(&operator)?.public_text).ok()?.parse().ok()?;
+    let rules = &known.clock.rules().network;
+    Some(match Box::pin(rehearse(config, rules, Some(Operator { key, opener: None }))).await? {
+        Ok(rehearsal) => Start::Checkpoint(Box::new(rehearsal)),
+        Err(why) => Start::NotTaken(why),
+    })
 }
 
 async fn middle_of(Known { clock, .. }: &Known, slot: Slot) {

@@ -1,6 +1,9 @@
-// A trial beside a working operator ends good, and leaves it alone. Meanwhile three others, in turn, have one thing wrong each.
+// A trial beside a working operator ends good, and leaves it alone. Meanwhile others, in turn, have one thing wrong each.
+import { existsSync, rmSync, truncateSync } from "node:fs";
+import path from "node:path";
 import { claimVotes } from "../../judge/claims.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
+import { capture } from "../../lib/command.mjs";
 import { rpc } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
 import { clusterValidators } from "../../lib/plans.mjs";
@@ -91,6 +94,40 @@ async function reachDuties(net, trial) {
 }
 
 /**
+ * The same checkpoint with and without its proofs, behind a client that has no receipts before it.
+ * @param {Network} net
+ */
+async function withCheckpoint(net) {
+  const { layout, program, report } = net;
+  if (existsSync(path.join(layout.operatorDir(BESIDE), "config.yaml"))) return report.note("not tried: a checkpoint, since no Capstan runs that could write one");
+  const file = layout.path("trial.checkpoint");
+  rmSync(file, { force: true });
+  const written = await capture(program, ["checkpoint", "write", "--config", layout.configFile(BESIDE), "--out", file, "--json"]);
+  if (written.code !== 0) throw new Error(written.stderr);
+  const { digest, block, bytes } = JSON.parse(written.stdout);
+  const { server, url } = await startPruned(layout.executionUrl, block + 1, { keepsBlocks: true });
+  const flags = ["--execution-url", withPassword(url), "--beacon-url", layout.beaconUrl, "--checkpoint", file, "--checkpoint-digest", digest, "--no-block"];
+  const tried = async (/** @type {string} */ name) => {
+    const trial = new Trial(net, { name, place: FAULTY, epochs: 1, flags });
+    while (!trial.seeksPeers && !trial.hasEnded) await net.reach(net.slot + 1, 0.5);
+    trial.interrupt();
+    return trial.result(PATIENCE_MILLIS);
+  };
+  try {
+    const all = clusterValidators(net.plan).length;
+    const shares = (await tried("proven")).found.checks.find(({ what }) => what === "shares");
+    report.check("a checkpoint with proofs: every share would sign", shares?.grade === "ok" && shares.detail.startsWith(`${all} of ${all} shares would sign, within`), `${shares?.grade}: ${shares?.detail}`);
+    truncateSync(file, bytes);
+    claimNamed(net, await tried("unproven"), { fault: "a checkpoint without proofs", what: "shares", words: new RegExp(`^0 of ${all} shares would sign`) });
+    truncateSync(file, bytes - 1);
+    claimNamed(net, await tried("truncated"), { fault: "a truncated checkpoint", what: "trial", words: /no checkpoint was loaded/ });
+  } finally {
+    server.close();
+    server.closeAllConnections();
+  }
+}
+
+/**
  * It is well when the trial begins: what the first checks cannot see, the guards must.
  * @param {Network} net
  */
@@ -137,6 +174,8 @@ function claimDuties({ evidence, plan, report }, found, window) {
   const ours = new Set(clusterValidators(plan));
   const { here, there, equal } = found.validators ?? {};
   report.check("its validators are the running node's", [here, there, equal].every((count) => count === ours.size), `${equal} of ${ours.size}`);
+  const shares = found.checks.find(({ what }) => what === "shares")?.detail ?? "";
+  report.check("it says that every share would sign", shares.startsWith(`${ours.size} of ${ours.size} shares would sign`), shares);
   const votes = evidence.duties.filter(({ slot, validator }) => inWindow(window, slot) && ours.has(validator)).length;
   report.check("it would have signed every attestation", votes > 0 && doneOf(found, "attester") === votes, `${doneOf(found, "attester")} of ${votes}`);
   const blocks = [...slotsOf(window)].filter((slot) => ours.has(evidence.proposerOf(slot) ?? -1));
@@ -178,7 +217,7 @@ export async function runTrial(net) {
     const epochs = Math.ceil(JUDGED_SLOTS / SLOTS_PER_EPOCH);
     const good = new Trial(net, { name: "good", place: GOOD, epochs, flags: ["--beacon-url", withPassword(`http://127.0.0.1:${port}`)] });
     report.section("trials with one thing wrong");
-    for (const fault of [withPrunedClient, withOptimisticNode, withClosedPort]) await report.attempt(fault.name, () => fault(net));
+    for (const fault of [withPrunedClient, withOptimisticNode, withClosedPort, withCheckpoint]) await report.attempt(fault.name, () => fault(net));
 
     const { code, found, json, text } = await good.result((epochs + 3) * SLOTS_PER_EPOCH * net.slotMillis);
     const window = { from: found.first_slot ?? 0, to: (found.first_slot ?? 0) + found.slots - 1 };

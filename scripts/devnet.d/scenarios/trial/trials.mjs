@@ -53,6 +53,11 @@ export class Trial {
     return found ? Number(found[1]) : undefined;
   }
 
+  /** Whether it has read the contract and judged the shares. */
+  get seeksPeers() {
+    return readFileSync(this.#log, "utf8").includes("looking for peers");
+  }
+
   /** As Ctrl-C does. */
   interrupt() {
     this.#child.kill("SIGINT");

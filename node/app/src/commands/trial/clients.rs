@@ -3,9 +3,11 @@
 use daemon::config::NodeConfig;
 use daemon::setup::execution_urls;
 use futures::future::join_all;
+use registry::Timing;
 use types::NetworkRules;
 
 use crate::commands::doctor::report::{Finding, Grade};
+use crate::commands::doctor::start::{self, Logs};
 use crate::commands::doctor::{beacon_node, execution, gas_limit, machine};
 
 /// The findings, and whether there is an execution client and a beacon node to begin with.
@@ -29,5 +31,25 @@ pub(super) async fn check(config: &NodeConfig, rules: &NetworkRules) -> anyhow::
     let has_beacon_node =
         beacon_nodes.iter().any(|finding| finding.what == "beacon node" && finding.grade == Grade::Ok);
     findings.extend(clients.into_iter().flatten().chain(archives).chain(beacon_nodes).chain([gas_limit]));
-    Ok((findings, has_client && has_beacon_node))
+    for found in
+        findings.iter_mut().filter(|found| found.what == "execution history" && found.grade == Grade::Failed)
+    {
+        let flags = |advice| format!("{advice} (a trial takes --history-url and --checkpoint)").into();
+        found.advice = found.advice.take().map(flags);
+    }
+    if !has_client || !has_beacon_node {
+        return Ok((findings, false));
+    }
+    let has_sources = !config.checkpoint.sources.is_empty();
+    let is_audited = match start::logs_from(rules.deploy_block, config, rules).await {
+        _ if has_sources => true,
+        Logs::Kept { head } => head.saturating_sub(rules.deploy_block) > Timing::of(rules).proven_first,
+        // The history clients have failed above.
+        Logs::Pruned(_) => return Ok((findings, false)),
+        Logs::NotKnown(_) => false,
+    };
+    if is_audited {
+        findings.push(start::audit(config, rules, has_sources).await);
+    }
+    Ok((findings, true))
 }

@@ -2,13 +2,14 @@
 
 use common::words::plural;
 use daemon::config::NodeConfig;
-use daemon::trial::{Order, Seen, Trip};
+use daemon::trial::{Order, Seen, Start, Trip};
 use journal::DutyRole;
 use operator::dry_run::{Answers, Outcome, Question, Tally};
 use types::NetworkRules;
 
 use crate::commands::doctor::peers::{reachable, versions};
 use crate::commands::doctor::report::{Finding, Grade, millis};
+use crate::commands::doctor::{shares, start};
 
 /// One in so many duties, slots or messages may go wrong with a warning: the chain has late blocks and reorganisations, and the network bad peers.
 const BEARABLE: u64 = 50;
@@ -22,6 +23,7 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
         seen.failure.iter().map(|failure| Grade::Failed.of("trial", failure, "fix the reported problem"));
     let mut findings: Vec<_> = failure.collect();
     findings.push(validators(seen));
+    findings.extend(own_start(seen.start.as_ref(), config));
     // Without validators the node is on no subnet, and nobody seeks it.
     findings.extend((seen.status.validators.mine > 0).then(|| port(seen, config)));
     if seen.first_slot.is_none() {
@@ -58,6 +60,22 @@ pub(super) fn of(seen: &Seen, order: &Order, config: &NodeConfig, rules: &Networ
 /// Good without any, a warning for a few, and failed for more.
 fn share(wrong: u64, all: u64) -> Grade {
     Grade::at_most(wrong, 0, all / BEARABLE)
+}
+
+/// The duties below are judged as if every share signed, so one that would not is a failure.
+fn own_start(start: Option<&Start>, config: &NodeConfig) -> Vec<Finding> {
+    match start {
+        Some(Start::Logs(count)) => vec![shares::of_logs(*count, config)],
+        Some(Start::Checkpoint(rehearsal)) => {
+            let (found, taken) = (shares::of_checkpoint(rehearsal, config), &rehearsal.taken);
+            let lost = Grade::Failed.when(taken.operator.is_none() || !taken.not_signing.is_empty());
+            vec![shares::checkpoint(rehearsal), Finding { grade: found.grade.max(lost), ..found }]
+        }
+        Some(Start::NotTaken(why)) => {
+            vec![start::not_taken(why), shares::not_known("no checkpoint was taken")]
+        }
+        None => vec![shares::not_known("the trial did not come to the operator's validators")],
+    }
 }
 
 fn validators(seen: &Seen) -> Finding {

@@ -25,8 +25,9 @@ const REPORTS: [&str; 2] = ["report.txt", "report.json"];
 
 const HELP: &str = "\
 Reads the contract, joins the operator's subnets, fetches duty data from the clients, and checks
-each decided value as if it had to sign. The trial opens no key file, writes only to --data-dir,
-sends nothing in the operator's name, and submits and registers nothing.
+each decided value as if it had to sign. Says how many of the operator's shares would sign after a
+start, and when. The trial opens no key file, keeps files only in --data-dir, sends nothing in the
+operator's name, and submits and registers nothing.
 
 The report ends in a verdict and contains no secrets. It is also saved in --data-dir, as report.txt
 and report.json. Ctrl-C ends the trial early, with the report so far.
