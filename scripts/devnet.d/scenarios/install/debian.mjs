@@ -2,9 +2,9 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { messageOf } from "../../lib/errors.mjs";
+import { adapt, blocks } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { MOVER, NEWCOMER, claimAtWork, claimHealthy, claimUpgrade } from "./claims.mjs";
-import { adapt, blocks } from "./pages.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 /** @import { Machine } from "./machine.mjs" */
 
@@ -140,9 +140,12 @@ SSVAPIPort: ${api}
   await net.stopOperator(MOVER);
   // The old node is off, and a local network has no business on other interfaces.
   const loopback = String.raw`sudo sed -i 's/^\[p2p\]/&\nlisten = "127.0.0.1"/' ${CONFIG}`;
-  await machine.shell(adapt(commands, { "config.yaml": "config.yaml --network /srv/network.toml", "sudo docker rm --force ssv_node": loopback }));
-  const count = commands.split("\n").length;
-  report.check("it takes at most five commands", count <= 5, String(count));
+  const stop = "sudo docker update --restart no ssv_node && sudo docker stop ssv_node";
+  const printed = await machine.shell(adapt(commands, { "config.yaml": "config.yaml --network /srv/network.toml", "sudo chown": `${loopback}\nsudo chown`, [stop]: "true" }));
+  const count = commands.split("\n").filter((line) => !line.includes("capstan doctor")).length;
+  report.check("it takes at most five commands, and a check", count <= 5, String(count));
+  const shares = /^ok +shares +([1-9]\d*) of \1 shares? would sign.*/m.exec(printed);
+  report.check("the check says that every share would sign", shares !== null, shares?.[0] ?? printed);
   await claimAtWork(net, "the operator works");
   claimHealthy(net, await machine.shell(capstan("doctor")));
 }
