@@ -24,6 +24,7 @@
 //! | `collector` | choices: partial signatures that come and go, against a plain list |
 //! | `contract_events` | choices: events of the contract, applied and taken back |
 //! | `interchange` | an EIP-3076 document to import |
+//! | `receipt_proof` | a source of checkpoints |
 
 #![allow(clippy::panic, clippy::expect_used, reason = "a target reports a defect by panicking")]
 

@@ -8,6 +8,7 @@
 //! * [`vote`], [`duty`], [`committee`]: what a consensus is about, and among whom;
 //! * [`consensus_data`], [`share`]: the other values of consensus, and a validator's record;
 //! * [`preset`], [`beacon`], [`signing`]: objects of the beacon chain and what is signed of them;
+//! * [`receipts`]: receipts of the execution chain, and their Merkle proofs;
 //! * [`rules`]: one network with its forks, times and limits;
 //! * [`refusal`]: the one numbered list of reasons to refuse;
 //! * [`mod@leader`]: who proposes in a round;
@@ -30,6 +31,7 @@ pub mod list;
 pub mod message;
 pub mod preset;
 pub mod progressive;
+pub mod receipts;
 pub mod refusal;
 pub mod role;
 pub mod rules;

@@ -7,6 +7,7 @@ mod contract_events;
 mod gossip;
 mod interchange;
 mod peers;
+mod receipts;
 mod runners;
 mod ssz;
 
@@ -48,6 +49,7 @@ pub const TARGETS: &[Target] = &[
     Target { name: "collector", run: collector::run, seeds: tape::seeds },
     Target { name: "contract_events", run: contract_events::run, seeds: tape::seeds },
     Target { name: "interchange", run: interchange::run, seeds: interchange::seeds },
+    Target { name: "receipt_proof", run: receipts::run, seeds: receipts::seeds },
 ];
 
 /// The target of this name.
