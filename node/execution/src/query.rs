@@ -36,10 +36,15 @@ impl Query {
 
     /// Whether a log is one of those.
     pub fn takes(&self, log: &RawLog) -> bool {
+        self.fits(log.address, &log.topics)
+    }
+
+    /// The same for a log's address and topics.
+    pub(crate) fn fits(&self, address: Address, given: &[Root]) -> bool {
         let fits = |(place, topics): (usize, &Vec<Root>)| {
-            topics.is_empty() || log.topics.get(place).is_some_and(|topic| topics.contains(topic))
+            topics.is_empty() || given.get(place).is_some_and(|topic| topics.contains(topic))
         };
-        log.address == self.contract && self.topics.iter().enumerate().all(fits)
+        address == self.contract && self.topics.iter().enumerate().all(fits)
     }
 
     /// False when a block with this filter certainly holds none of them. A sparse filter is hardly ever wrong about the contract, so its word on

@@ -8,10 +8,13 @@
 //! A client that lacks old blocks is found out by what it answers, not by its words (`pruning`). They are then asked of the other clients, and
 //! last of those for history (`sources`). If nobody has them, that is [`ReadError::Pruned`].
 //!
-//! Old blocks can be read without the proof for a start ([`read_index`]), and must be read again.
+//! Old blocks can be read without the proof for a start ([`read_index`]), and must be read again. Who has another proof of most events reads
+//! fewer blocks whole ([`read_narrowly`]).
 
 mod indexed;
+mod proofs;
 mod pruning;
+mod sample;
 mod sources;
 mod whole;
 
@@ -27,7 +30,9 @@ use crate::parts::AT_ONCE;
 use crate::portion::Portion;
 use crate::{CallError, Client, Header, Query, RawLog};
 
+pub use proofs::prove;
 pub use pruning::{has_history, oldest_block};
+pub use sample::{Cost, Sample, sample};
 pub use sources::{can_read, old_header};
 
 /// Blocks that are proven together, at most.
@@ -93,7 +98,19 @@ pub async fn read(
     Box::pin(sources::read(client, Asked { manner: Manner::Proven, query, parent, head }, numbers)).await
 }
 
-/// The same from the client's index, without a proof that nothing is missing.
+/// Reads every log of a contract as [`read`] does, but proves only that none of those is missing which `needed` takes. Others are as the index has them.
+pub async fn read_narrowly(
+    client: &Client,
+    needed: &Query,
+    parent: Option<BlockRef>,
+    numbers: RangeInclusive<u64>,
+    head: &Header,
+) -> Result<Found, ReadError> {
+    let (manner, query) = (Manner::Narrow(needed), &Query::all(needed.contract));
+    Box::pin(sources::read(client, Asked { manner, query, parent, head }, numbers)).await
+}
+
+/// Reads as [`read`] does from the client's index, without a proof that nothing is missing.
 pub async fn read_index(
     client: &Client,
     query: &Query,
@@ -107,7 +124,7 @@ pub async fn read_index(
 /// Reads from one client. Its [`ReadError::Pruned`] is a suspicion.
 async fn read_proven(
     client: &Client,
-    Asked { query, parent, head, .. }: Asked<'_>,
+    Asked { manner, query, parent, head }: Asked<'_>,
     numbers: RangeInclusive<u64>,
 ) -> Result<Found, ReadError> {
     let (first, last) = numbers.clone().into_inner();
@@ -121,6 +138,7 @@ async fn read_proven(
     check_links(parent, &headers)?;
     headers.retain(|header| header.number() <= reached);
     let mut given = by_block(query, logs)?;
+    let needed = if let Manner::Narrow(needed) = manner { needed } else { query };
     let mut doubtful = Vec::new();
     for header in &headers {
         let logs = given.remove(&header.number()).unwrap_or_default();
@@ -128,11 +146,7 @@ async fn read_proven(
             let (number, hash) = (header.number(), stray.block_hash);
             return Err(inconsistent(format!("a log of block {number} has hash {hash}")));
         }
-        let may_have_logs = match header.lacks_filter() {
-            true => is_single || header.has_receipts(),
-            false => query.may_be_in(header.bloom()),
-        };
-        if may_have_logs || !logs.is_empty() {
+        if is_chosen(header, needed) || (is_single && header.lacks_filter()) || !logs.is_empty() {
             doubtful.push((header, logs.into_keys().collect::<Vec<_>>()));
         }
     }
@@ -145,6 +159,11 @@ async fn read_proven(
         found.holes.clear();
     }
     Ok(found)
+}
+
+/// Whether a header does not exclude these logs.
+fn is_chosen(header: &Header, query: &Query) -> bool {
+    if header.lacks_filter() { header.has_receipts() } else { query.may_be_in(header.bloom()) }
 }
 
 /// A block that may hold logs, and the places of those that the index gave.
@@ -161,7 +180,7 @@ async fn settle(
     let asked: Vec<_> = doubtful.iter().map(|(header, _)| whole::logs(client, header, head)).collect();
     let mut answers = stream::iter(asked).buffered(AT_ONCE);
     let mut found = Found { blocks: Vec::new(), end, holes: Vec::new(), client: Arc::clone(&client.name) };
-    let (mut portion, mut settled) = (Portion::new(), None::<&Header>);
+    let (mut portion, mut settled) = (Portion::of(client), None::<&Header>);
     for (header, given) in doubtful {
         let has_room = settled.is_none() || !(portion.is_full() || portion.is_late());
         let answer = if has_room { answers.next().await } else { None };

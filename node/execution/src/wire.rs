@@ -42,6 +42,7 @@ pub struct Header {
     timestamp: U64,
     #[serde(default = "full_filter", deserialize_with = "filter")]
     logs_bloom: Bloom,
+    receipts_root: Option<Root>,
     gas_used: Option<U64>,
     gas_limit: Option<U64>,
     transactions: Option<Vec<IgnoredAny>>,
@@ -76,6 +77,11 @@ impl Header {
     /// Its gas limit, if the client tells it.
     pub fn gas_limit(&self) -> Option<u64> {
         self.gas_limit.map(|gas| gas.to())
+    }
+
+    /// The root of the trie of its receipts, if the client tells it.
+    pub const fn receipts_root(&self) -> Option<Root> {
+        self.receipts_root
     }
 
     /// The bloom filter of its logs; every bit is set if it has none.

@@ -1,10 +1,12 @@
 //! An execution chain in memory, with branches, true bloom filters and receipts, and logs of other contracts between those of the registry.
 
+use std::sync::OnceLock;
 use std::time::UNIX_EPOCH;
 
 use alloy_primitives::{Bloom, U64, hex, keccak256};
 use contracts_abi::RegistryEvent;
 use serde_json::{Value, json};
+use types::receipts::{self, Receipt, ReceiptProof, ReceiptTrie};
 use types::{Address, Root};
 
 use super::abi::encode;
@@ -38,6 +40,27 @@ struct Block {
     numbers_by_receipt: bool,
     logs: Vec<(Address, Log)>,
     events: Vec<RegistryEvent>,
+    receipts_root: OnceLock<Root>,
+}
+
+/// Of each transaction.
+const GAS: u64 = 50_000;
+
+impl Block {
+    fn trie(&self) -> ReceiptTrie {
+        let log = |(address, (topics, data)): &(Address, Log)| receipts::Log {
+            address: *address,
+            topics: topics.clone(),
+            data: data.clone(),
+        };
+        let receipt = |(logs, count): (&[(Address, Log)], u64)| Receipt {
+            kind: 2,
+            succeeded: true,
+            cumulative_gas: count * GAS,
+            logs: logs.iter().map(log).collect(),
+        };
+        ReceiptTrie::new(&self.logs.chunks(2).zip(1..).map(receipt).collect::<Vec<_>>())
+    }
 }
 
 /// The blocks of the present branch.
@@ -131,7 +154,17 @@ impl Chain {
         }
         let (hash, timestamp) = (keccak256(identity), self.time + number);
         let (filter, numbers_by_receipt, events) = (self.filters, self.numbers_by_receipt, events.to_vec());
-        self.blocks.push(Block { hash, parent, timestamp, bloom, filter, numbers_by_receipt, logs, events });
+        self.blocks.push(Block {
+            hash,
+            parent,
+            timestamp,
+            bloom,
+            filter,
+            numbers_by_receipt,
+            logs,
+            events,
+            receipts_root: OnceLock::new(),
+        });
     }
 
     /// Makes every block younger by so many seconds, or older.
@@ -158,8 +191,8 @@ impl Chain {
         let transactions = block.logs.len().div_ceil(2);
         let mut header = json!({
             "number": U64::from(number), "hash": block.hash, "parentHash": block.parent, "timestamp": U64::from(block.timestamp),
-            "gasUsed": U64::from(transactions * 50_000), "transactions": vec![Root::ZERO; transactions],
-            "gasLimit": U64::from(60_000_000),
+            "gasUsed": U64::from(transactions as u64 * GAS), "transactions": vec![Root::ZERO; transactions],
+            "gasLimit": U64::from(60_000_000), "receiptsRoot": block.receipts_root.get_or_init(|| block.trie().root()),
         });
         header["logsBloom"] = match if self.blind_blooms { Filters::Zero } else { block.filter } {
             Filters::True => json!(block.bloom),
@@ -187,8 +220,19 @@ impl Chain {
 
     /// The receipts of a block.
     pub fn receipts(&self, number: u64) -> Value {
-        let receipt =
-            |logs: &[Value]| json!({ "status": "0x1", "blockHash": self.hash(number), "logs": logs });
-        self.at(number).map_or(Value::Null, |_| self.logs(number, |_| true).chunks(2).map(receipt).collect())
+        let receipt = |(logs, count): (&[Value], u64)| {
+            json!({
+                "type": "0x2", "status": "0x1", "cumulativeGasUsed": U64::from(count * GAS),
+                "blockHash": self.hash(number), "logs": logs,
+            })
+        };
+        let logs = self.logs(number, |_| true);
+        self.at(number).map_or(Value::Null, |_| logs.chunks(2).zip(1..).map(receipt).collect())
+    }
+
+    /// The proof of each receipt of a block.
+    pub fn proofs(&self, number: u64) -> Vec<ReceiptProof> {
+        let trie = self.at(number).unwrap().trie();
+        (0..).map_while(|index| trie.prove(number, index)).collect()
     }
 }
