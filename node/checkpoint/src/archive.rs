@@ -170,6 +170,24 @@ impl Archive {
         self.view()?.clusters()
     }
 
+    /// The block nearest to this one that it has the rows of.
+    pub(crate) fn nearest(&self, block: u64) -> Result<u64, CheckpointError> {
+        let reach = self.reach().ok_or(CheckpointError::NotKept)?;
+        Ok(block.max(reach.first.saturating_sub(1)).min(reach.next().saturating_sub(1)))
+    }
+
+    /// Shows the rows as of a block, one at a time.
+    ///
+    /// # Errors
+    /// [`CheckpointError`]
+    pub fn each_row(&self, block: u64, mut see: impl FnMut(&crate::Row)) -> Result<(), CheckpointError> {
+        self.reach().ok_or(CheckpointError::NotKept)?;
+        self.view()?.each_row(block, |row| {
+            see(row);
+            Ok(())
+        })
+    }
+
     /// Writes the checkpoint of a block that [`Self::head`] takes.
     ///
     /// # Errors

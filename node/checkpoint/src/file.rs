@@ -5,10 +5,12 @@ use std::io::{self, BufReader, BufWriter, Read, Write};
 use sha2::{Digest as _, Sha256};
 use ssz::Encode;
 use ssz_derive::{Decode, Encode};
+use types::receipts::ReceiptProof;
 use types::rules::NetworkRules;
 use types::{Address, Root};
 
 use crate::error::CheckpointError;
+use crate::proofs::{ProofReader, write_proof};
 use crate::rows::{self, Row, Subject};
 
 /// The longest checkpoint that is read. One of 130,000 validators has about a tenth of it.
@@ -18,10 +20,12 @@ pub(crate) const MAX_ROW: u32 = 16 << 20;
 pub(crate) const BUFFER: usize = 256 << 10;
 /// With the version.
 const MAGIC: &[u8; 16] = b"capstan-ckpt\x01\0\0\0";
+/// That of a file with proofs after its rows. A program that knows none then asks for a newer version, and does not call the file corrupt.
+const MAGIC_WITH_PROOFS: &[u8; 16] = b"capstan-ckpt\x02\0\0\0";
 /// Bytes of the head that the digest covers.
 const NAMED: usize = Head::LEN - 8 - 32;
 
-/// The beginning of a checkpoint. Sources that have the same head have the same file.
+/// The beginning of a checkpoint. Sources that have the same head have the same rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Head {
     /// The chain.
@@ -32,7 +36,7 @@ pub struct Head {
     pub block: u64,
     /// The hash of that block.
     pub block_hash: Root,
-    /// Bytes of the whole file.
+    /// Bytes of the file without its proofs.
     pub length: u64,
     /// Of chain, contract, block and all rows.
     pub digest: Root,
@@ -46,23 +50,38 @@ impl Head {
     ///
     /// # Errors
     /// They are not those of a checkpoint, or name more than [`MAX_BYTES`].
-    pub fn read(mut from: impl Read) -> Result<Self, CheckpointError> {
+    pub fn read(from: impl Read) -> Result<Self, CheckpointError> {
+        Ok(Self::read_with_version(from)?.0)
+    }
+
+    /// The same, and whether proofs follow the rows.
+    ///
+    /// # Errors
+    /// As [`Head::read`].
+    pub fn read_with_version(mut from: impl Read) -> Result<(Self, bool), CheckpointError> {
         let mut bytes = [0; Self::LEN];
         let (magic, fields) = bytes.split_at_mut(MAGIC.len());
         from.read_exact(magic)?;
-        if magic != MAGIC {
+        let has_proofs = magic == MAGIC_WITH_PROOFS;
+        if magic != MAGIC && !has_proofs {
             return Err(CheckpointError::Unknown);
         }
         from.read_exact(fields)?;
         let head: Self = rows::decode(fields)?;
         let is_possible = (Self::LEN as u64..=MAX_BYTES).contains(&head.length);
-        is_possible.then_some(head).ok_or(CheckpointError::Damaged("length out of bounds"))
+        is_possible.then_some((head, has_proofs)).ok_or(CheckpointError::Damaged("length out of bounds"))
     }
 
     /// As in a file.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         [MAGIC.as_slice(), &self.as_ssz_bytes()].concat()
+    }
+
+    /// As in a file with proofs after its rows.
+    #[must_use]
+    pub fn to_bytes_with_proofs(&self) -> Vec<u8> {
+        [MAGIC_WITH_PROOFS.as_slice(), &self.as_ssz_bytes()].concat()
     }
 
     /// Compares chain and contract with a network's.
@@ -115,6 +134,7 @@ pub struct Reader<R> {
     sum: Sum,
     last: Option<(Subject, u64, u32)>,
     has_ended: bool,
+    has_proofs: bool,
 }
 
 impl<R: Read> Reader<R> {
@@ -124,13 +144,18 @@ impl<R: Read> Reader<R> {
     /// As [`Head::read`].
     pub fn new(from: R) -> Result<Self, CheckpointError> {
         let mut from = BufReader::with_capacity(BUFFER, from);
-        let head = Head::read(&mut from)?;
-        Ok(Self { from, head, sum: Sum::new(head), last: None, has_ended: false })
+        let (head, has_proofs) = Head::read_with_version(&mut from)?;
+        Ok(Self { from, head, sum: Sum::new(head), last: None, has_ended: false, has_proofs })
     }
 
     /// What the file says of itself.
     pub const fn head(&self) -> Head {
         self.head
+    }
+
+    /// What follows the rows, once all of those were read.
+    pub fn proofs(self) -> ProofReader<BufReader<R>> {
+        ProofReader::new(self.from)
     }
 
     fn row(&mut self) -> Result<Option<Row>, CheckpointError> {
@@ -139,7 +164,7 @@ impl<R: Read> Reader<R> {
             if self.sum.head() != self.head {
                 return Err(CheckpointError::Damaged("digest mismatch"));
             }
-            let is_last = self.from.read(&mut [0])? == 0;
+            let is_last = self.has_proofs || self.from.read(&mut [0])? == 0;
             return is_last.then_some(None).ok_or(CheckpointError::Damaged("trailing data"));
         }
         let mut start = [0; 5];
@@ -199,4 +224,22 @@ pub fn write(head: Head, rows: &[Row], to: &mut dyn Write) -> Result<Head, Check
     to.write_all(&body)?;
     to.flush()?;
     Ok(sum.head())
+}
+
+/// The same with proofs after the rows.
+///
+/// # Errors
+/// Writing fails.
+pub fn write_with_proofs(
+    head: Head,
+    rows: &[Row],
+    proofs: &[ReceiptProof],
+    to: &mut dyn Write,
+) -> Result<Head, CheckpointError> {
+    let mut bytes = Vec::new();
+    let head = write(head, rows, &mut bytes)?;
+    bytes.splice(..Head::LEN, head.to_bytes_with_proofs());
+    proofs.iter().try_for_each(|proof| write_proof(proof, &mut bytes))?;
+    to.write_all(&bytes)?;
+    Ok(head)
 }

@@ -78,7 +78,7 @@ struct FlatCluster {
 pub enum Standing {
     /// Its operators work for it.
     Active,
-    /// Its cluster is liquidated.
+    /// Its cluster was liquidated, and no `ClusterReactivated` has come since. Whether it still is, the cluster's tuple says.
     Liquidated,
     /// The contract has it, and nodes do not act upon it.
     Ignored,
@@ -125,7 +125,12 @@ impl Registration {
 
     /// Bytes of signature and share keys.
     pub(crate) const fn public_len(&self) -> usize {
-        SHARES_PREFIX_LEN.saturating_add(self.operators.len().saturating_mul(KEY_LEN))
+        Self::public_len_for(self.operators.len())
+    }
+
+    /// The same for so many operators.
+    pub(crate) const fn public_len_for(operators: usize) -> usize {
+        SHARES_PREFIX_LEN.saturating_add(operators.saturating_mul(KEY_LEN))
     }
 
     fn has_its_shape(&self) -> bool {

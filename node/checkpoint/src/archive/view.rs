@@ -65,7 +65,20 @@ impl View {
 
     /// Writes the rows as of a block, and returns the head that belongs before them.
     pub(super) fn rows(&self, name: Head, at: Block, to: &mut impl Write) -> Result<Head, CheckpointError> {
-        let ((block, block_hash), (reach, places)) = (at, &self.scanned);
+        let (block, block_hash) = at;
+        let mut sum = Sum::new(Head { block, block_hash, ..name });
+        self.each_row(block, |row| sum.put(row, to))?;
+        to.flush()?;
+        Ok(sum.head())
+    }
+
+    /// Gives the rows as of a block, in the order of a file.
+    pub(super) fn each_row(
+        &self,
+        block: u64,
+        mut put: impl FnMut(&Row) -> io::Result<()>,
+    ) -> Result<(), CheckpointError> {
+        let (reach, places) = &self.scanned;
         if block.saturating_add(1) < reach.first || block >= reach.next() {
             return Err(CheckpointError::Block(block));
         }
@@ -76,26 +89,25 @@ impl View {
             Reader::new(file)
         });
         let mut base = base.transpose()?.into_iter().flatten();
-        let (mut sum, mut next) = (Sum::new(Head { block, block_hash, ..name }), base.next().transpose()?);
+        let mut next = base.next().transpose()?;
         for facts in places.chunk_by(|one, other| one.subject == other.subject) {
             let (subject, mut rows) = (&facts[0].subject, Vec::<Row>::new());
             while let Some(row) = next.take_if(|row| row.subject() <= *subject) {
                 if row.subject() == *subject {
                     rows.push(row);
                 } else {
-                    sum.put(&row, to)?;
+                    put(&row)?;
                 }
                 next = base.next().transpose()?;
             }
             for place in facts {
                 place.fact(&self.tail)?.apply(&mut rows);
             }
-            rows.iter().try_for_each(|row| sum.put(row, to))?;
+            rows.iter().try_for_each(&mut put)?;
         }
         for row in next.map(Ok).into_iter().chain(base) {
-            sum.put(&row?, to)?;
+            put(&row?)?;
         }
-        to.flush()?;
-        Ok(sum.head())
+        Ok(())
     }
 }

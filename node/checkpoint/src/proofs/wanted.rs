@@ -1,0 +1,205 @@
+//! What the rows of a checkpoint need a proof of: each registration that is not removed, and each fee recipient that is not its owner.
+//!
+//! A registration takes 24 bytes here, so those of a whole network are a few megabytes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+
+use contracts_abi::RegistryEvent;
+use sha2::{Digest as _, Sha256};
+use ssz::Encode;
+use types::Address;
+use types::receipts::ReceiptProof;
+
+use super::claimed_events;
+use crate::archive::Archive;
+use crate::error::CheckpointError;
+use crate::file::{Head, Reader};
+use crate::rows::{Registration, Row, Standing};
+
+/// Stands for owner, key, operators and shares. It only chooses among proofs: whoever signs compares the event itself.
+type Mark = [u8; 16];
+
+fn mark(owner: Address, key: &[u8], operators: &[u64], shares: &[u8]) -> Mark {
+    let fields = (owner, key.to_vec(), operators.to_vec(), shares.to_vec());
+    let hash: [u8; 32] = Sha256::digest(fields.as_ssz_bytes()).into();
+    hash.first_chunk().copied().unwrap_or_default()
+}
+
+/// How much of a checkpoint has a proof.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// Registrations that are not removed.
+    pub registrations: usize,
+    /// Those with a proof.
+    pub proven_registrations: usize,
+    /// Owners whose fee recipient is another address.
+    pub fee_recipients: usize,
+    /// Those with a proof.
+    pub proven_fee_recipients: usize,
+}
+
+impl Coverage {
+    /// Whether no proof is missing.
+    #[must_use]
+    pub const fn is_complete(&self) -> bool {
+        self.proven_registrations == self.registrations && self.proven_fee_recipients == self.fee_recipients
+    }
+}
+
+/// What has no proof yet.
+#[derive(Clone, Debug)]
+pub struct Wanted {
+    contract: Address,
+    /// No later block proves anything.
+    last: u64,
+    /// With their blocks.
+    registrations: BTreeSet<(u64, Mark)>,
+    /// By owner.
+    recipients: BTreeMap<Address, Address>,
+    /// How many of each there were.
+    all: (usize, usize),
+}
+
+impl Wanted {
+    const fn new(contract: Address, last: u64) -> Self {
+        Self { contract, last, registrations: BTreeSet::new(), recipients: BTreeMap::new(), all: (0, 0) }
+    }
+
+    fn add(&mut self, row: &Row) {
+        match row {
+            Row::Owner(row) if row.fee_recipient != row.owner => {
+                self.recipients.insert(row.owner, row.fee_recipient);
+            }
+            // Also one that nodes ignore: a false checkpoint could say so of a share's first registration.
+            Row::Registration(row) if row.standing != Standing::Removed => self.add_registration(row),
+            Row::Operator(_) | Row::Owner(_) | Row::Cluster(_) | Row::Registration(_) => {}
+        }
+    }
+
+    fn add_registration(&mut self, row: &Registration) {
+        if row.block <= self.last {
+            self.registrations.insert((row.block, mark(row.owner, &row.key.0, &row.operators, &row.shares)));
+        }
+    }
+
+    fn counted(self) -> Self {
+        Self { all: (self.registrations.len(), self.recipients.len()), ..self }
+    }
+
+    /// All of one of an archive's checkpoints.
+    ///
+    /// # Errors
+    /// The archive has it no more.
+    pub fn of(archive: &Archive, head: &Head) -> Result<Self, CheckpointError> {
+        let mut wanted = Self::new(head.contract, head.block);
+        archive.each_row(head.block, |row| wanted.add(row))?;
+        Ok(wanted.counted())
+    }
+
+    /// What one operator needs for a checkpoint of block `last`: its registrations, and all fee recipients, since any owner may come to it. If the
+    /// archive's rows are all of later blocks, a removed registration may have stood then.
+    ///
+    /// # Errors
+    /// The archive is not whole.
+    pub fn of_operator(
+        archive: &Archive,
+        contract: Address,
+        operator: u64,
+        last: u64,
+    ) -> Result<Self, CheckpointError> {
+        let (mut wanted, block) = (Self::new(contract, last), archive.nearest(last)?);
+        archive.each_row(block, |row| match row {
+            Row::Registration(row) if !row.operators.contains(&operator) => {}
+            Row::Registration(row) if block > last => wanted.add_registration(row),
+            Row::Operator(_) | Row::Owner(_) | Row::Cluster(_) | Row::Registration(_) => wanted.add(row),
+        })?;
+        Ok(wanted.counted())
+    }
+
+    /// [Verifies](crate::verify) a file, and leaves what the proofs after its rows do not claim.
+    ///
+    /// # Errors
+    /// What is wrong with its head or its rows.
+    pub fn of_file(from: impl Read) -> Result<(Head, Self), CheckpointError> {
+        let mut reader = Reader::new(from)?;
+        let head = reader.head();
+        let mut wanted = Self::new(head.contract, head.block);
+        reader.try_for_each(|row| row.map(|row| wanted.add(&row)))?;
+        let mut wanted = wanted.counted();
+        for proof in reader.proofs() {
+            wanted.tick_off(&proof);
+        }
+        Ok((head, wanted))
+    }
+
+    /// Whether a proof claims anything that is still wanted.
+    #[must_use]
+    pub fn needs(&self, proof: &ReceiptProof) -> bool {
+        let (registrations, owners) = self.claims(proof);
+        !registrations.is_empty() || !owners.is_empty()
+    }
+
+    /// The same, and that is wanted no more.
+    pub fn tick_off(&mut self, proof: &ReceiptProof) -> bool {
+        let (registrations, owners) = self.claims(proof);
+        for mark in &registrations {
+            self.registrations.remove(&(proof.block, *mark));
+        }
+        for owner in &owners {
+            self.recipients.remove(owner);
+        }
+        !registrations.is_empty() || !owners.is_empty()
+    }
+
+    /// The wanted registrations in a proof, and the owners whose wanted fee recipient it has.
+    fn claims(&self, proof: &ReceiptProof) -> (Vec<Mark>, Vec<Address>) {
+        let (mut registrations, mut owners) = (Vec::new(), Vec::new());
+        for event in claimed_events(proof, self.contract).iter().filter(|_| proof.block <= self.last) {
+            if let RegistryEvent::ValidatorAdded { owner, operator_ids, public_key, shares, .. } = event {
+                // A row has nothing of shares that are too long, and a removed one only their public part.
+                let kept = if shares.len() <= Registration::MAX_SHARES { shares.as_slice() } else { &[] };
+                let public = shares.get(..Registration::public_len_for(operator_ids.len()));
+                let marks =
+                    public.into_iter().chain([kept]).map(|part| mark(*owner, public_key, operator_ids, part));
+                registrations.extend(marks.filter(|mark| self.registrations.contains(&(proof.block, *mark))));
+            }
+            if let RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } = event
+                && self.needs_recipient(*owner, *recipient)
+            {
+                owners.push(*owner);
+            }
+        }
+        (registrations, owners)
+    }
+
+    /// Whether this choice of an owner is wanted.
+    #[must_use]
+    pub fn needs_recipient(&self, owner: Address, recipient: Address) -> bool {
+        self.recipients.get(&owner) == Some(&recipient)
+    }
+
+    /// Whether any is.
+    #[must_use]
+    pub fn lacks_recipients(&self) -> bool {
+        !self.recipients.is_empty()
+    }
+
+    /// The blocks of the registrations that are wanted. Rows do not say when a fee recipient was chosen.
+    #[must_use]
+    pub fn blocks(&self) -> BTreeSet<u64> {
+        self.registrations.iter().map(|(block, _)| *block).collect()
+    }
+
+    /// How much is ticked off.
+    #[must_use]
+    pub fn coverage(&self) -> Coverage {
+        let (registrations, fee_recipients) = self.all;
+        Coverage {
+            registrations,
+            proven_registrations: registrations.saturating_sub(self.registrations.len()),
+            fee_recipients,
+            proven_fee_recipients: fee_recipients.saturating_sub(self.recipients.len()),
+        }
+    }
+}
