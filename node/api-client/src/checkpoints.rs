@@ -4,11 +4,13 @@
 
 mod choice;
 mod fetch;
+mod http;
+mod proofs;
 mod source;
 #[cfg(test)]
 mod tests;
 
-use checkpoint::Head;
+use checkpoint::{Coverage, Head};
 pub use choice::{FetchError, Found};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -36,8 +38,39 @@ pub struct Offer {
     pub block_hash: String,
     /// The digest of the checkpoint's content, 0x-hex.
     pub digest: String,
-    /// The file size in bytes.
+    /// The file size in bytes, without proofs.
     pub bytes: u64,
+    /// How much of it has a receipt proof. Absent if that is not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proofs: Option<Proofs>,
+}
+
+/// How much of a checkpoint has a receipt proof. Whoever takes it checks the proofs against the chain.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Proofs {
+    /// Registrations that the contract has.
+    pub registrations: usize,
+    /// Those with a proof.
+    pub proven_registrations: usize,
+    /// Owners whose fee recipient is another address.
+    pub fee_recipients: usize,
+    /// Those with a proof.
+    pub proven_fee_recipients: usize,
+}
+
+impl From<Coverage> for Proofs {
+    fn from(coverage: Coverage) -> Self {
+        let Coverage { registrations, proven_registrations, fee_recipients, proven_fee_recipients } =
+            coverage;
+        Self { registrations, proven_registrations, fee_recipients, proven_fee_recipients }
+    }
+}
+
+impl std::fmt::Display for Proofs {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} of {} registrations, ", self.proven_registrations, self.registrations)?;
+        write!(f, "{} of {} fee recipients", self.proven_fee_recipients, self.fee_recipients)
+    }
 }
 
 impl From<Head> for Offer {
@@ -49,6 +82,7 @@ impl From<Head> for Offer {
             block_hash: head.block_hash.to_string(),
             digest: head.digest.to_string(),
             bytes: head.length,
+            proofs: None,
         }
     }
 }
@@ -68,8 +102,12 @@ impl Offer {
 
 impl std::fmt::Display for Offer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self { chain_id, contract, block, block_hash, digest, bytes } = self;
+        let Self { chain_id, contract, block, block_hash, digest, bytes, proofs } = self;
         writeln!(f, "digest      {digest}\nat block    {block} ({block_hash})")?;
-        write!(f, "contract    {contract} on chain {chain_id}\nsize        {bytes} bytes")
+        writeln!(f, "contract    {contract} on chain {chain_id}\nsize        {bytes} bytes without proofs")?;
+        match proofs {
+            Some(proofs) => write!(f, "proofs      {proofs}"),
+            None => write!(f, "proofs      not counted"),
+        }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use checkpoint::Head;
 
+use super::Proofs;
 use super::source::{Source, Trust};
 
 /// What one source has of the right network: at least one checkpoint, and one of each block at most.
@@ -11,6 +12,8 @@ pub(super) struct Told {
     /// A node's name for itself.
     pub node: Option<String>,
     pub heads: Vec<Head>,
+    /// What a node says of its proofs, by block.
+    pub proofs: Vec<(u64, Proofs)>,
 }
 
 /// A source, and what it has or why that is not known.

@@ -10,6 +10,8 @@ use common::http::is_local;
 use types::Root;
 use url::Url;
 
+use super::http::Redirects;
+
 /// Sources of one node or command at most.
 pub const MAX_SOURCES: usize = 16;
 /// So many sources must agree unless more are asked for.
@@ -149,6 +151,17 @@ impl Sources {
     #[must_use]
     pub fn own_node(url: Url) -> Self {
         Self { all: vec![Source::Node(url.into())], trust: Trust::Agreement(1) }
+    }
+
+    /// Each of them.
+    #[must_use]
+    pub fn all(&self) -> &[Source] {
+        &self.all
+    }
+
+    /// With a digest it does not matter who sends the bytes. Without one, two sources that lead to one server would count as two.
+    pub(super) const fn redirects(&self) -> Redirects {
+        if matches!(self.trust, Trust::Digest(_)) { Redirects::Followed } else { Redirects::Refused }
     }
 
     /// Warns of strangers whose word counts, although anybody on the way could answer in their place.

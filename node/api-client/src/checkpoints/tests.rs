@@ -3,10 +3,13 @@
 use std::path::PathBuf;
 
 use axum::Router;
-use axum::http::StatusCode;
+use axum::extract::{Path, RawQuery};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Redirect;
 use axum::routing::get;
 use checkpoint::{Owner, Row};
 use test_support::http::{serve, silent_port};
+use types::receipts::ReceiptProof;
 use types::{Address, NetworkRules, Root};
 
 use super::*;
@@ -168,4 +171,89 @@ async fn a_source_that_never_answers_is_given_up() {
         Source::File(folder.path(name))
     });
     has(&folder.fetch(&[&mute, &one, &two], None).await.unwrap(), "no answer within");
+}
+
+/// The honest checkpoint with a proof after it, and the stream of that proof.
+fn with_proofs() -> (Vec<u8>, Vec<u8>) {
+    let ((head, mut bytes), mut stream) = (honest(), Vec::new());
+    let proof = ReceiptProof { block: 3, index: 0, nodes: vec![vec![7; 100]] };
+    checkpoint::write_proof(&proof, &mut stream).unwrap();
+    bytes[..Head::LEN].copy_from_slice(&head.to_bytes_with_proofs());
+    ([bytes, stream.clone()].concat(), stream)
+}
+
+impl Folder {
+    async fn proofs(&self, source: &Source) -> Result<Vec<u8>, String> {
+        let sources = Sources::new(vec![source.clone()], Some(honest().0.digest), 2).unwrap();
+        let fetched = sources.proofs(source, 256, 4, &self.path("proofs")).await;
+        assert_eq!(self.path("proofs").exists(), fetched.is_ok());
+        fetched.map(|()| std::fs::read(self.path("proofs")).unwrap())
+    }
+}
+
+#[tokio::test]
+async fn a_file_with_proofs_agrees_with_one_without_and_gives_them_from_disk_and_from_any_web_server() {
+    let (folder, (bytes, stream)) = (Folder::new(), with_proofs());
+    std::fs::write(folder.path("file"), bytes).unwrap();
+    let ranged = async |asked: HeaderMap| match asked.get("range") {
+        Some(range) => {
+            assert_eq!(range.to_str().unwrap(), format!("bytes={}-", honest().0.length));
+            (StatusCode::PARTIAL_CONTENT, with_proofs().1)
+        }
+        None => (StatusCode::OK, with_proofs().0),
+    };
+    let url =
+        serve(Router::new().route("/whole", get(async || with_proofs().0)).route("/ranged", get(ranged)))
+            .await;
+    let released = having("a", honest()).await;
+    let [whole, ranged] = ["whole", "ranged"].map(|name| format!("{url}/{name}").parse().unwrap());
+    for source in [Source::File(folder.path("file")), whole, ranged] {
+        assert_eq!(folder.fetch(&[&source, &released], None).await.unwrap(), "");
+        assert_eq!(folder.proofs(&source).await.unwrap(), stream);
+    }
+}
+
+#[tokio::test]
+async fn a_node_is_asked_for_one_operators_proofs_and_released_sources_say_why_they_have_none() {
+    let folder = Folder::new();
+    let answer = async |Path(node): Path<String>, RawQuery(query): RawQuery| {
+        assert_eq!(query.unwrap(), "block=256&operator=4");
+        match node.as_str() {
+            "current" => (StatusCode::OK, with_proofs().1),
+            "empty" => (StatusCode::OK, Vec::new()),
+            _ => (StatusCode::BAD_REQUEST, br#"{"error":"unknown field `operator`"}"#.to_vec()),
+        }
+    };
+    let url = serve(
+        Router::new().route("/{node}/v1/checkpoint", get(answer)).route("/file", get(async || honest().1)),
+    )
+    .await;
+    let at = |path: &str| format!("{url}/{path}").parse::<Source>().unwrap();
+    assert_eq!(folder.proofs(&at("current/")).await.unwrap(), with_proofs().1);
+    std::fs::write(folder.path("file"), honest().1).unwrap();
+    for (source, why) in [
+        (at("empty/"), "no proofs for this operator"),
+        (at("released/"), "needs an upgrade"),
+        (at("file"), "the checkpoint file has no proofs"),
+        (Source::File(folder.path("file")), "the checkpoint file has no proofs"),
+    ] {
+        has(&folder.proofs(&source).await.unwrap_err(), why);
+    }
+}
+
+#[tokio::test]
+async fn a_redirect_is_followed_only_with_a_digest() {
+    let routes = Router::new()
+        .route("/release", get(async || Redirect::temporary("/secret")))
+        .route("/circle", get(async || Redirect::temporary("/circle")))
+        .route("/secret", get(async || with_proofs().0));
+    let (folder, url, digest) = (Folder::new(), serve(routes).await, Some(honest().0.digest));
+    let [release, circle] =
+        ["release", "circle"].map(|name| format!("{url}/{name}").parse::<Source>().unwrap());
+    assert_eq!(folder.fetch(&[&release], digest).await.unwrap(), "");
+    assert_eq!(folder.proofs(&release).await.unwrap(), with_proofs().1);
+    assert_eq!(release.offers().await.unwrap(), [Offer::from(honest().0)]);
+    has(&folder.fetch(&[&circle], digest).await.unwrap_err(), "too many redirects");
+    let said = folder.fetch(&[&release, &having("a", honest()).await], None).await.unwrap_err();
+    has(&said, "redirect: give the checkpoint's digest");
 }
