@@ -1,4 +1,4 @@
-//! `GET /v1/checkpoints` and `GET /v1/checkpoint`: the registry at a block, for nodes and commands that have no history.
+//! `GET /v1/checkpoints` and `GET /v1/checkpoint`: the registry at a block, and receipt proofs of it, for those who have no history.
 //!
 //! **Bounds**: one list and [`TURNS`] downloads at a time. After its work each turn rests [`REST`] times as long as that took, so that
 //! all who ask get less than half a core together, and all downloads share one pace. A download holds two pieces in memory.
@@ -49,6 +49,12 @@ pub trait Checkpoints: Send + Sync + 'static {
     /// # Errors
     /// It is kept no more, or `to` fails.
     fn write(&self, block: u64, to: &mut dyn Write) -> io::Result<()>;
+
+    /// Writes the receipt proofs that an operator needs for a checkpoint of this block, as far as it has them.
+    ///
+    /// # Errors
+    /// Its rows cannot be read, or `to` fails.
+    fn write_proofs(&self, block: u64, operator: u64, to: &mut dyn Write) -> io::Result<()>;
 
     /// Of all downloads together.
     fn bytes_per_second(&self) -> NonZeroU64;
@@ -119,28 +125,35 @@ pub(crate) async fn list<V: NodeView>(node: Node<V>, _: NoParams) -> Result<Json
 pub(crate) struct CheckpointQuery {
     /// One of the blocks listed by `/v1/checkpoints`; defaults to the latest.
     block: Option<u64>,
+    /// Gives, instead of the checkpoint, the receipt proofs of this operator's registrations and of all fee recipients. `block` may then be any block.
+    operator: Option<u64>,
 }
 
 impl Params for CheckpointQuery {
-    const HINT: &'static str = "parameter: block, one of the blocks listed by /v1/checkpoints";
+    const HINT: &'static str =
+        "parameters: block, one of the blocks listed by /v1/checkpoints; operator, an id";
 }
 
 pub(crate) struct Download {
-    bytes: u64,
+    /// Not known of proofs, of which a part is as good as its own.
+    bytes: Option<u64>,
     body: Body,
 }
 
 impl IntoResponse for Download {
     /// With its length, so that no client takes a part for the whole.
     fn into_response(self) -> Response {
-        let length = [(header::CONTENT_LENGTH, self.bytes.to_string())];
+        let length = self.bytes.map(|bytes| [(header::CONTENT_LENGTH, bytes.to_string())]);
         ([(header::CONTENT_TYPE, CONTENT_TYPE)], length, self.body).into_response()
     }
 }
 
 impl Answer for Download {
     fn responses(_: &mut SchemaGenerator) -> Vec<(&'static str, Value)> {
-        vec![("200", json!({ "description": "The checkpoint file", "content": { CONTENT_TYPE: {} } }))]
+        vec![(
+            "200",
+            json!({ "description": "The checkpoint file, or an operator's proofs", "content": { CONTENT_TYPE: {} } }),
+        )]
     }
 }
 
@@ -152,15 +165,22 @@ pub(crate) async fn download<V: NodeView>(
     let absent =
         || Refusal::new(StatusCode::NOT_FOUND, "checkpoint not found: see /v1/checkpoints for the list");
     let mut offers = offers.checkpoints.into_iter();
-    let offer =
-        offers.find(|offer| query.block.is_none_or(|block| block == offer.block)).ok_or_else(absent)?;
+    let offer = offers.find(|offer| query.block.is_none_or(|block| block == offer.block));
+    let (block, bytes) = match query.operator {
+        None => offer.map(|offer| (offer.block, Some(offer.bytes))).ok_or_else(absent)?,
+        Some(_) => (query.block.or(offer.map(|offer| offer.block)).ok_or_else(absent)?, None),
+    };
     let (checkpoints, turn) = (served(&node)?, turn(&node.serving.turns).await?);
     let (pace, (pieces, taken)) = (checkpoints.bytes_per_second(), mpsc::channel(1));
     spawn_blocking(move || {
         let (began, mut pieces) = (Instant::now(), Pieces { pieces, waited: Duration::ZERO });
         let mut to = BufWriter::with_capacity(PIECE_BYTES, &mut pieces);
-        // After a failure the body ends before its length, which breaks the connection.
-        let _cut_short = checkpoints.write(offer.block, &mut to).and_then(|()| to.flush());
+        let written = match query.operator {
+            None => checkpoints.write(block, &mut to),
+            Some(operator) => checkpoints.write_proofs(block, operator, &mut to),
+        };
+        // After a failure a checkpoint ends before its length, which breaks the connection.
+        let _cut_short = written.and_then(|()| to.flush());
         drop(to.into_parts());
         rest(turn, began.elapsed().saturating_sub(pieces.waited));
     });
@@ -169,7 +189,7 @@ pub(crate) async fn download<V: NodeView>(
         sleep_until(serving.place(piece.len(), pace)).await;
         Some((Ok::<_, io::Error>(piece), (taken, serving)))
     });
-    Ok(Download { bytes: offer.bytes, body: Body::from_stream(body) })
+    Ok(Download { bytes, body: Body::from_stream(body) })
 }
 
 /// Hands what is written to the connection.
@@ -232,6 +252,10 @@ mod tests {
             })
         }
 
+        fn write_proofs(&self, block: u64, operator: u64, to: &mut dyn Write) -> io::Result<()> {
+            write!(to, "of {operator} up to {block}")
+        }
+
         fn bytes_per_second(&self) -> NonZeroU64 {
             NonZeroU64::MAX
         }
@@ -259,8 +283,9 @@ mod tests {
 
     #[tokio::test]
     async fn only_what_is_offered_is_served() {
-        let ask =
-            async |view, block| download(Node::new(Arc::new(View(view))), CheckpointQuery { block }).await;
+        let ask = async |view, block| {
+            download(Node::new(Arc::new(View(view))), CheckpointQuery { block, operator: None }).await
+        };
         assert!(ask(None, None).await.err().unwrap().to_string().contains("checkpoint.serve"));
         assert!(
             ask(Some(Arc::default()), Some(8))
@@ -271,7 +296,19 @@ mod tests {
                 .contains("checkpoint not found")
         );
         let Download { bytes, body } = ask(Some(Arc::default()), Some(7)).await.unwrap();
-        assert_eq!(to_bytes(body, usize::MAX).await.unwrap().len() as u64, bytes);
+        assert_eq!(Some(to_bytes(body, usize::MAX).await.unwrap().len() as u64), bytes);
+    }
+
+    #[tokio::test]
+    async fn an_operators_proofs_are_served_for_any_block_and_wait_for_a_turn() {
+        let node = Node::new(Arc::new(View(Some(Arc::default()))));
+        let ask = |block| download(node.clone(), CheckpointQuery { block, operator: Some(3) });
+        for (block, expected) in [(None, "of 3 up to 7"), (Some(5), "of 3 up to 5")] {
+            assert_eq!(to_bytes(ask(block).await.unwrap().body, usize::MAX).await.unwrap(), expected);
+        }
+        let _taken = node.serving.turns.acquire_many(u32::try_from(TURNS).unwrap()).await.unwrap();
+        tokio::time::pause();
+        assert!(ask(None).await.err().unwrap().to_string().contains("too many checkpoint requests"));
     }
 
     #[tokio::test]
@@ -280,7 +317,8 @@ mod tests {
         let node = Node::new(Arc::new(View(Some(Arc::clone(&counting)))));
         let mut unread = Vec::new();
         for _ in 0..TURNS {
-            unread.push(download(node.clone(), CheckpointQuery { block: None }).await.unwrap());
+            unread
+                .push(download(node.clone(), CheckpointQuery { block: None, operator: None }).await.unwrap());
         }
         assert_eq!(node.serving.turns.available_permits(), 0);
         assert_eq!(list(node.clone(), NoParams {}).await.unwrap().checkpoints.len(), 1);

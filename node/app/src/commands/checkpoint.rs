@@ -15,7 +15,11 @@ pub enum CheckpointCommand {
     /// Write a checkpoint of a node or observer, which may be running
     #[command(after_long_help = "\
 The file contains only public contract data, so it can be published. All honest nodes write the
-same bytes for a block.
+same digest for a block.
+
+It also has a receipt proof of each registration and fee recipient, so that shares sign without
+trust. Missing proofs are read from the execution clients and kept in the data directory: the first
+time, that can take an hour. An interrupted run resumes.
 
 Example:
   capstan checkpoint write --config capstan.toml --out mainnet.checkpoint")]
@@ -32,8 +36,8 @@ Example:
     },
     /// Show the digest and block of a checkpoint, or of the checkpoints that a node serves
     #[command(after_long_help = "\
-A file is verified against its digest; for a URL, the advertised values are shown. A digest is only
-as trustworthy as its source.
+A file is verified against its digest and its proofs are counted; for a URL, the advertised values
+are shown. A digest is only as trustworthy as its source.
 
 Examples:
   capstan checkpoint show mainnet.checkpoint
@@ -52,7 +56,7 @@ Examples:
 pub async fn run(command: CheckpointCommand, out: Output) -> anyhow::Result<()> {
     match command {
         CheckpointCommand::Write { config, out: file, block } => {
-            let written = write(&load_config(Some(&config))?.config, block, &file)?;
+            let written = write(&load_config(Some(&config))?.config, block, &file, &out).await?;
             out.result(&written, format_args!("{written}\nwritten to  {}", file.display()))
         }
         CheckpointCommand::Show { source } => {

@@ -1,0 +1,292 @@
+//! Checkpoints and their receipt proofs for others: served on the API, written to a file, shown.
+
+use std::fmt::Arguments;
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::num::{NonZeroU32, NonZeroU64};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context;
+use api_client::checkpoints::{Offer, Offers, Proofs, Source, Sources};
+use checkpoint::{Archive, CheckpointError, Coverage, Head, ProofStore, Wanted};
+use common::{Backoff, Reporter, files};
+use execution::{Clients, IsBusy, Pacer};
+use registry::{Collector, MissingProofs, Registry, Timing};
+use tokio::sync::watch;
+use tokio::task::spawn_blocking;
+use tokio::time::{Instant, sleep};
+use types::NetworkRules;
+use url::Url;
+
+use crate::config::NodeConfig;
+use crate::errors::usage;
+
+/// Requests a second for proofs, two for each block: of a node, which has duties, and of a command that somebody waits for.
+const NODE_PACE: Option<NonZeroU32> = NonZeroU32::new(10);
+const COMMAND_PACE: Option<NonZeroU32> = NonZeroU32::new(50);
+/// Between two looks for a new checkpoint.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// After a run that a client or the disk has cut short.
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(10), Duration::from_secs(3_600));
+/// Blocks that no client had are asked for again after so long.
+const ASK_AGAIN: Duration = Duration::from_secs(24 * 3_600);
+
+fn parsed(setting: &str, urls: &[String]) -> anyhow::Result<Vec<Url>> {
+    let urls: Result<_, url::ParseError> = urls.iter().map(|url| url.parse()).collect();
+    urls.map_err(|error| usage(format!("{setting}: {error}")))
+}
+
+fn guests(urls: &[Url], history: &[Url], rules: &NetworkRules, pacer: Pacer) -> Clients {
+    // Whoever serves or writes has asked for this, also of a hosted client.
+    Clients::new(urls, Timing::of(rules).request).with_history(history).for_guest(pacer, true)
+}
+
+/// Makes the proofs that clients can make, and gets older ones from the checkpoint files of the configuration.
+struct Gatherer {
+    store: ProofStore,
+    /// Until they are asked: each may be a large download.
+    files: Mutex<Option<Sources>>,
+    /// Where their proofs are put first.
+    fetched: PathBuf,
+}
+
+impl Gatherer {
+    fn of(config: &NodeConfig, rules: &NetworkRules) -> Self {
+        let (store, fetched) =
+            (ProofStore::open(&config.data_dir, rules), config.data_dir.join("proofs.new"));
+        Self { store, files: Mutex::new(config.checkpoint.sources()), fetched }
+    }
+
+    async fn gather(
+        &self,
+        (head, wanted): (Head, &Wanted),
+        first: u64,
+        clients: &Clients,
+        reporter: &dyn Reporter,
+    ) -> (Coverage, Option<MissingProofs>) {
+        let collector = || Collector::new(self.store.clone(), head, wanted.clone(), first);
+        let mut outcome = collector().run(clients, reporter).await;
+        let is_pruned = |missing: &Option<MissingProofs>| *missing == Some(MissingProofs::Pruned);
+        let sources =
+            self.files.lock().unwrap_or_else(PoisonError::into_inner).take_if(|_| is_pruned(&outcome.1));
+        let Some(sources) = sources else { return outcome };
+        for source in sources.all() {
+            // A node gives one operator's at a time, and a file all, whichever is named.
+            if is_pruned(&outcome.1)
+                && !matches!(source, Source::Node(_))
+                && sources.proofs(source, head.block, 0, &self.fetched).await.is_ok()
+                && self.store.adopt(&self.fetched).is_ok()
+            {
+                outcome = collector().run(clients, reporter).await;
+            }
+        }
+        outcome
+    }
+}
+
+/// What a node that serves checkpoints has besides its registry.
+pub(crate) struct Supply {
+    pace: NonZeroU64,
+    rules: Arc<NetworkRules>,
+    history: Vec<Url>,
+    gatherer: Gatherer,
+    /// The checkpoint that proofs were last collected for, and how many it has.
+    counted: Mutex<Option<(Head, Proofs)>>,
+}
+
+impl Supply {
+    /// `None` unless the node serves.
+    pub(super) fn of(config: &NodeConfig, rules: &Arc<NetworkRules>) -> anyhow::Result<Option<Arc<Self>>> {
+        let Some(pace) = config.checkpoint.pace() else { return Ok(None) };
+        let history = parsed("execution.history_urls", &config.execution.history_urls)?;
+        let gatherer = Gatherer::of(config, rules);
+        Ok(Some(Arc::new(Self {
+            pace,
+            rules: Arc::clone(rules),
+            history,
+            gatherer,
+            counted: Mutex::default(),
+        })))
+    }
+
+    /// Collects the proofs of each new checkpoint, for ever. No duty depends on them.
+    pub(crate) async fn collect(
+        self: Arc<Self>,
+        archive: Archive,
+        urls: watch::Receiver<Vec<Url>>,
+        is_busy: IsBusy,
+    ) {
+        // The newest checkpoint whose blocks were all tried, and when they are due again.
+        let (mut tried, mut pauses) = (None::<(Head, Instant)>, PAUSES);
+        loop {
+            sleep(LOOK_EVERY).await;
+            let Some(block) = archive.offered().first().copied() else { continue };
+            tried = tried.filter(|(_, due)| Instant::now() < *due);
+            if tried.is_some_and(|(head, _)| head.block == block) {
+                continue;
+            }
+            let pacer = Pacer::new(NODE_PACE, Arc::clone(&is_busy));
+            let clients = guests(&urls.borrow(), &self.history, &self.rules, pacer);
+            let before = tried.map(|(head, _)| head);
+            match self.collect_for(archive.clone(), block, before, &clients).await {
+                Ok(head) => {
+                    pauses.reset();
+                    tried = Some((head, tried.map_or_else(|| Instant::now() + ASK_AGAIN, |(_, due)| due)));
+                }
+                Err(why) => {
+                    tracing::warn!(block, "cannot collect receipt proofs for the served checkpoint: {why:#}");
+                    sleep(pauses.failed()).await;
+                }
+            }
+        }
+    }
+
+    /// One run, over the blocks after the checkpoint that was tried `before`.
+    async fn collect_for(
+        &self,
+        archive: Archive,
+        block: u64,
+        before: Option<Head>,
+        clients: &Clients,
+    ) -> anyhow::Result<Head> {
+        let read = spawn_blocking(move || {
+            let head = archive.head(block)?;
+            // After a reorg or an audit its blocks may be others.
+            let before = before.filter(|old| archive.head(old.block).is_ok_and(|now| now == *old));
+            Ok::<_, CheckpointError>((head, before, Wanted::of(&archive, &head)?))
+        });
+        let (head, before, wanted) = read.await??;
+        let first = before.map_or(self.rules.deploy_block, |old| old.block.saturating_add(1));
+        let (coverage, missing) = Box::pin(self.gatherer.gather((head, &wanted), first, clients, &Log)).await;
+        let proofs = Proofs::from(coverage);
+        *self.counted.lock().unwrap_or_else(PoisonError::into_inner) = Some((head, proofs));
+        match missing {
+            Some(failed @ MissingProofs::Failed(_)) => return Err(failed.into()),
+            Some(why) if before.is_none() => {
+                tracing::warn!(block, %proofs, "the served checkpoint lacks receipt proofs: {why}");
+            }
+            Some(MissingProofs::Pruned) | None => {}
+        }
+        Ok(head)
+    }
+}
+
+/// Tells the log of long work.
+struct Log;
+
+impl Reporter for Log {
+    fn note(&self, text: Arguments<'_>) {
+        tracing::info!("{text}");
+    }
+
+    fn begin(&self, what: &'static str, total: u64) -> Box<dyn FnMut(u64) + Send> {
+        self.note(format_args!("{what} for the served checkpoints: {total} blocks"));
+        Box::new(drop)
+    }
+}
+
+/// The API's view of a [`Supply`].
+pub(super) struct Served {
+    pub registry: Registry,
+    pub node: String,
+    pub supply: Arc<Supply>,
+}
+
+impl api::Checkpoints for Served {
+    fn offers(&self) -> Result<Offers, String> {
+        let (archive, known) = (self.registry.checkpoints(), *self.registry.completeness().borrow());
+        let blocks = archive.offered();
+        if blocks.is_empty() {
+            let is_proven = known.proven >= self.registry.status().block.map(|block| block.number);
+            return Err(if archive.is_whole() {
+                "this node has read too few blocks for a checkpoint: try again later".to_owned()
+            } else if is_proven {
+                CheckpointError::NotKept.to_string()
+            } else {
+                "this node's registry is not verified as complete yet: use another source, or wait until its status shows it as complete".to_owned()
+            });
+        }
+        let counted = *self.supply.counted.lock().unwrap_or_else(PoisonError::into_inner);
+        let proofs = |head| counted.filter(|(of, _)| *of == head).map(|(_, proofs)| proofs);
+        let offer = |head: Head| Offer { proofs: proofs(head), ..head.into() };
+        let checkpoints: Result<_, _> =
+            blocks.into_iter().map(|block| archive.head(block).map(offer)).collect();
+        Ok(Offers { node: self.node.clone(), checkpoints: checkpoints.map_err(|error| error.to_string())? })
+    }
+
+    fn write(&self, block: u64, to: &mut dyn Write) -> io::Result<()> {
+        self.registry.checkpoints().write(block, to).map(drop).map_err(io::Error::other)
+    }
+
+    fn write_proofs(&self, block: u64, operator: u64, to: &mut dyn Write) -> io::Result<()> {
+        let wanted =
+            Wanted::of_operator(&self.registry.checkpoints(), self.supply.rules.contract, operator, block);
+        self.supply.gatherer.store.give(&mut wanted.map_err(io::Error::other)?, to)
+    }
+
+    fn bytes_per_second(&self) -> NonZeroU64 {
+        self.supply.pace
+    }
+}
+
+/// Writes a checkpoint of a node that runs or does not: of this block, or the newest that all nodes offer, or on a young chain of the last
+/// block that was read. It has all proofs that the data folder has or the execution clients give; `reporter` is warned if some are missing.
+///
+/// # Errors
+/// The file exists or cannot be written, or the data folder has no such checkpoint.
+pub async fn write(
+    config: &NodeConfig,
+    block: Option<u64>,
+    path: &Path,
+    reporter: &dyn Reporter,
+) -> anyhow::Result<Offer> {
+    files::refuse_existing(path)?;
+    let rules = crate::setup::rules(config)?;
+    let archive = Archive::read_only(&config.data_dir, &rules)?;
+    let offered = archive.offered();
+    let block = block.or(offered.first().copied()).or(archive.newest()).ok_or(CheckpointError::NotKept)?;
+    let head = archive
+        .head(block)
+        .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
+    let urls = parsed("execution.urls", &config.execution.urls)?;
+    let history = parsed("execution.history_urls", &config.execution.history_urls)?;
+    let clients = guests(&urls, &history, &rules, Pacer::new(COMMAND_PACE, Arc::new(|| false)));
+    let (gatherer, draft) = (Gatherer::of(config, &rules), path.with_added_extension("part"));
+    let write = async {
+        // The rows first: collecting can take longer than a running node keeps this block.
+        let mut file = BufWriter::new(File::create(&draft)?);
+        archive.write(block, &mut file)?;
+        let mut wanted = Wanted::of(&archive, &head)?;
+        let (_, missing) = gatherer.gather((head, &wanted), rules.deploy_block, &clients, reporter).await;
+        gatherer.store.give(&mut wanted, &mut file)?;
+        let file = file.into_inner()?;
+        // Without any proof, earlier versions can read it.
+        if file.metadata()?.len() > head.length {
+            file.write_all_at(&head.to_bytes_with_proofs(), 0)?;
+        }
+        files::publish_new(&draft, path)?;
+        anyhow::Ok((Proofs::from(wanted.coverage()), missing))
+    };
+    let written = Box::pin(write).await.with_context(|| format!("cannot write {}", path.display()));
+    let _published = std::fs::remove_file(&draft);
+    let (proofs, missing) = written?;
+    if let Some(why) = missing {
+        reporter.note(format_args!(
+            "warning: receipt proofs are missing: the file proves {proofs}, and shares without a proof do not sign from it. \
+             Cause: {why}, then write it again"
+        ));
+    }
+    Ok(Offer { proofs: Some(proofs), ..head.into() })
+}
+
+/// The checkpoints of one source, newest first.
+///
+/// # Errors
+/// It is no source, or has none.
+pub async fn show(source: &str) -> anyhow::Result<Vec<Offer>> {
+    let source: Source = source.parse().map_err(usage)?;
+    source.offers().await.map_err(|why| anyhow::anyhow!("{source}: {why}"))
+}

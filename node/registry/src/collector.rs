@@ -1,0 +1,289 @@
+//! Collects the receipt proofs that a checkpoint needs, for a node that serves or writes one.
+//!
+//! The store is the only memory: a run asks for what it lacks, newest first, so it goes on where the last one ended. Only blocks with a
+//! registration or a wanted fee recipient are read, one request at a time, at the pace of the clients that are given.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use checkpoint::{Coverage, Head, ProofStore, Wanted};
+use common::Reporter;
+use contracts_abi::RegistryEvent;
+use execution::reading::{self, ReadError};
+use execution::{CallError, Client, Clients, Header, Query};
+use types::receipts::ReceiptProof;
+use types::{Address, Root};
+
+#[cfg(test)]
+mod tests;
+
+/// After so many blocks in a row that cannot be had, the older ones are not asked for: a client prunes from the oldest on.
+const MISSES: u32 = 3;
+/// A stream with so many false proofs is not worth the headers that the rest would take.
+const FALSE_PROOFS: u32 = 1_000;
+/// Blocks that are searched for fee recipients at a time; fewer near the oldest that a client has.
+const SEARCH: RangeInclusive<u64> = 64..=65_536;
+
+/// Why proofs are missing.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum MissingProofs {
+    /// Asking again is of no use.
+    #[error(
+        "no execution client has their receipts: add one that keeps old receipts to execution.history_urls"
+    )]
+    Pruned,
+    /// Another run may get them.
+    #[error("{0}: check the execution client and the data directory")]
+    Failed(String),
+}
+
+impl From<ReadError> for MissingProofs {
+    fn from(error: ReadError) -> Self {
+        if matches!(error, ReadError::Pruned(_)) { Self::Pruned } else { Self::Failed(error.to_string()) }
+    }
+}
+
+impl From<CallError> for MissingProofs {
+    fn from(error: CallError) -> Self {
+        Self::Failed(error.to_string())
+    }
+}
+
+/// One run, for one checkpoint.
+pub struct Collector {
+    store: ProofStore,
+    checkpoint: Head,
+    /// Receipts are read of this block and later ones.
+    first: u64,
+    wanted: Arc<Mutex<Wanted>>,
+}
+
+/// A client whose chain has the checkpoint's block.
+struct Chain {
+    client: Client,
+    head: Header,
+}
+
+impl Chain {
+    async fn of(clients: &Clients, place: usize, checkpoint: &Head) -> Result<Self, MissingProofs> {
+        let client = clients.connect(place).await?;
+        let chain = Self { head: client.head().await?, client };
+        if chain.has((checkpoint.block, checkpoint.block_hash)).await? {
+            return Ok(chain);
+        }
+        Err(MissingProofs::Failed(format!("the checkpoint's block {} is not in its chain", checkpoint.block)))
+    }
+
+    async fn has(&self, (number, hash): (u64, Root)) -> Result<bool, CallError> {
+        let header = reading::old_header(&self.client, number, &self.head).await?;
+        Ok(header.is_some_and(|header| header.hash == hash))
+    }
+
+    async fn receipts_root(&self, number: u64) -> Result<Option<Root>, CallError> {
+        let header = reading::old_header(&self.client, number, &self.head).await?;
+        Ok(header.and_then(|header| header.receipts_root()))
+    }
+}
+
+fn lock(wanted: &Mutex<Wanted>) -> MutexGuard<'_, Wanted> {
+    wanted.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Collector {
+    /// For what this checkpoint wants. Receipts are read from block `first` on: the contract's first, or the one after an earlier run's.
+    #[must_use]
+    pub fn new(store: ProofStore, checkpoint: Head, wanted: Wanted, first: u64) -> Self {
+        Self { store, checkpoint, first, wanted: Arc::new(Mutex::new(wanted)) }
+    }
+
+    /// Fills the store. Returns how much has a proof then, and why the rest has none.
+    pub async fn run(self, clients: &Clients, reporter: &dyn Reporter) -> (Coverage, Option<MissingProofs>) {
+        if lock(&self.wanted).coverage().is_complete() {
+            return (Coverage::default(), None);
+        }
+        let collected = Box::pin(self.collect(clients, reporter)).await;
+        let coverage = lock(&self.wanted).coverage();
+        (coverage, (!coverage.is_complete()).then(|| collected.err().unwrap_or(MissingProofs::Pruned)))
+    }
+
+    async fn collect(&self, clients: &Clients, reporter: &dyn Reporter) -> Result<(), MissingProofs> {
+        let chain = self.connect(clients).await;
+        self.blocking(|store, wanted| store.give(wanted, &mut io::sink())).await?;
+        let chain = chain?;
+        self.check_adopted(&chain).await?;
+        let registrations = self.prove_registrations(&chain, reporter).await;
+        let recipients = self.prove_recipients(&chain).await;
+        // A failure is told before pruning: it is tried again.
+        if registrations == Err(MissingProofs::Pruned) { recipients } else { registrations.and(recipients) }
+    }
+
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&ProofStore, &mut Wanted) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, MissingProofs> {
+        let (store, wanted) = (self.store.clone(), Arc::clone(&self.wanted));
+        let done = tokio::task::spawn_blocking(move || work(&store, &mut lock(&wanted))).await;
+        done.map_err(io::Error::other)
+            .and_then(|done| done)
+            .map_err(|error| MissingProofs::Failed(format!("cannot store receipt proofs: {error}")))
+    }
+
+    /// The first client that works, once the store has only proofs of its chain.
+    async fn connect(&self, clients: &Clients) -> Result<Chain, MissingProofs> {
+        let mut failure = "none is configured".to_owned();
+        for place in clients.by_failures() {
+            match Chain::of(clients, place, &self.checkpoint).await {
+                Ok(chain) => {
+                    self.drop_orphans(&chain).await?;
+                    return Ok(chain);
+                }
+                Err(MissingProofs::Failed(why)) => failure = format!("{}: {why}", clients.name(place)),
+                Err(pruned @ MissingProofs::Pruned) => return Err(pruned),
+            }
+        }
+        Err(MissingProofs::Failed(failure))
+    }
+
+    /// Holds the proofs after the store's anchor against their headers; all, if a reorg has taken that block. The checkpoint's block is the anchor
+    /// then, so a reorg during this run is found by the next.
+    async fn drop_orphans(&self, chain: &Chain) -> Result<(), MissingProofs> {
+        let (anchor, blocks) = self.blocking(|store, _| Ok((store.anchor(), store.blocks()))).await?;
+        let checked = match anchor {
+            Some(anchor) if chain.has(anchor).await? => Some(anchor.0),
+            Some(_) | None => None,
+        };
+        let (Head { block: last, block_hash, .. }, mut misses) = (self.checkpoint, 0);
+        if checked >= Some(last) {
+            return Ok(());
+        }
+        let doubtful: Vec<u64> =
+            blocks.into_iter().filter(|block| Some(*block) > checked && *block <= last).collect();
+        for block in doubtful.into_iter().rev() {
+            if let Some(root) = chain.receipts_root(block).await? {
+                self.blocking(move |store, _| store.keep_only(block, root)).await?;
+            } else if has_missed_enough(&mut misses) {
+                break;
+            }
+        }
+        self.blocking(move |store, _| store.set_anchor((last, block_hash))).await
+    }
+
+    /// Keeps the true and wanted ones of those that came with a checkpoint. The stream stays while the client lacks headers for it.
+    async fn check_adopted(&self, chain: &Chain) -> Result<(), MissingProofs> {
+        let Some(mut stream) = self.blocking(|store, _| Ok(store.unchecked())).await? else { return Ok(()) };
+        let (mut known, mut misses, mut false_proofs) = (None, 0, 0_u32);
+        while false_proofs < FALSE_PROOFS {
+            let next = self.blocking(move |_, wanted| Ok((stream.find(|proof| wanted.needs(proof)), stream)));
+            let (Some(proof), rest) = next.await? else { break };
+            stream = rest;
+            let root = match known {
+                Some((block, root)) if block == proof.block => root,
+                Some(_) | None => chain.receipts_root(proof.block).await?,
+            };
+            known = Some((proof.block, root));
+            match root {
+                Some(root) if root == proof.root() => self.keep(vec![proof]).await?,
+                Some(_) => false_proofs = false_proofs.saturating_add(1),
+                None if has_missed_enough(&mut misses) => break,
+                None => {}
+            }
+        }
+        self.blocking(move |store, _| if misses == 0 { store.drop_unchecked() } else { Ok(()) }).await
+    }
+
+    /// Stores those that are wanted of one block's true proofs.
+    async fn keep(&self, mut proofs: Vec<ReceiptProof>) -> Result<(), MissingProofs> {
+        self.blocking(move |store, wanted| {
+            proofs.retain(|proof| wanted.needs(proof));
+            store.put_all(&proofs)?;
+            for proof in &proofs {
+                wanted.tick_off(proof);
+            }
+            Ok(())
+        })
+        .await
+    }
+
+    async fn prove(&self, chain: &Chain, block: u64) -> Result<Vec<ReceiptProof>, ReadError> {
+        let query = Query::all(self.checkpoint.contract);
+        Ok(Box::pin(reading::prove(&chain.client, &query, block, &chain.head)).await?.1)
+    }
+
+    async fn prove_registrations(&self, chain: &Chain, reporter: &dyn Reporter) -> Result<(), MissingProofs> {
+        let blocks = lock(&self.wanted).blocks().split_off(&self.first);
+        if blocks.is_empty() {
+            return Ok(());
+        }
+        let mut progress = reporter.begin("reading the receipts of registrations", blocks.len() as u64);
+        let (mut outcome, mut misses) = (Ok(()), 0);
+        for (done, block) in (1..).zip(blocks.into_iter().rev()) {
+            match self.prove(chain, block).await {
+                Ok(proofs) => {
+                    misses = 0;
+                    self.keep(proofs).await?;
+                }
+                Err(error) => {
+                    outcome = outcome.and(Err(error.into()));
+                    if has_missed_enough(&mut misses) {
+                        break;
+                    }
+                }
+            }
+            progress(done);
+        }
+        outcome
+    }
+
+    /// Rows do not say when a fee recipient was chosen, so the client's index is searched backwards. A hole in it costs a proof, no more.
+    async fn prove_recipients(&self, chain: &Chain) -> Result<(), MissingProofs> {
+        let (mut end, mut width) = (Some(self.checkpoint.block), *SEARCH.end());
+        while let Some(last) = end.filter(|last| *last >= self.first && lock(&self.wanted).lacks_recipients())
+        {
+            let first = last.saturating_sub(width.saturating_sub(1)).max(self.first);
+            let mut blocks = match self.last_choices(chain, first..=last).await {
+                Err(ReadError::Pruned(_)) if width > *SEARCH.start() => {
+                    width = width.min(last.saturating_sub(first)) / 2 + 1;
+                    continue;
+                }
+                found => found?,
+            };
+            blocks.sort_unstable();
+            blocks.dedup();
+            // The newest first, or an owner's earlier choice of the same address in another's block would stand for its last.
+            for block in blocks.into_iter().rev() {
+                self.keep(self.prove(chain, block).await?).await?;
+            }
+            end = first.checked_sub(1);
+        }
+        Ok(())
+    }
+
+    /// For each owner, the last of these blocks in which it has chosen the fee recipient that is wanted.
+    async fn last_choices(&self, chain: &Chain, blocks: RangeInclusive<u64>) -> Result<Vec<u64>, ReadError> {
+        let topics = vec![contracts_abi::topic("FeeRecipientAddressUpdated").into_iter().collect()];
+        let (query, (mut first, last)) =
+            (Query { contract: self.checkpoint.contract, topics }, blocks.into_inner());
+        let mut chosen = BTreeMap::<Address, u64>::new();
+        while first <= last {
+            let found = reading::read_index(&chain.client, &query, None, first..=last, &chain.head).await?;
+            for log in found.blocks.iter().flat_map(|block| &block.logs) {
+                if let Ok(Some(RegistryEvent::FeeRecipientAddressUpdated { owner, recipient })) =
+                    contracts_abi::decode(&log.topics, &log.data)
+                    && lock(&self.wanted).needs_recipient(owner, recipient)
+                {
+                    chosen.insert(owner, log.block().number);
+                }
+            }
+            first = found.end.number().saturating_add(1);
+        }
+        Ok(chosen.into_values().collect())
+    }
+}
+
+/// Counts a block that cannot be had.
+const fn has_missed_enough(misses: &mut u32) -> bool {
+    *misses = misses.saturating_add(1);
+    *misses >= MISSES
+}
