@@ -25,6 +25,7 @@ use url::Url;
 use crate::clients::Other;
 use crate::error::CallError;
 use crate::limits::Limits;
+use crate::pacer::Pacer;
 use crate::query::Query;
 use crate::socket::Socket;
 use crate::wire::{Header, RawLog, Receipt};
@@ -79,8 +80,8 @@ impl Heads {
 }
 
 /// Waits before the next attempt; false, at once, when none is left.
-async fn waits(backoff: &mut Backoff) -> bool {
-    let has_attempts = backoff.failures() < THROTTLE_ATTEMPTS;
+async fn waits(backoff: &mut Backoff, attempts: u32) -> bool {
+    let has_attempts = backoff.failures() < attempts;
     if has_attempts {
         tokio::time::sleep(backoff.failed()).await;
     }
@@ -105,6 +106,8 @@ pub struct Client {
     pub(crate) is_for_history: bool,
     /// It was found to lack the blocks below this one.
     pub(crate) oldest: AtomicU64,
+    /// Holds its requests back, if nobody waits for them.
+    pub(crate) pacer: Option<Arc<Pacer>>,
     /// It has answered in JSON-RPC: the address is right.
     has_answered: AtomicBool,
     reported: Mutex<Instant>,
@@ -149,6 +152,7 @@ impl Client {
             others: Vec::new(),
             is_for_history: false,
             oldest: AtomicU64::new(0),
+            pacer: None,
             has_answered: AtomicBool::new(false),
             reported: Instant::now().into(),
         })
@@ -182,7 +186,13 @@ impl Client {
         method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
     ) -> Result<R, CallError> {
-        self.call_over(&self.transport, method, parameters).await
+        self.call_over(&self.transport, method, parameters, THROTTLE_ATTEMPTS).await
+    }
+
+    async fn wait_for_turn(&self, calls: usize) {
+        if let Some(pacer) = &self.pacer {
+            Box::pin(pacer.admit(calls)).await;
+        }
     }
 
     async fn call_over<R: DeserializeOwned>(
@@ -190,9 +200,11 @@ impl Client {
         transport: &Transport,
         method: &'static str,
         parameters: impl ToRpcParams + Clone + Send,
+        attempts: u32,
     ) -> Result<R, CallError> {
         let mut backoff = THROTTLE_PAUSES;
         loop {
+            self.wait_for_turn(1).await;
             let began = Instant::now();
             let answer = match transport {
                 Transport::Http(client) => client.request(method, parameters.clone()).await,
@@ -200,7 +212,7 @@ impl Client {
             };
             self.counter.request(method, began);
             match self.understood(answer) {
-                Err(CallError::Throttled) if waits(&mut backoff).await => {}
+                Err(CallError::Throttled) if waits(&mut backoff, attempts).await => {}
                 answer => return answer,
             }
         }
@@ -219,6 +231,7 @@ impl Client {
         let mut open: Vec<_> = questions.into_iter().enumerate().collect();
         let (mut answers, mut backoff) = (BTreeMap::new(), THROTTLE_PAUSES);
         loop {
+            self.wait_for_turn(open.len()).await;
             let (began, asked) =
                 (Instant::now(), open.iter().map(|(_, question)| question.clone()).collect());
             let given = self.batch_once(method, asked).await;
@@ -236,7 +249,7 @@ impl Client {
             if open.is_empty() {
                 return Ok(answers.into_values().collect());
             }
-            if !waits(&mut backoff).await {
+            if !waits(&mut backoff, THROTTLE_ATTEMPTS).await {
                 return Err(CallError::Throttled);
             }
         }
@@ -309,11 +322,22 @@ impl Client {
 
     /// The contract's logs of blocks `from` to `to` that have one of the topics at each place; no topics mean any.
     pub async fn logs(&self, query: &Query, from: u64, to: u64) -> Result<Vec<RawLog>, CallError> {
+        self.logs_within(query, from, to, THROTTLE_ATTEMPTS).await
+    }
+
+    /// The same, and a rate limit is waited out so many times.
+    pub(crate) async fn logs_within(
+        &self,
+        query: &Query,
+        from: u64,
+        to: u64,
+        attempts: u32,
+    ) -> Result<Vec<RawLog>, CallError> {
         let mut filter = query.filter();
         filter["fromBlock"] = json!(U64::from(from));
         filter["toBlock"] = json!(U64::from(to));
         let transport = self.bounded.as_ref().filter(|_| from < to).unwrap_or(&self.transport);
-        self.call_over(transport, "eth_getLogs", rpc_params![filter]).await
+        self.call_over(transport, "eth_getLogs", rpc_params![filter], attempts).await
     }
 
     /// Every log of a block. Without an address or a topic to look for, no client answers from an index.

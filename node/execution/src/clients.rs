@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use url::Url;
 
 use crate::Counter;
-use crate::{CallError, Client, Limits};
+use crate::{CallError, Client, Limits, Pacer, is_hosted};
 
 /// Failures that are remembered of a client.
 const FAILURES_MOST: u32 = 8;
@@ -23,6 +23,7 @@ struct Endpoint {
     limits: Arc<Limits>,
     /// Failures since its last success.
     failures: u32,
+    pacer: Option<Arc<Pacer>>,
 }
 
 impl Endpoint {
@@ -34,14 +35,26 @@ impl Endpoint {
             *count = count.saturating_add(1);
             // Two paths of one host are two clients, and paths are not shown.
             let name = if *count > 1 { format!("{shown} ({count})") } else { shown };
-            Self { url: url.clone().into(), name: name.into(), limits: Arc::default(), failures: 0 }
+            Self {
+                url: url.clone().into(),
+                name: name.into(),
+                limits: Arc::default(),
+                failures: 0,
+                pacer: None,
+            }
         });
         endpoints.collect()
     }
 
     async fn connect(&self, counter: &Counter, timeout: Duration) -> Result<Client, CallError> {
         let (name, limits) = (Arc::clone(&self.name), Arc::clone(&self.limits));
-        Client::connect(self.url.expose(), name, limits, counter.clone(), timeout).await
+        let mut client = Client::connect(self.url.expose(), name, limits, counter.clone(), timeout).await?;
+        client.pacer.clone_from(&self.pacer);
+        Ok(client)
+    }
+
+    fn is_hosted(&self) -> bool {
+        is_hosted(self.url.expose())
     }
 }
 
@@ -121,6 +134,28 @@ impl Clients {
     #[must_use]
     pub fn with_history(self, urls: &[Url]) -> Self {
         Self { history: Endpoint::all(urls), ..self }
+    }
+
+    /// Whether any of them [is hosted](is_hosted).
+    pub fn has_hosted(&self) -> bool {
+        self.endpoints.iter().chain(&self.history).any(Endpoint::is_hosted)
+    }
+
+    /// These clients for a reading that nobody waits for; there may be none. Hosted ones are left out unless they `may_be_hosted`, and are then
+    /// asked only for what the operator's own lack: a failure of those must not move the reading onto a bill.
+    #[must_use]
+    pub fn for_guest(&self, pacer: Pacer, may_be_hosted: bool) -> Self {
+        let pacer = Arc::new(pacer);
+        let split = |endpoints: &[Endpoint]| -> (Vec<_>, Vec<_>) {
+            let allowed = endpoints.iter().filter(|one| may_be_hosted || !one.is_hosted());
+            let paced = allowed.map(|one| Endpoint { pacer: Some(Arc::clone(&pacer)), ..one.clone() });
+            paced.partition(Endpoint::is_hosted)
+        };
+        let ((mut hosted, own), (hosted_history, own_history)) =
+            (split(&self.endpoints), split(&self.history));
+        let endpoints = if own.is_empty() { std::mem::take(&mut hosted) } else { own };
+        let history = [own_history, hosted, hosted_history].concat();
+        Self { endpoints, history, timeout: self.timeout, counter: self.counter.clone(), changes: None }
     }
 
     /// Whether other clients are configured by now.

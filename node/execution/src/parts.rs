@@ -17,6 +17,11 @@ use crate::wire::{Header, RawLog};
 /// Questions on their way at once.
 pub(crate) const AT_ONCE: usize = 4;
 
+/// Rate limits that are waited out before the size of a range is suspected.
+const WAITS_BEFORE_DOUBT: u32 = 2;
+/// The HTTP status of what such a provider means.
+const RANGE_TOO_LARGE: u16 = 413;
+
 const WITHOUT_TRANSACTIONS: &str = "eth_getHeaderByNumber";
 const WITH_TRANSACTIONS: &str = "eth_getBlockByNumber";
 
@@ -103,7 +108,7 @@ impl Client {
     }
 
     /// The header of a block that may be pruned: some clients keep it without the block, some refuse it, some have none.
-    pub(crate) async fn kept_header(&self, number: u64) -> Result<Option<Header>, CallError> {
+    pub async fn kept_header(&self, number: u64) -> Result<Option<Header>, CallError> {
         let kept = |answer: Result<Option<Header>, CallError>| match answer {
             Err(error) if error.is_refusal() => Ok(None),
             answer => Ok(answer?.filter(|header| header.number() == number)),
@@ -140,7 +145,7 @@ impl Client {
         numbers: RangeInclusive<u64>,
     ) -> Result<(Vec<RawLog>, u64), CallError> {
         let (mut from, last) = numbers.into_inner();
-        let (mut logs, mut portion) = (Vec::new(), Portion::new());
+        let (mut logs, mut portion) = (Vec::new(), Portion::of(self));
         loop {
             let parts: Vec<_> = parts(from..=last, self.limits.now(Kind::Blocks)).take(AT_ONCE).collect();
             let asked: Vec<_> = parts.iter().map(|part| self.first_logs_of(query, part.clone())).collect();
@@ -165,10 +170,10 @@ impl Client {
         numbers: RangeInclusive<u64>,
     ) -> Result<(Vec<RawLog>, u64), CallError> {
         let (mut from, last) = numbers.into_inner();
-        let (mut logs, mut portion) = (Vec::new(), Portion::new());
+        let (mut logs, mut portion) = (Vec::new(), Portion::of(self));
         loop {
             let to = end(from, last, self.limits.now(Kind::Blocks));
-            let (size, answer) = (length(from, to), self.logs(query, from, to).await);
+            let (size, answer) = (length(from, to), Box::pin(self.logs_of_part(query, from, to)).await);
             let weight = answer.as_ref().map_or(0, portion::weight);
             if weight > portion::ANSWER / 2 {
                 self.limits.shrink_to(Kind::Blocks, size.saturating_mul(portion::ANSWER) / weight);
@@ -183,6 +188,20 @@ impl Client {
             }
             from = to.saturating_add(1);
         }
+    }
+
+    /// The logs of these blocks. Some providers call a range that is too wide a rate limit: that is so if they answer for one block right after it.
+    async fn logs_of_part(&self, query: &Query, from: u64, to: u64) -> Result<Vec<RawLog>, CallError> {
+        if from < to {
+            match self.logs_within(query, from, to, WAITS_BEFORE_DOUBT).await {
+                Err(CallError::Throttled) => {}
+                answer => return answer,
+            }
+            if self.logs_within(query, from, from, 0).await.is_ok() {
+                return Err(CallError::Status(RANGE_TOO_LARGE));
+            }
+        }
+        self.logs(query, from, to).await
     }
 
     /// The logs of all these blocks as the client's index has them, in no order. One request follows the other.
@@ -217,8 +236,8 @@ impl Client {
                 self.limits.refused(kind, size);
                 true
             }
-            // A batch may be more than a provider allows in any second.
-            Err(CallError::Throttled) if kind == Kind::Calls => {
+            // A batch or a range may be more than a provider allows in any second.
+            Err(CallError::Throttled) => {
                 self.limits.refused(kind, size);
                 true
             }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use crate::Client;
 use crate::wire::RawLog;
 
 /// The least that a log weighs, in bytes: it costs time and memory whatever its size.
@@ -22,12 +23,13 @@ pub(crate) fn weight<'a>(logs: impl IntoIterator<Item = &'a RawLog>) -> u64 {
 /// What a reading has gathered so far.
 pub(crate) struct Portion {
     weight: u64,
-    began: Instant,
+    began: Option<Instant>,
 }
 
 impl Portion {
-    pub(crate) fn new() -> Self {
-        Self { weight: 0, began: Instant::now() }
+    /// A paced reading is never late: it would drop headers that it has waited for, and ask for them again.
+    pub(crate) fn of(client: &Client) -> Self {
+        Self { weight: 0, began: client.pacer.is_none().then(Instant::now) }
     }
 
     pub(crate) fn add<'a>(&mut self, logs: impl IntoIterator<Item = &'a RawLog>) {
@@ -40,7 +42,7 @@ impl Portion {
     }
 
     pub(crate) fn is_late(&self) -> bool {
-        self.began.elapsed() >= PATIENCE
+        self.began.is_some_and(|began| began.elapsed() >= PATIENCE)
     }
 
     /// No further range is asked for: its answers might not fit any more.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use test_support::execution::chain::Chain;
-use test_support::execution::client::{Backend, Running};
+use test_support::execution::client::{Backend, Refusal, Running};
 use test_support::execution::events::contract;
 use test_support::execution::habits::Habits;
 use types::{NetworkRules, Root};
@@ -220,4 +220,13 @@ async fn mistakes_with_tls_come_with_advice() {
             assert!(error.to_string().contains(advice), "{url}: {error}");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_range_that_is_refused_as_a_rate_limit_is_halved() {
+    let backend = Backend::new(chain(200));
+    (backend.script().most_blocks, backend.script().refusal) = (100, Refusal::RateLimit);
+    let server = Running::start(&backend).await;
+    let client = connect(server.http()).await.unwrap();
+    assert_eq!(client.logs_of(&Query::all(contract()), 1..=200).await.unwrap().len(), 8);
 }

@@ -37,7 +37,7 @@ pub(super) async fn read(
         return Box::pin(read_proven(client, asked, first..=last.min(first.saturating_add(WINDOW - 1))))
             .await;
     }
-    let (mut blocks, mut portion) = (Vec::new(), Portion::new());
+    let (mut blocks, mut portion) = (Vec::new(), Portion::of(client));
     for (number, logs) in given {
         let logs: Vec<RawLog> = logs.into_values().collect();
         let Some(block) = logs.first().map(RawLog::block) else { continue };

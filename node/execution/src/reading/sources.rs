@@ -12,18 +12,23 @@ use crate::{BlockRef, CallError, Client, Header, Query};
 
 /// An index is asked for so many times the blocks that are read as one with their headers.
 const WIDER: u64 = 10;
+/// And for so many while the client's readings do not break off. Each reading of an index asks four questions besides those for logs, one after
+/// the other: with short ones, a first start spends most of its time on these.
+const WIDEST: u64 = 48;
 
 /// How logs are read.
 #[derive(Clone, Copy)]
-pub(super) enum Manner {
+pub(super) enum Manner<'a> {
     Proven,
+    /// Proven as far as these logs go.
+    Narrow(&'a Query),
     Indexed,
 }
 
 /// What is asked of a range, whoever answers.
 #[derive(Clone, Copy)]
 pub(super) struct Asked<'a> {
-    pub manner: Manner,
+    pub manner: Manner<'a>,
     pub query: &'a Query,
     /// The block before the first, if it was read.
     pub parent: Option<BlockRef>,
@@ -76,17 +81,17 @@ async fn read_from(
     if first < client.oldest.load(Relaxed) {
         return Err(ReadError::Pruned(first));
     }
-    let wider = match asked.manner {
-        Manner::Proven => 1,
-        Manner::Indexed => WIDER,
+    let now = client.limits.now(Kind::Range);
+    let (wider, size) = match asked.manner {
+        Manner::Proven | Manner::Narrow(_) => (1, now),
+        Manner::Indexed => (WIDER, now.saturating_mul(if now < super::WINDOW { WIDER } else { WIDEST })),
     };
-    let size = client.limits.now(Kind::Range).saturating_mul(wider);
     let last = last.min(first.saturating_add(size.saturating_sub(1)));
     let answer = match asked.manner {
-        Manner::Proven => Box::pin(read_proven(client, asked, first..=last)).await,
+        Manner::Proven | Manner::Narrow(_) => Box::pin(read_proven(client, asked, first..=last)).await,
         Manner::Indexed => Box::pin(indexed::read(client, asked, first..=last)).await,
     };
-    let size = last.saturating_sub(first).saturating_add(1).div_ceil(wider);
+    let size = last.saturating_sub(first).saturating_add(1).div_ceil(wider).min(now);
     let error = match answer {
         Ok(found) => {
             client.limits.answered(Kind::Range, size);
@@ -101,7 +106,7 @@ async fn read_from(
 }
 
 /// The newest block that a client lacks, which lacks this one. It is looked for once a connection, and again when more is pruned.
-async fn last_lacking(client: &Client, block: u64, head: &Header) -> Result<u64, CallError> {
+pub(super) async fn last_lacking(client: &Client, block: u64, head: &Header) -> Result<u64, CallError> {
     if client.oldest.load(Relaxed) <= block {
         let oldest = Box::pin(pruning::oldest_block(client, block.saturating_add(1), head)).await?;
         tracing::info!(client = %client.name, oldest, "the execution client lacks older blocks: fetching them from the other clients");

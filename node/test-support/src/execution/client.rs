@@ -161,6 +161,8 @@ pub enum Refusal {
     /// A JSON-RPC error.
     #[default]
     TooManyResults,
+    /// In the words of a rate limit.
+    RateLimit,
     /// As if there had been no more logs.
     CutSilently,
 }
@@ -316,7 +318,13 @@ impl Turn<'_> {
             "eth_syncing" => self.syncing(),
             "web3_clientVersion" if script.habits.is_some() => json!(script.habit("/version")),
             "eth_getCode" => json!(if script.code { "0x01" } else { "0x" }),
-            "eth_getBlockByNumber" => self.block(first),
+            "eth_getBlockByNumber" => {
+                let mut answer = self.block(first);
+                if block.is_some_and(|block| block < self.oldest()) {
+                    script.pruning.strip(&mut answer);
+                }
+                answer
+            }
             "eth_getHeaderByNumber" if is_served => {
                 let mut header = self.block(first);
                 header.as_object_mut().and_then(|fields| fields.remove("transactions"));
@@ -415,6 +423,7 @@ impl Turn<'_> {
             (_, Refusal::BadRequest) => return Err((-32602, "the range is too wide", 400)),
             (_, Refusal::TooLarge) => return Err((-32614, "limited to a smaller range", 413)),
             (_, Refusal::TooManyResults) => return Err(self.script.error("/blocks/error", TOO_MANY_RESULTS)),
+            (_, Refusal::RateLimit) => return Err((-32005, "rate limit: too many blocks per second", 200)),
             (_, Refusal::CutSilently) => from + self.script.most_blocks - 1,
         };
         let mut logs = Vec::new();

@@ -1,0 +1,159 @@
+//! What it takes to read a long range, from a few short stretches of it.
+
+use std::ops::RangeInclusive;
+
+use alloy_primitives::U64;
+use jsonrpsee::rpc_params;
+use serde_json::json;
+use serde_json::value::RawValue;
+
+use super::{ReadError, WINDOW, inconsistent, is_chosen, pruning, sources};
+use crate::{CallError, Client, Has, Header, Query};
+
+/// Parts of the range. Blocks grow over the years, so each is estimated by itself.
+const PARTS: u64 = 16;
+/// Headers that are read of each part. The receipts of one of them are.
+const STRETCH: u64 = 32;
+
+/// What a reading asks of its clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Cost {
+    /// Calls, each of a batch counted.
+    pub requests: u64,
+    /// Of the answers, uncompressed.
+    pub bytes: u64,
+}
+
+/// What the headers and one block of a stretch are like.
+#[derive(Clone, Copy, Debug)]
+struct Stretch {
+    blocks: u64,
+    /// Those whose receipts are read for every log of the contract, and those for the needed ones alone.
+    chosen: (u64, u64),
+    header_bytes: u64,
+    receipt_bytes: u64,
+}
+
+/// Parts of a range, each with the stretch that stands for it.
+#[derive(Clone, Debug)]
+pub struct Sample(Vec<(RangeInclusive<u64>, Stretch)>);
+
+impl Sample {
+    /// That of the blocks from `first` on, if those up to `narrow_until` are read for the needed logs alone ([`super::read_narrowly`]).
+    /// The contract's logs themselves are left out: no sample finds them.
+    #[must_use]
+    pub fn cost(&self, first: u64, narrow_until: Option<u64>) -> Cost {
+        let mut cost = Cost::default();
+        for (part, stretch) in &self.0 {
+            let blocks = part.end().saturating_add(1).saturating_sub(first.max(*part.start()));
+            let is_narrow = narrow_until >= Some(*part.end());
+            let chosen = if is_narrow { stretch.chosen.1 } else { stretch.chosen.0 };
+            let receipts = blocks.saturating_mul(chosen) / stretch.blocks.max(1);
+            let requests = [blocks, receipts, blocks.div_ceil(WINDOW)];
+            let bytes =
+                [blocks.saturating_mul(stretch.header_bytes), receipts.saturating_mul(stretch.receipt_bytes)];
+            cost.requests = requests.into_iter().fold(cost.requests, u64::saturating_add);
+            cost.bytes = bytes.into_iter().fold(cost.bytes, u64::saturating_add);
+        }
+        cost
+    }
+}
+
+/// Samples these blocks at whoever has them. A part whose stretch cannot be read is taken to be like its neighbour.
+///
+/// # Errors
+/// No client has one of the stretches, or none could be read.
+pub async fn sample(
+    client: &Client,
+    needed: &Query,
+    numbers: RangeInclusive<u64>,
+    head: &Header,
+) -> Result<Sample, ReadError> {
+    let (first, last) = numbers.into_inner();
+    let size = last.saturating_sub(first).saturating_add(1).div_ceil(PARTS).max(STRETCH);
+    let (mut parts, mut failure) = (Vec::<(RangeInclusive<u64>, Stretch)>::new(), None);
+    let (mut from, mut uncovered) = (first, first);
+    while from <= last {
+        let to = last.min(from.saturating_add(size - 1));
+        let middle = from.saturating_add((to - from).saturating_sub(STRETCH - 1) / 2);
+        let stretch = middle..=to.min(middle.saturating_add(STRETCH - 1));
+        let stretch = match Box::pin(from_anybody(client, needed, stretch, head)).await {
+            Ok(stretch) => Some(stretch),
+            Err(error @ ReadError::Pruned(_)) => return Err(error),
+            Err(error) => {
+                failure = Some(error);
+                parts.last().map(|(_, stretch)| *stretch)
+            }
+        };
+        from = to.saturating_add(1);
+        parts.extend(stretch.map(|stretch| (std::mem::replace(&mut uncovered, from)..=to, stretch)));
+    }
+    failure.filter(|_| parts.is_empty()).map_or(Ok(Sample(parts)), Err)
+}
+
+async fn from_anybody(
+    client: &Client,
+    needed: &Query,
+    numbers: RangeInclusive<u64>,
+    head: &Header,
+) -> Result<Stretch, ReadError> {
+    let error = match stretch(client, needed, numbers.clone()).await {
+        Err(error) => pruning::judge(client, error, numbers.clone(), head).await,
+        found => return found,
+    };
+    let (ReadError::Pruned(block), false) = (&error, client.others.is_empty()) else { return Err(error) };
+    let last = sources::last_lacking(client, *block, head).await?.min(*numbers.end());
+    let mut outcome = error;
+    for other in &client.others {
+        let found = match other.client(client).await {
+            Ok(source) => match stretch(&source, needed, *numbers.start()..=last).await {
+                Err(error) => Err(pruning::judge(&source, error, *numbers.start()..=last, head).await),
+                found => found,
+            },
+            Err(_) if !other.is_for_history => continue,
+            Err(error) => Err(error.into()),
+        };
+        match found {
+            Ok(_) => return found,
+            Err(ReadError::Pruned(_)) => {}
+            Err(error) => outcome = error,
+        }
+    }
+    Err(outcome)
+}
+
+/// Of one client. Its [`ReadError::Pruned`] is a suspicion.
+async fn stretch(
+    client: &Client,
+    needed: &Query,
+    numbers: RangeInclusive<u64>,
+) -> Result<Stretch, ReadError> {
+    let (headers, all) = (client.headers(numbers).await?, Query::all(needed.contract));
+    let count = |query| headers.iter().filter(|header| is_chosen(header, query)).count() as u64;
+    let chosen = headers.iter().find(|header| is_chosen(header, &all));
+    // Also where none is chosen: a client may keep headers without their receipts.
+    let one = chosen.or_else(|| headers.iter().find(|header| header.has_receipts())).or(headers.first());
+    let one = one.ok_or_else(|| inconsistent("no headers"))?;
+    let number = U64::from(one.number());
+    let header: Box<RawValue> = match client.limits.headers() {
+        Has::Yes => client.call("eth_getHeaderByNumber", rpc_params![number]).await?,
+        Has::No | Has::Unknown => client.call("eth_getBlockByNumber", rpc_params![number, false]).await?,
+    };
+    let receipts: Result<Box<RawValue>, CallError> =
+        match client.call("eth_getBlockReceipts", rpc_params![number]).await {
+            Err(error) if error.is_refusal() => {
+                client.call("eth_getLogs", rpc_params![json!({ "blockHash": one.hash })]).await
+            }
+            answer => answer,
+        };
+    let receipts = receipts?;
+    if matches!(receipts.get(), "null" | "[]") && !one.lacks_filter() {
+        return Err(ReadError::Pruned(one.number()));
+    }
+    Ok(Stretch {
+        blocks: headers.len() as u64,
+        chosen: (count(&all), count(needed)),
+        header_bytes: header.get().len() as u64,
+        receipt_bytes: receipts.get().len() as u64,
+    })
+}
