@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use execution::{Client, Header};
 use tokio::task::JoinSet;
 
+use super::audit::Task;
 use super::{Follower, Trouble, lost, read_trouble, staleness};
 use crate::error::RegistryError;
 use crate::follower::second_reading::{SecondError, SecondReading};
@@ -69,6 +70,7 @@ impl Follower {
             let reason = "none of the recently synced blocks is in its chain".to_owned();
             return Err(Trouble::Client(Problem::Inconsistent { url: client.name.to_string(), reason }));
         }
+        self.pace.note_awaited(true);
         if matches!(self.second, Second::None) {
             if self.is_from_snapshot() {
                 tracing::error!(
@@ -79,7 +81,7 @@ impl Follower {
                     "reorg too deep to roll back: resyncing the registry from the start in the background"
                 );
             }
-            self.read_again();
+            self.read_again(None);
         }
         // What the contract says on this branch is not known.
         self.senders.status.send_modify(|status| status.block_time = None);
@@ -108,32 +110,39 @@ impl Follower {
         Arc::clone(&self.keeper.as_ref().unwrap().verdicts)
     }
 
-    /// Begins a second reading.
-    fn read_again(&mut self) {
-        let (clients, pause) = (self.clients.clone(), self.timing.backoff_most);
+    /// Begins a second reading. The log tells its `purpose` once it may run.
+    fn read_again(&mut self, purpose: Option<&'static str>) {
         let keeper = self.keeper.as_ref();
         let milestone = keeper.and_then(Keeper::origin).map(|origin| origin.snapshot.block.number);
-        let setup = KeeperSetup { milestone, ..self.setup.clone() };
-        let proven_last = keeper.is_some_and(Keeper::is_from_snapshot).then_some(self.timing.proven_first);
-        let verdicts = keeper.map(|keeper| Arc::clone(&keeper.verdicts));
-        // A reading for the archive alone takes nothing from the proof.
-        let is_proof = self.lost_since.is_some() || !keeper.is_some_and(Keeper::is_proven);
-        let completeness = self.senders.completeness.clone();
+        let is_proven = keeper.is_some_and(Keeper::is_proven);
+        let task = Task {
+            setup: KeeperSetup {
+                milestone,
+                is_audit: keeper.is_some_and(Keeper::is_from_checkpoint),
+                ..self.setup.clone()
+            },
+            timing: self.timing,
+            clients: self.clients.clone(),
+            pace: self.pace.clone(),
+            proven_last: self.is_from_snapshot().then_some(self.timing.proven_first),
+            verdicts: keeper.map(|keeper| Arc::clone(&keeper.verdicts)),
+            completeness: self.senders.completeness.clone(),
+            is_proof: self.lost_since.is_some() || !is_proven,
+            is_from_index: !is_proven && !keeper.is_some_and(Keeper::is_from_checkpoint),
+            purpose,
+        };
         let mut second = JoinSet::new();
-        second.spawn(async move {
-            let opened = tokio::task::spawn_blocking(move || SecondReading::open(&setup, proven_last)).await;
-            let reading = opened.map_err(|_| RegistryError::Worker)??.knowing(verdicts);
-            let progress = move |block, holes| {
-                completeness.send_modify(|known| {
-                    if is_proof {
-                        known.proven = Some(block).filter(|_| proven_last.is_none());
-                    }
-                    known.holes = known.holes.saturating_add(holes);
-                });
-            };
-            reading.read(clients, pause, progress).await
-        });
+        second.spawn(task.run());
         self.second = Second::Running(second);
+    }
+
+    fn publish_no_audit(&self) {
+        self.senders.completeness.send_if_modified(|known| known.audit.take().is_some());
+    }
+
+    /// Whether no second reading ends before the operator changes something.
+    pub(super) fn is_audit_withheld(&self) -> bool {
+        self.senders.completeness.borrow().audit.is_some_and(|audit| audit.state.is_withheld())
     }
 
     /// The second reading, if it is done, or is within this time.
@@ -165,24 +174,23 @@ impl Follower {
         if !self.needs_second_reading() {
             // A branch that was read beside this one turned out to be none.
             self.second = Second::None;
+            self.publish_no_audit();
             return Ok(());
         }
         if !self.live {
             return Ok(());
         }
+        self.pace.note_awaited(self.is_from_snapshot());
         if matches!(self.second, Second::None) {
-            if self.is_from_snapshot() {
-                tracing::info!(
-                    "registry restored from a snapshot: verifying it against the contract's history; duties start afterwards"
-                );
+            self.read_again(Some(if self.is_from_snapshot() {
+                "registry restored from a snapshot: verifying it against the contract's history; duties start afterwards"
             } else if self.keeper.as_ref().is_some_and(Keeper::is_from_checkpoint) {
-                tracing::info!("auditing the checkpoint against the contract's history; duties continue");
+                "auditing the checkpoint against the contract's history; duties continue"
             } else if self.keeper.as_ref().is_some_and(Keeper::is_proven) {
-                tracing::info!("resyncing the contract's history to serve checkpoints; duties continue");
+                "resyncing the contract's history to serve checkpoints; duties continue"
             } else {
-                tracing::info!("verifying registry history in the background; duties continue");
-            }
-            self.read_again();
+                "verifying registry history in the background; duties continue"
+            }));
         }
         match self.second_reading(Duration::ZERO).await {
             Some(second) => self.change_over(second, client, Some(head)).await,
@@ -236,6 +244,10 @@ impl Follower {
                 tracing::error!(%error, "background registry sync failed");
                 return Ok(());
             }
+            Err(error @ SecondError::Folder(_)) => {
+                tracing::error!(%error, "background registry sync failed");
+                return Ok(());
+            }
             Err(SecondError::Keeper(error)) => return Err(Trouble::Internal(error)),
             Err(SecondError::Worker) => return Err(Trouble::Fatal(RegistryError::Worker)),
         }
@@ -256,6 +268,7 @@ impl Follower {
             })
             .await?;
         self.found(client);
+        self.publish_no_audit();
         self.publish_origin(was_from_snapshot);
         self.publish_basis();
         self.checkpoints.readings_left = self.checkpoints.readings_left.saturating_sub(1);

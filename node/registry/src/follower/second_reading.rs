@@ -3,20 +3,21 @@
 //! Three things ask for one: a history that was read without being held against the headers, a chain that went another way
 //! further back than can be undone, and a registry that began from a snapshot ([`crate::storage::origin`]). In all of them the present state stays in use, with the
 //! duties there are, while the history is read from its first block into a database of its own (folder `registry.check`), and one commit takes over what came of it ([`Keeper::change_over`]).
-//! A restart goes on where it stopped.
+//! A restart goes on where it stopped. [`super::audit`] runs it, and [`super::survey`] may spare it receipts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use common::Backoff;
 use execution::BlockRef;
 use execution::Clients;
 use execution::reading::ReadError;
 use execution::{CallError, Client, Header};
 use types::PublicKeyBytes;
+use types::rules::NetworkRules;
 
+use super::survey::{Confirmed, Plan, Survey, needed};
 use crate::error::RegistryError;
 use crate::keeper::fetch;
 use crate::keeper::proofs::Verdicts;
@@ -25,9 +26,7 @@ use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, Sha
 use crate::state::set::ExitRequest;
 
 /// Blocks below the head that are left for the end: they may still be reorganised.
-const LEFT_FOR_THE_END: u64 = 64;
-/// While no client has the history, the pause grows to so many times the usual one.
-const PRUNED_PAUSE: u32 = 32;
+pub(super) const LEFT_FOR_THE_END: u64 = 64;
 /// After this long whoever had a validator before is silent, whatever the network: eight epochs of the public ones.
 const LONG_SILENT: Duration = Duration::from_secs(8 * 32 * 12);
 
@@ -42,6 +41,8 @@ pub(crate) enum SecondError {
     Read(#[from] ReadError),
     #[error(transparent)]
     Keeper(#[from] KeeperError),
+    #[error("cannot write to the directory registry.check: {0}")]
+    Folder(std::io::Error),
     #[error("background registry sync worker exited unexpectedly")]
     Worker,
 }
@@ -75,6 +76,10 @@ impl Armer for DeferredArmer {
         Ok(())
     }
 
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        self.vault.rebind(firsts)
+    }
+
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         let mut since = self.since();
         places.iter().for_each(|place| {
@@ -106,6 +111,11 @@ pub(crate) struct SecondReading {
     keeper: Option<Keeper>,
     /// Blocks of which a client had left logs out of its answer, since they were told.
     holes: u64,
+    /// Without one it is read whole.
+    plan: Option<Plan>,
+    /// While the plan is made.
+    survey: Option<Box<Survey>>,
+    writing: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl SecondReading {
@@ -116,18 +126,28 @@ impl SecondReading {
         // Duties come first, if there are any.
         let threads = if proven_last.is_some() { setup.threads } else { 1 };
         let setup = KeeperSetup { folder: folder(&setup.folder), armer, threads, ..setup.clone() };
-        let keeper = match Keeper::open(&setup) {
-            Ok(keeper) if keeper.is_proven() || proven_last.is_some() => keeper,
+        let (keeper, plan) = match (Keeper::open(&setup), Plan::load(&setup.folder)) {
+            (Ok(keeper), Ok(plan))
+                if keeper.knows_firsts() && (keeper.is_proven() || proven_last.is_some()) =>
+            {
+                (keeper, plan)
+            }
             unusable => {
-                if let Err(error) = &unusable {
+                if let Err(error) = &unusable.0 {
                     tracing::warn!(%error, "restarting the background registry sync");
                 }
                 drop(unusable);
                 remove(&setup.folder);
-                Keeper::open(&setup)?
+                let keeper = Keeper::open(&setup)?;
+                // What could not be removed may have been read by a plan that is lost.
+                if keeper.cursor().is_some() {
+                    return Err(RegistryError::Worker);
+                }
+                (keeper, None)
             }
         };
-        Ok(Self { setup, proven_last, aside, keeper: Some(keeper), holes: 0 })
+        let (keeper, writing) = (Some(keeper), Arc::default());
+        Ok(Self { setup, proven_last, aside, keeper, holes: 0, plan, survey: None, writing })
     }
 
     /// The same, without verifying again what another reading has.
@@ -158,71 +178,101 @@ impl SecondReading {
         std::mem::replace(&mut self.holes, 0)
     }
 
-    /// Reads everything but the newest blocks, however long it takes. `progress` is told the last block that was read, and what
-    /// [`SecondReading::take_holes`] tells.
-    pub(crate) async fn read(
-        mut self,
-        mut clients: Clients,
-        pause: Duration,
-        progress: impl Fn(u64, u64) + Send + Sync,
-    ) -> Result<Self, RegistryError> {
-        let mut pruned = Backoff::new(pause, pause.saturating_mul(PRUNED_PAUSE));
-        loop {
-            clients.update();
-            let place = clients.by_failures().first().copied().unwrap_or_default();
-            let before = self.cursor();
-            let error = match self.read_from(&clients, place, &progress).await {
-                Ok(()) => return Ok(self),
-                Err(SecondError::Keeper(KeeperError::Registry(error))) => return Err(error),
-                Err(SecondError::Worker) => return Err(RegistryError::Worker),
-                Err(error) => error,
-            };
-            let name = clients.name(place);
-            if self.cursor() == before {
-                clients.failed(&name);
-            } else {
-                clients.worked(&name);
-                pruned.reset();
-            }
-            if let SecondError::Read(ReadError::Pruned(block)) = error {
-                if pruned.failures() == 0 {
-                    tracing::warn!(
-                        block,
-                        "cannot verify registry history: no execution client has the old logs. Add a client with full log history to `execution.history_urls`"
-                    );
-                }
-                tokio::time::sleep(pruned.failed()).await;
-                continue;
-            }
-            tracing::info!(client = %name, %error, "background registry sync interrupted; retrying");
-            tokio::time::sleep(pause).await;
-        }
+    /// The first block that is not read.
+    pub(super) fn next_block(&self) -> u64 {
+        self.cursor().map_or(self.setup.rules.deploy_block, |cursor| cursor.number.saturating_add(1))
     }
 
-    async fn read_from(
+    fn confirmed(&self) -> Option<&Confirmed> {
+        self.plan.as_ref()?.confirmed.as_ref()
+    }
+
+    /// Up to which block receipts are read only for what the contract's views do not prove.
+    pub(super) fn narrow_until(&self) -> Option<u64> {
+        self.confirmed().map(|confirmed| confirmed.narrow_until)
+    }
+
+    /// Whether receipts had an event that the index lacked, also before a restart.
+    pub(super) fn has_hole(&self) -> bool {
+        self.plan.as_ref().is_some_and(|plan| plan.has_hole)
+    }
+
+    /// The same of one that is not open. Blocks.
+    pub(super) fn has_found_hole(data: &Path) -> bool {
+        Plan::load(&folder(data)).ok().flatten().is_some_and(|plan| plan.has_hole)
+    }
+
+    /// Who holds this lock may drop the future of [`Self::read`], and call it again.
+    pub(super) fn writing(&self) -> Arc<tokio::sync::Mutex<()>> {
+        Arc::clone(&self.writing)
+    }
+
+    /// Connects to the client at a place, if it serves our chain.
+    pub(super) async fn connect(
+        clients: &Clients,
+        place: usize,
+        rules: &NetworkRules,
+    ) -> Result<Client, CallError> {
+        let client = clients.connect(place).await?;
+        let (found, expected) = (client.chain_id().await?, rules.chain_id);
+        if found != expected {
+            return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")));
+        }
+        Ok(client)
+    }
+
+    /// Reads everything but the newest blocks from one client; false if it stops early, at its first hole or to begin anew. Given `whole_last`, a
+    /// reading that has not begun asks the contract's views about all but so many blocks.
+    pub(super) async fn read(
         &mut self,
         clients: &Clients,
         place: usize,
-        progress: &(impl Fn(u64, u64) + Send + Sync),
-    ) -> Result<(), SecondError> {
-        let client = clients.connect(place).await?;
-        let (found, expected) = (client.chain_id().await?, self.setup.rules.chain_id);
-        if found != expected {
-            return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")).into());
+        whole_last: Option<u64>,
+        progress: impl Fn(&mut Self) + Send + Sync,
+    ) -> Result<bool, SecondError> {
+        let rules = Arc::clone(&self.setup.rules);
+        let client = Self::connect(clients, place, &rules).await?;
+        let left = rules.follow_distance.max(LEFT_FOR_THE_END);
+        if let Some(block) = self.confirmed().map(|confirmed| (confirmed.block, confirmed.block_hash))
+            && client.header(block.0).await?.is_some_and(|header| header.hash != block.1)
+        {
+            // The contract was asked on another branch.
+            self.begin_anew(None).await?;
         }
+        if let Some(whole_last) = whole_last.filter(|_| self.plan.is_none() && self.cursor().is_none()) {
+            self.make_plan(&client, whole_last.max(left)).await?;
+        }
+        let before = (self.has_hole(), self.narrow_until());
         loop {
-            if clients.are_outdated() {
-                return Err(CallError::Lost("the configured execution clients changed".to_owned()).into());
-            }
             let head = client.head().await?;
-            let last = head.number().saturating_sub(self.setup.rules.follow_distance.max(LEFT_FOR_THE_END));
-            if !self.step(&client, last, &head).await? {
-                return Ok(());
+            let last = head.number().saturating_sub(left).max(self.narrow_until().unwrap_or_default());
+            if !Box::pin(self.step(&client, last, &head)).await? {
+                return Ok(true);
             }
-            if let Some(cursor) = self.cursor() {
-                progress(cursor.number, self.take_holes());
+            progress(self);
+            if (self.has_hole(), self.narrow_until()) != before {
+                return Ok(false);
             }
         }
+    }
+
+    async fn make_plan(&mut self, client: &Client, whole_last: u64) -> Result<(), SecondError> {
+        let narrow_until = client.head().await?.number().checked_sub(whole_last);
+        let Some(narrow_until) = narrow_until.filter(|block| *block >= self.next_block()) else {
+            return Ok(());
+        };
+        let survey = self.survey.get_or_insert_with(|| Box::new(Survey::new(narrow_until)));
+        let confirmed = survey.run(client, &self.setup.rules).await?;
+        self.survey = None;
+        self.keep_plan(Plan { confirmed, has_hole: false }).await
+    }
+
+    /// It is on disk before a block is read by it.
+    async fn keep_plan(&mut self, plan: Plan) -> Result<(), SecondError> {
+        let (_writing, folder) = (self.writing().lock_owned().await, self.setup.folder.clone());
+        let stored = tokio::task::spawn_blocking(move || plan.store(&folder).map(|()| plan)).await;
+        self.plan = Some(stored.map_err(|_| SecondError::Worker)?.map_err(SecondError::Folder)?);
+        Ok(())
     }
 
     /// Reads the blocks up to `last`, which must be that of the state in use or of the head it changes over to.
@@ -232,14 +282,13 @@ impl SecondReading {
         last: u64,
         head: &Header,
     ) -> Result<(), SecondError> {
-        while self.step(client, last, head).await? {}
+        while Box::pin(self.step(client, last, head)).await? {}
         Ok(())
     }
 
     /// Reads the next blocks; false when there are none up to `last`.
     async fn step(&mut self, client: &Client, last: u64, head: &Header) -> Result<bool, SecondError> {
-        let cursor = self.cursor();
-        let first = cursor.map_or(self.setup.rules.deploy_block, |cursor| cursor.number.saturating_add(1));
+        let (cursor, first) = (self.cursor(), self.next_block());
         if first > last {
             return Ok(false);
         }
@@ -247,33 +296,69 @@ impl SecondReading {
         let last = self.setup.milestone.filter(|block| (first..=last).contains(block)).unwrap_or(last);
         let unproven = self.proven_last.and_then(|count| head.number().checked_sub(count));
         let contract = self.setup.rules.contract;
-        match fetch::range(client, contract, cursor, first..=last, unproven, head).await {
-            Ok(range) => {
-                self.holes = self.holes.saturating_add(u64::try_from(range.holes).unwrap_or(u64::MAX));
-                self.with_keeper(move |keeper| keeper.apply(&range).map(drop)).await?;
+        let narrow_until = self.narrow_until().filter(|until| first <= *until);
+        let found = match narrow_until {
+            Some(until) => {
+                fetch::narrowly(client, &needed(contract), cursor, first..=last.min(until), head).await
             }
-            Err(ReadError::Reorganised) => self.go_back(client).await?,
+            None => fetch::range(client, contract, cursor, first..=last, unproven, head).await,
+        };
+        let range = match found {
+            Ok(range) => range,
+            Err(ReadError::Reorganised) => return self.go_back(client).await.map(|()| true),
             Err(error) => return Err(error.into()),
+        };
+        let (has_hole, numbers) = (self.has_hole() || range.holes > 0, first..=range.end.number);
+        if narrow_until
+            .and(self.confirmed())
+            .is_some_and(|confirmed| !confirmed.has_same(&numbers, &range.blocks))
+        {
+            tracing::warn!(
+                first,
+                last = range.end.number,
+                "the execution client's log index is incomplete: verifying registry history again, with receipts for every event"
+            );
+            return self.begin_anew(Some(Plan { confirmed: None, has_hole })).await.map(|()| true);
         }
+        if has_hole && !self.has_hole() {
+            let confirmed = self.confirmed().cloned();
+            self.keep_plan(Plan { confirmed, has_hole }).await?;
+        }
+        self.holes = self.holes.saturating_add(u64::try_from(range.holes).unwrap_or(u64::MAX));
+        self.with_keeper(move |keeper| keeper.apply(&range).map(drop)).await?;
         Ok(true)
     }
 
     /// Goes back to a block of this client's chain, or begins anew.
     async fn go_back(&mut self, client: &Client) -> Result<(), SecondError> {
         let known = self.keeper.as_ref().map(Keeper::known_blocks).unwrap_or_default();
-        if let Some(block) = client.newest_of(&known).await? {
-            let block = block.block();
-            return self.with_keeper(move |keeper| keeper.roll_back(block).map(drop)).await;
+        let block = client.newest_of(&known).await?.map(|header| header.block());
+        // What the contract said of a block that is gone proves nothing.
+        let asked_at = self.confirmed().map(|confirmed| confirmed.block);
+        match block.filter(|block| Some(block.number) >= asked_at || Some(*block) == self.cursor()) {
+            Some(block) => self.with_keeper(move |keeper| keeper.roll_back(block).map(drop)).await,
+            None => self.begin_anew(None).await,
         }
+    }
+
+    /// Forgets all that was read.
+    async fn begin_anew(&mut self, plan: Option<Plan>) -> Result<(), SecondError> {
+        let _writing = self.writing().lock_owned().await;
         let (setup, keeper) = (self.setup.clone(), self.keeper.take());
         let anew = tokio::task::spawn_blocking(move || {
-            drop(keeper);
+            let verdicts = keeper.map(|keeper| Arc::clone(&keeper.verdicts)).unwrap_or_default();
             remove(&setup.folder);
-            Keeper::open(&setup)
+            let mut keeper = Keeper::open(&setup).map_err(KeeperError::Registry)?;
+            keeper.verdicts = verdicts;
+            if keeper.cursor().is_some() {
+                return Err(SecondError::Folder(std::io::ErrorKind::DirectoryNotEmpty.into()));
+            }
+            plan.iter().try_for_each(|plan| plan.store(&setup.folder)).map_err(SecondError::Folder)?;
+            Ok((keeper, plan))
         });
-        let keeper = anew.await.map_err(|_| SecondError::Worker)?;
+        let (keeper, plan) = anew.await.map_err(|_| SecondError::Worker)??;
         self.aside.since().clear();
-        self.keeper = Some(keeper.map_err(KeeperError::Registry)?);
+        (self.keeper, self.plan) = (Some(keeper), plan);
         Ok(())
     }
 
@@ -281,6 +366,7 @@ impl SecondReading {
         &mut self,
         work: impl FnOnce(&mut Keeper) -> Result<(), KeeperError> + Send + 'static,
     ) -> Result<(), SecondError> {
+        let _writing = self.writing().lock_owned().await;
         let mut keeper = self.keeper.take().ok_or(SecondError::Worker)?;
         let done = tokio::task::spawn_blocking(move || {
             let answer = work(&mut keeper);
@@ -302,12 +388,15 @@ impl SecondReading {
                 |validator: &PublicKeyBytes| since.get(validator).is_none_or(|time| *time >= lately);
             keeper.ours().iter().map(|place| place.validator).filter(is_late).collect()
         });
-        Some(Other { keeper, since, again })
+        Some(Other { keeper, since, again, exact_from: self.confirmed().map(|confirmed| confirmed.block) })
     }
 }
 
 fn remove(folder: &Path) {
-    match std::fs::remove_dir_all(folder) {
+    // By another name first: a crash must not leave a database without its plan.
+    let gone = folder.with_added_extension("old");
+    let _absent = std::fs::remove_dir_all(&gone);
+    match std::fs::rename(folder, &gone).and_then(|()| std::fs::remove_dir_all(&gone)) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             tracing::warn!(folder = %folder.display(), %error, "an unused directory could not be removed");
         }

@@ -1,8 +1,10 @@
 //! The status of the registry, for readiness and for people.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU32;
 use std::sync::Arc;
 
+use execution::reading::Cost;
 use execution::{BlockRef, Syncing};
 use types::{Address, PublicKeyBytes, Root};
 
@@ -92,8 +94,8 @@ pub enum Problem {
 /// How complete what was read is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Completeness {
-    /// Up to this block every block was held against its header, so that nothing is missing. `None` while a registry of an older version is not
-    /// checked yet.
+    /// Up to this block no event is missing that the state depends on: by the headers, or by them and the contract's views. `None` while that
+    /// holds for no block.
     pub proven: Option<u64>,
     /// Blocks since the process began whose events an execution client had left out of an answer; they were read from the block itself.
     pub holes: u64,
@@ -103,6 +105,65 @@ pub struct Completeness {
     pub origin: Option<Origin>,
     /// The checkpoint that this registry was last taken from, and what the audit says of it.
     pub checkpoint: Option<Basis>,
+    /// The second reading of the history, while one is needed.
+    pub audit: Option<Audit>,
+}
+
+/// Whether a second reading of the history runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum AuditState {
+    /// At its pace.
+    #[default]
+    Running,
+    /// As fast as it can: duties wait for it, or the registry in use has a hole.
+    Unpaced,
+    /// The operator has turned it off.
+    Off,
+    /// It needs a hosted client, and the operator has not asked for that.
+    Unasked,
+    /// No client has the old blocks.
+    NoHistory,
+}
+
+impl AuditState {
+    /// As the API has it.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Running => "running",
+            Self::Unpaced => "unpaced",
+            Self::Off => "off",
+            Self::Unasked => "unasked",
+            Self::NoHistory => "no_history",
+        }
+    }
+
+    /// Whether only the setting keeps it from running.
+    #[must_use]
+    pub const fn is_withheld(self) -> bool {
+        matches!(self, Self::Off | Self::Unasked)
+    }
+}
+
+/// A second reading of the history: the proof after a first start, or the audit of a checkpoint.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Audit {
+    /// Whether it runs.
+    pub state: AuditState,
+    /// Its pace in requests, if it has one.
+    pub per_second: Option<NonZeroU32>,
+    /// The last block that it has read in this process.
+    pub read: Option<u64>,
+    /// What the rest takes, by a sample.
+    pub left: Option<Cost>,
+}
+
+impl Audit {
+    /// How long the rest takes at its pace, if the clients keep up.
+    #[must_use]
+    pub fn seconds(&self) -> Option<u64> {
+        Some(self.left?.requests.div_ceil(self.per_second?.get().into()))
+    }
 }
 
 /// The blocks between the last one that is applied and the head. They may still be reorganised, so nothing of them is stored or applied.
@@ -139,6 +200,8 @@ pub struct RegistryStatus {
     pub endpoint: Option<String>,
     /// Events skipped since the process began.
     pub skipped: u64,
+    /// Why proofs of our shares or of their fee recipients are missing, and what to do.
+    pub proofs_missing: Option<String>,
     /// What is wrong; `None` when the registry follows the head.
     pub problem: Option<Problem>,
 }

@@ -1,7 +1,10 @@
 //! From the state in use to that of another reading of the chain, in one commit.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::path::Path;
 
+use checkpoint::{Archive, CheckpointError};
 use execution::BlockRef;
 use types::PublicKeyBytes;
 
@@ -11,6 +14,9 @@ use crate::state::{Change, Changed, State, changes};
 use crate::storage::activity::Repair;
 use crate::storage::db;
 
+/// In the folder of another reading, while its archive is cut.
+const DRAFT: &str = "checkpoint.draft";
+
 /// Another reading of the chain.
 pub(crate) struct Other<'a> {
     pub keeper: &'a Keeper,
@@ -18,6 +24,8 @@ pub(crate) struct Other<'a> {
     pub since: BTreeMap<PublicKeyBytes, u64>,
     /// Those whose shares are armed anew though they are armed: they may have been with other operators until a moment ago.
     pub again: BTreeSet<PublicKeyBytes>,
+    /// Before this block, a cluster's tuple in its archive may be an older one: the contract's views prove only the last.
+    pub exact_from: Option<u64>,
 }
 
 /// What another reading found to be otherwise.
@@ -72,9 +80,12 @@ impl Keeper {
             work.undo.insert(*number, db::load_undo(&other.keeper.db, *number)?);
         }
         work.forgotten = self.undo.keys().filter(|number| !work.undo.contains_key(number)).copied().collect();
+        self.rebind(other.keeper)?;
         archiving::tell(self.archive.clear());
         self.replace_state(&mut work, end, other.keeper.proven)?;
-        archiving::tell(self.archive.take_over(&other.keeper.archive));
+        let (archive, draft) = (&other.keeper.archive, other.keeper.setup.folder.join(DRAFT));
+        let exact = other.exact_from.map_or(Ok(()), |block| offer_none_before(archive, block, &draft));
+        archiving::tell(exact.and_then(|()| self.archive.take_over(archive)));
         Ok((work.report, difference))
     }
 
@@ -120,4 +131,13 @@ impl Keeper {
         all.extend(owners.into_iter().map(Change::Owner));
         (all, difference)
     }
+}
+
+/// Lets an archive begin at its newest block, if it would offer a checkpoint from before this one.
+fn offer_none_before(archive: &Archive, block: u64, draft: &Path) -> Result<(), CheckpointError> {
+    // Where none is due yet, the first may be any.
+    let oldest = archive.offered().into_iter().chain(archive.without_hash()).min();
+    let Some(newest) = archive.newest().filter(|_| oldest < Some(block)) else { return Ok(()) };
+    archive.write(newest, &mut File::create(draft)?)?;
+    archive.begin(Some(draft))
 }

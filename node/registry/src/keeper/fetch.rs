@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use execution::BlockRef;
-use execution::reading::{self, FoundBlock, ReadError, WINDOW};
+use execution::reading::{self, Found, FoundBlock, ReadError, WINDOW};
 use execution::{Client, Header, Query, RawLog};
 use types::Address;
 
@@ -30,15 +30,31 @@ pub(crate) async fn range(
             reading::read(client, &query, parent, first..=last, head).await?
         }
     };
+    Ok(decoded(client, found, last, unproven.is_none()))
+}
+
+/// The same with a proof for the `needed` logs alone. It counts as proven: the caller answers for the others.
+pub(crate) async fn narrowly(
+    client: &Client,
+    needed: &Query,
+    parent: Option<BlockRef>,
+    numbers: RangeInclusive<u64>,
+    head: &Header,
+) -> Result<Range, ReadError> {
+    let last = *numbers.end();
+    Ok(decoded(client, reading::read_narrowly(client, needed, parent, numbers, head).await?, last, true))
+}
+
+fn decoded(client: &Client, found: Found, last: u64, is_proven: bool) -> Range {
     for block in &found.holes {
         tracing::warn!(client = %found.client, block, "execution client omitted logs; recovered them from the block");
     }
     if found.end.number() < last && client.is_report_due() {
-        let (block, is_proven) = (found.end.number(), unproven.is_none());
+        let block = found.end.number();
         tracing::info!(client = %found.client, block, last, is_proven, "syncing registry history");
     }
     let blocks = found.blocks.into_iter().map(|found| block(&found)).collect();
-    Ok(Range { blocks, end: found.end.block(), is_proven: unproven.is_none(), holes: found.holes.len() })
+    Range { blocks, end: found.end.block(), is_proven, holes: found.holes.len() }
 }
 
 /// Decodes the logs of a block. Those that are none of the contract's known events are left out.

@@ -123,7 +123,9 @@ fn a_repaired_hole_brings_its_events() {
     let [mut keeper, mut whole] = [0, 1].map(|one| with_one_validator(folders[one].path(), &spy));
     keeper.apply(&events(3, vec![])).unwrap();
     whole.apply(&events(3, vec![removal(owner(1), &FOUR, 50)])).unwrap();
-    keeper.change_over(Other { keeper: &whole, since: [].into(), again: [].into() }).unwrap();
+    keeper
+        .change_over(Other { keeper: &whole, since: [].into(), again: [].into(), exact_from: None })
+        .unwrap();
     drop(keeper);
     let keeper = Keeper::open(&setup(folders[0].path(), 1, &spy)).unwrap();
     assert_eq!(places(keeper.activity()), [(2, 0), (3, 0)]);

@@ -17,7 +17,7 @@ fn reading(folder: &std::path::Path, spy: &Arc<Spy>, all: &[Vec<RegistryEvent>])
 }
 
 fn other(keeper: &Keeper) -> Other<'_> {
-    Other { keeper, since: BTreeMap::from([(key(51), 77)]), again: Default::default() }
+    Other { keeper, since: BTreeMap::from([(key(51), 77)]), again: Default::default(), exact_from: None }
 }
 
 /// The node missed the block in which one validator left and another one came.

@@ -12,6 +12,7 @@ mod first_start;
 mod following;
 mod keeping;
 mod moving;
+mod pacing;
 mod portions;
 mod pruning;
 mod reorganising;
@@ -177,6 +178,11 @@ impl Armer for Spy {
         }
         self.since.lock().unwrap().extend(shares.iter().map(|share| share.since));
         self.answer(Asked::Arm(places, arming))
+    }
+
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        self.claimed.lock().unwrap().extend(firsts.iter().map(|place| (place.share, place.validator)));
+        Ok(())
     }
 
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {

@@ -1,0 +1,250 @@
+//! Before a long history is proven: what the contract's views can prove of it, so that receipts are read only for the rest.
+//!
+//! All events are taken from the client's index and held against the contract ([`super::confirm`]). If nothing differs, an event can be missing only
+//! if a later one has undone it, or if the contract keeps nothing of it. That matters for registrations, which carry nonces and shares, and for fee
+//! recipients ([`needed`]). The second reading looks for those in the receipts, and must find the same events as the survey in every block.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use contracts_abi::{RegistryEvent, view};
+use execution::reading::ReadError;
+use execution::{BlockRef, CallError, Client, Query};
+use serde::{Deserialize, Serialize};
+use types::rules::NetworkRules;
+use types::{Address, Root};
+
+use super::confirm::{Contract, Unconfirmed};
+use crate::keeper::book::{Book, Untrue};
+use crate::keeper::{EventBlock, Range, fetch};
+
+/// In the folder of a second reading.
+const FILE: &str = "plan.json";
+/// Blocks with events that are remembered, in 32 MB. A longer history is read whole.
+const BLOCKS_MOST: usize = 2_000_000;
+/// How often the contract's answers may break off before the history is read whole.
+const ATTEMPTS: u8 = 3;
+
+/// The events whose absence no view shows.
+pub(super) fn needed(contract: Address) -> Query {
+    let kinds = ["ValidatorAdded", "FeeRecipientAddressUpdated"].map(contracts_abi::topic);
+    // No topics at all would mean any.
+    Query { contract, topics: vec![kinds.into_iter().collect::<Option<_>>().unwrap_or_default()] }
+}
+
+/// How a second reading reads, across restarts.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Plan {
+    /// Without it, every block that may have a log of the contract is read whole.
+    pub confirmed: Option<Confirmed>,
+    /// Receipts had an event that the index lacked.
+    pub has_hole: bool,
+}
+
+impl Plan {
+    /// That of the second reading in this folder, if it has one. Blocks.
+    pub(super) fn load(folder: &Path) -> io::Result<Option<Self>> {
+        match std::fs::read(folder.join(FILE)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+            bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
+        }
+    }
+
+    /// Blocks.
+    pub(super) fn store(&self, folder: &Path) -> io::Result<()> {
+        common::files::replace(&folder.join(FILE), &serde_json::to_vec(self)?)
+    }
+}
+
+/// A history from the index with which the contract agrees.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Confirmed {
+    /// The block at which the contract was asked.
+    pub block: u64,
+    pub block_hash: Root,
+    /// Later blocks are read whole.
+    pub narrow_until: u64,
+    /// The blocks up to there that have events, and how many.
+    events: Vec<(u64, usize)>,
+}
+
+fn counted(block: &EventBlock) -> (u64, usize) {
+    (block.block.number, block.events.len())
+}
+
+impl Confirmed {
+    /// Whether these blocks have the events that were confirmed.
+    pub(super) fn has_same(&self, numbers: &RangeInclusive<u64>, blocks: &[EventBlock]) -> bool {
+        let before = self.events.partition_point(|(number, _)| number < numbers.start());
+        let listed = self.events.iter().skip(before).take_while(|(number, _)| numbers.contains(number));
+        listed.copied().eq(blocks.iter().map(counted))
+    }
+}
+
+/// Why the views prove nothing.
+enum Stop {
+    Doubt(String),
+    Read(ReadError),
+}
+
+impl From<ReadError> for Stop {
+    fn from(error: ReadError) -> Self {
+        Self::Read(error)
+    }
+}
+
+impl From<CallError> for Stop {
+    fn from(error: CallError) -> Self {
+        Self::Read(error.into())
+    }
+}
+
+/// The history from the index, as far as it is read.
+pub(super) struct Survey {
+    narrow_until: u64,
+    cursor: Option<BlockRef>,
+    book: Book,
+    /// The newest operator: ids are given out in order.
+    operator: u64,
+    /// Clusters whose last such event is a liquidation. A checkpoint's rows follow these events, and not the tuples.
+    liquidated: BTreeSet<(Address, Vec<u64>)>,
+    events: Vec<(u64, usize)>,
+    attempts: u8,
+}
+
+impl Survey {
+    /// The blocks after `narrow_until` are read whole, also by the survey.
+    pub(super) fn new(narrow_until: u64) -> Self {
+        let (book, liquidated, events) = Default::default();
+        Self { narrow_until, cursor: None, book, operator: 0, liquidated, events, attempts: 0 }
+    }
+
+    /// Goes on to its end; `None` if the views prove nothing here. After an error, or when it was dropped, it can be called again.
+    pub(super) async fn run(
+        &mut self,
+        client: &Client,
+        rules: &NetworkRules,
+    ) -> Result<Option<Confirmed>, ReadError> {
+        match Box::pin(self.confirm(client, rules)).await {
+            Ok(confirmed) => {
+                tracing::info!(
+                    block = confirmed.block,
+                    "the contract confirms the logs of operators, clusters and keys: reading receipts only for registrations and fee recipients"
+                );
+                Ok(Some(confirmed))
+            }
+            Err(Stop::Doubt(why)) => {
+                tracing::info!(%why, "the contract's views do not prove its logs: reading receipts for every event");
+                Ok(None)
+            }
+            Err(Stop::Read(error)) => {
+                if matches!(error, ReadError::Reorganised) {
+                    *self = Self::new(self.narrow_until);
+                }
+                Err(error)
+            }
+        }
+    }
+
+    async fn confirm(&mut self, client: &Client, rules: &NetworkRules) -> Result<Confirmed, Stop> {
+        let at = |block| Contract { client, address: rules.contract, block };
+        let mut head = client.head().await?;
+        if self.cursor.is_none() {
+            let answer = at(head.number()).view(view::version_call(), view::read_version).await;
+            answer.map_err(|error| self.unanswered(error))?;
+        }
+        let last = loop {
+            let target = head.number().saturating_sub(rules.follow_distance);
+            if let Some(cursor) = self.cursor.filter(|cursor| cursor.number >= target) {
+                break cursor;
+            }
+            let first = self.cursor.map_or(rules.deploy_block, |cursor| cursor.number.saturating_add(1));
+            let indexed = Some(self.narrow_until);
+            let range =
+                fetch::range(client, rules.contract, self.cursor, first..=target.max(first), indexed, &head)
+                    .await?;
+            self.follow(&range).map_err(Stop::Doubt)?;
+            if range.end.number < target {
+                head = client.head().await?;
+            }
+        };
+        let answer = self.ask(at(last.number)).await;
+        // The contract was asked by block number.
+        if client.header(last.number).await?.is_none_or(|header| header.hash != last.hash) {
+            return Err(ReadError::Reorganised.into());
+        }
+        match answer {
+            Ok(()) => {
+                let (narrow_until, events) = (self.narrow_until, std::mem::take(&mut self.events));
+                Ok(Confirmed { block: last.number, block_hash: last.hash, narrow_until, events })
+            }
+            Err(Unconfirmed::Untrue(why)) => Err(Stop::Doubt(why.0)),
+            Err(Unconfirmed::Call(error)) => Err(self.unanswered(error)),
+        }
+    }
+
+    fn unanswered(&mut self, error: CallError) -> Stop {
+        self.attempts = self.attempts.saturating_add(1);
+        if matches!(error, CallError::Refused { .. }) || self.attempts >= ATTEMPTS {
+            return Stop::Doubt(format!("the contract cannot be asked: {error}"));
+        }
+        error.into()
+    }
+
+    /// Any difference counts, also one that a checkpoint would be taken with.
+    async fn ask(&self, contract: Contract<'_>) -> Result<(), Unconfirmed> {
+        let untrue = |why: String| Err(Unconfirmed::Untrue(Untrue(why)));
+        let mut clusters = self.book.clusters.iter().filter(|(_, account)| !account.keys.is_empty());
+        if let Some(((owner, _), _)) =
+            clusters.find(|(id, account)| account.tuple.active == self.liquidated.contains(*id))
+        {
+            return untrue(format!("a cluster of {owner} was liquidated or reactivated without an event"));
+        }
+        let next = self.operator.saturating_add(1);
+        if !contract.view(view::operator_call(next), view::read_operator).await?.owner.is_zero() {
+            return untrue(format!("operator {next} has no event"));
+        }
+        let odd = contract.confirm(&self.book).await?;
+        if odd.is_empty() { Ok(()) } else { untrue(odd.named.join("; ")) }
+    }
+
+    fn follow(&mut self, range: &Range) -> Result<(), String> {
+        for block in &range.blocks {
+            let number = block.block.number;
+            for at in &block.events {
+                let event = at
+                    .event
+                    .as_ref()
+                    .ok_or_else(|| format!("an event of block {number} cannot be decoded"))?;
+                if self.book.follow(event).is_err() || !self.can_follow(event) {
+                    return Err(format!("an event of block {number} does not follow from those before it"));
+                }
+            }
+            self.events.extend((number <= self.narrow_until).then(|| counted(block)));
+        }
+        self.cursor = Some(range.end);
+        if self.events.len() > BLOCKS_MOST { Err("too many blocks have events".to_owned()) } else { Ok(()) }
+    }
+
+    /// Notes what the book does not, and tells whether the contract can have emitted the event next.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the book follows the others")]
+    fn can_follow(&mut self, event: &RegistryEvent) -> bool {
+        match event {
+            RegistryEvent::OperatorAdded { operator_id, .. } => {
+                std::mem::replace(&mut self.operator, *operator_id).checked_add(1) == Some(*operator_id)
+            }
+            RegistryEvent::ClusterLiquidated { owner, operator_ids, .. } => {
+                self.liquidated.insert((*owner, operator_ids.clone()))
+            }
+            RegistryEvent::ClusterReactivated { owner, operator_ids, .. } => {
+                self.liquidated.remove(&(*owner, operator_ids.clone()))
+            }
+            RegistryEvent::ValidatorAdded { owner, operator_ids, .. } => {
+                !self.liquidated.contains(&(*owner, operator_ids.clone()))
+            }
+            _ => true,
+        }
+    }
+}
