@@ -21,6 +21,13 @@ function registryFact({ registry = {}, safety }) {
   return safety?.registry?.is_too_old ? fact("Registry", `${text}: stale, nothing is signed`, "bad") : fact("Registry", text, "good");
 }
 
+/** Why the rest of the history is not verified, by the audit's state. */
+const AUDIT_STOPPED = new Map([
+  ["off", "the audit is off"],
+  ["unasked", "the audit does not run unasked on a hosted client"],
+  ["no_history", "no client has the old blocks"],
+]);
+
 /** @param {NonNullable<Status["registry"]>} registry @returns {Fact[]} */
 function completenessFacts({ completeness, digest, block }) {
   /** @type {Fact[]} */
@@ -28,10 +35,15 @@ function completenessFacts({ completeness, digest, block }) {
   if (completeness && block != null) {
     const { is_proven: isProven, proven_block: proven, holes, repaired, snapshot, checkpoint } = completeness;
     const soFar = proven == null ? "not verified yet" : `verified up to block ${count(proven)}`;
+    const stopped = AUDIT_STOPPED.get(completeness.audit?.state ?? "");
     if (checkpoint?.finding === "unread") {
       all.push(fact("Event history", `from the checkpoint at block ${count(checkpoint.block)}; ${checkpoint.audited_percent} % audited`));
+      const { proven_shares: signing = 0, waiting_shares: waiting = 0 } = checkpoint;
+      if (signing + waiting > 0) {
+        all.push(checked("Shares", `${count(signing)} proven, ${count(waiting)} waiting for a proof`, waiting > 0));
+      }
     } else {
-      all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; the rest follows within hours`, isProven ? "good" : "none"));
+      all.push(fact("Event history", isProven ? "verified complete" : `${soFar}; ${stopped ?? "the rest follows in the background"}`, isProven ? "good" : "none"));
     }
     if (checkpoint) {
       const isWrong = checkpoint.finding.startsWith("other");

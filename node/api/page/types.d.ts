@@ -17,10 +17,11 @@ export interface Safety {
 export interface Completeness {
   is_proven: boolean;
   proven_block: number | null;
+  audit?: { state: string } | null;
   holes: number;
   repaired: number;
   snapshot?: { block: number; finding: string } | null;
-  checkpoint?: { block: number; digest: string; finding: string; audited_percent: number } | null;
+  checkpoint?: { block: number; digest: string; finding: string; audited_percent: number; proven_shares?: number; waiting_shares?: number } | null;
 }
 
 export interface Registry {

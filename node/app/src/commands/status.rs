@@ -304,7 +304,7 @@ struct RegistryText<'a>(&'a RegistryStatus);
 impl fmt::Display for RegistryText<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(block) = self.0.block else { return f.write_str("not synced yet") };
-        let Completeness { is_proven, proven_block, holes, repaired, snapshot, checkpoint } =
+        let Completeness { is_proven, proven_block, holes, repaired, snapshot, checkpoint, audit } =
             &self.0.completeness;
         write!(f, "synced to block {block}")?;
         match (is_proven, proven_block) {
@@ -312,6 +312,9 @@ impl fmt::Display for RegistryText<'_> {
             (true, _) => write!(f, ", verified complete")?,
             (false, Some(proven)) => write!(f, ", verified complete up to block {proven} so far")?,
             (false, None) => write!(f, ", not verified complete yet")?,
+        }
+        if let Some(audit) = audit {
+            write!(f, "\n            the audit {audit}")?;
         }
         if *holes > 0 {
             write!(

@@ -127,6 +127,7 @@ pub const KEYS: &[Key] = &[
     Key::new("execution.history_urls", Kind::Urls(&["http", "https", "ws", "wss"]))
         .or("")
         .flag("history-url"),
+    Key::new("execution.audit_requests_per_s", Kind::Number(0, 1_000_000)),
     Key::new("checkpoint.sources", Kind::Sources).or("").flag("checkpoint"),
     Key::new("checkpoint.digest", Kind::Text).flag("checkpoint-digest"),
     Key::new("checkpoint.agreement", Kind::Number(2, 16)).or("2"),

@@ -249,6 +249,7 @@ fn the_table_of_keys_and_the_structs_are_the_same() {
         variable("CAPSTAN__P2P__EXTERNAL_ADDRESS_IPV6", "::1"),
         variable("CAPSTAN__P2P__EXTERNAL_TCP_PORT", "1"),
         variable("CAPSTAN__P2P__EXTERNAL_UDP_PORT", "1"),
+        variable("CAPSTAN__EXECUTION__AUDIT_REQUESTS_PER_S", "0"),
         variable("CAPSTAN__CHECKPOINT__SOURCES", "file"),
         variable("CAPSTAN__CHECKPOINT__DIGEST", &types::Root::ZERO.to_string()),
         variable("CAPSTAN__PROPOSALS__GAS_LIMIT", "36000000"),

@@ -23,8 +23,9 @@ use crate::setup::{beacon_settings, execution_urls, watches_relays};
 use crate::view::View;
 
 /// The settings that need no restart.
-pub const RELOADABLE: [&str; 8] = [
+pub const RELOADABLE: [&str; 9] = [
     "execution.urls",
+    "execution.audit_requests_per_s",
     "beacon.urls",
     "beacon.agreement",
     "log.level",
@@ -50,6 +51,7 @@ pub struct Reloader {
     rules: Arc<NetworkRules>,
     filter: LogFilter,
     execution: watch::Sender<Vec<Url>>,
+    audit_pace: watch::Sender<Option<u32>>,
     serve_last: watch::Sender<BTreeSet<Address>>,
 }
 
@@ -90,6 +92,7 @@ impl Reloader {
             at_start: loaded.rows,
             watches_relays: watches_relays(&loaded.config),
             serve_last: watch::Sender::new(loaded.config.operator.served_last()),
+            audit_pace: watch::Sender::new(loaded.config.execution.audit_requests_per_s),
             config: loaded.config,
             rules,
             filter,
@@ -100,6 +103,11 @@ impl Reloader {
     /// The execution clients in force, and their changes.
     pub fn execution_urls(&self) -> watch::Receiver<Vec<Url>> {
         self.execution.subscribe()
+    }
+
+    /// The pace of the registry's background proof, and its changes.
+    pub fn audit_pace(&self) -> watch::Receiver<Option<u32>> {
+        self.audit_pace.subscribe()
     }
 
     /// The owners that are served last, and their changes.
@@ -154,12 +162,15 @@ impl Reloader {
         if new.execution.urls != old.execution.urls {
             self.execution.send_replace(urls);
         }
+        let pace = new.execution.audit_requests_per_s;
+        self.audit_pace.send_if_modified(|was| std::mem::replace(was, pace) != pace);
         self.serve_last.send_replace(new.operator.served_last());
         view.acknowledged.store(Arc::new(new.committees.acknowledged()));
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [
             new.execution.urls != old.execution.urls,
+            pace != old.execution.audit_requests_per_s,
             new.beacon.urls != old.beacon.urls,
             new.beacon.agreement != old.beacon.agreement,
             new.log.level != old.log.level,
@@ -172,6 +183,7 @@ impl Reloader {
         in_force.rows.retain(|row| !RELOADABLE.contains(&row.key));
         in_force.rows.extend(rows.iter().filter(|row| RELOADABLE.contains(&row.key)).cloned());
         in_force.config.execution.urls.clone_from(&new.execution.urls);
+        in_force.config.execution.audit_requests_per_s = pace;
         in_force.config.beacon.urls.clone_from(&new.beacon.urls);
         self.config = new;
         let value =

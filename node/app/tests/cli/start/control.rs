@@ -59,6 +59,10 @@ fn a_reload_changes_all_or_nothing() {
     place.write("capstan.toml", &format!("{config}[committees]\nacknowledged = [\"1,5,6,7\"]"), 0o600);
     assert!(command(&place, &["reload"]).stdout.ends_with("committees.acknowledged\n"));
 
+    let off = config.replace("[execution]", "[execution]\naudit_requests_per_s = 0");
+    place.write("capstan.toml", &off, 0o600);
+    assert!(command(&place, &["reload"]).stdout.contains("changed: execution.audit_requests_per_s"));
+
     place.write("capstan.toml", &format!("{config}[log]\nlevel = \"info,app=debug\""), 0o600);
     signal("-HUP", node.process.0.id());
     node.until("log.level");

@@ -1,0 +1,112 @@
+//! The background proof of the registry as the node meets it: when it gives way, and what is told of it.
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use arc_swap::ArcSwapOption;
+use execution::IsBusy;
+use health::Reason;
+use operator::{Overview, SlotClock};
+use registry::{Audit, Completeness};
+use types::NetworkRules;
+use url::Url;
+
+use crate::config::NodeConfig;
+use crate::errors::usage;
+use crate::setup::execution_urls;
+
+/// Percent of a slot with a proposal in which its block is fetched and imported: at 12 s, until a second after votes are due.
+const PROPOSING_UNTIL: u64 = 42;
+/// Percent of such a slot from which the next block is built, if that is ours too.
+const BUILDING_FROM: u64 = 75;
+
+/// Whether the execution client builds or imports a block of ours.
+pub(crate) fn near_proposals(clock: SlotClock, overview: Arc<ArcSwapOption<Overview>>) -> IsBusy {
+    Arc::new(move || {
+        let (Some(overview), Some(now)) = (overview.load_full(), clock.now()) else { return false };
+        let millis = operator::unix_millis().saturating_sub(clock.start_of(now));
+        let percent = millis.saturating_mul(100) / clock.rules().network.slot_millis().max(1);
+        let proposes = |slot| overview.proposes(slot) == Some(true);
+        is_near(percent, proposes(now), proposes(now.next()))
+    })
+}
+
+/// A third of each slot stays free even if all blocks are ours, as on a small network.
+const fn is_near(percent: u64, proposes: bool, proposes_next: bool) -> bool {
+    if proposes {
+        percent < PROPOSING_UNTIL || (proposes_next && percent >= BUILDING_FROM)
+    } else {
+        proposes_next
+    }
+}
+
+/// For the status.
+pub(crate) fn status(audit: &Audit) -> api::Audit {
+    api::Audit {
+        state: audit.state.name().to_owned(),
+        requests_per_s: audit.per_second.map(Into::into),
+        requests: audit.left.map(|left| left.requests),
+        bytes: audit.left.map(|left| left.bytes),
+        seconds: audit.seconds(),
+    }
+}
+
+/// What stays unproven, if only the setting keeps the proof from running.
+pub(crate) fn reason(known: &Completeness, is_proven: bool) -> Option<Reason> {
+    let audit = known.audit.filter(|audit| audit.state.is_withheld())?;
+    let open = if known.checkpoint.is_some_and(|basis| basis.finding == registry::Finding::Unread) {
+        "nonces, fee recipients and earlier shares rest on the checkpoint"
+    } else if is_proven {
+        "no checkpoints are served"
+    } else {
+        "old contract events may be missing unnoticed, and no checkpoints are written"
+    };
+    Some(Reason::AuditNotRunning { detail: format!("{open}, since the audit {}", status(&audit)) })
+}
+
+/// What a node with this configuration would do about a whole history, and what that would take. It asks for about 600 headers and the receipts of
+/// 16 blocks, and reads nothing of the data directory.
+///
+/// # Errors
+/// No execution client gives a sample.
+pub async fn forecast(config: &NodeConfig, rules: &NetworkRules) -> anyhow::Result<api::Audit> {
+    let section = &config.execution;
+    let history: Result<Vec<Url>, _> = section.history_urls.iter().map(|url| url.parse()).collect();
+    let (urls, history) = (
+        execution_urls(config)?,
+        history.map_err(|error| usage(format!("execution.history_urls: {error}")))?,
+    );
+    let audit = Box::pin(Audit::forecast(&urls, &history, section.audit_requests_per_s, rules)).await;
+    Ok(status(&audit.context("cannot sample the contract's history")?))
+}
+
+#[cfg(test)]
+mod tests {
+    use registry::AuditState;
+
+    use super::*;
+
+    #[test]
+    fn the_slot_before_a_proposal_and_its_first_part_are_left_to_it() {
+        let busy =
+            |proposes, next| (0..100).filter(|percent| is_near(*percent, proposes, next)).collect::<Vec<_>>();
+        assert_eq!((busy(false, false).len(), busy(false, true).len()), (0, 100));
+        assert_eq!(busy(true, false), (0..42).collect::<Vec<_>>());
+        assert_eq!(busy(true, true), (0..42).chain(75..100).collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn an_audit_that_does_not_run_says_what_stays_open() {
+        let told = |state, is_proven| {
+            let known =
+                Completeness { audit: Some(Audit { state, ..Audit::default() }), ..Completeness::default() };
+            reason(&known, is_proven).map(|reason| reason.to_string())
+        };
+        assert!(told(AuditState::Unasked, false).unwrap().contains("may be missing unnoticed"));
+        assert!(told(AuditState::Off, true).unwrap().contains("no checkpoints are served"));
+        assert_eq!(
+            [AuditState::Running, AuditState::NoHistory].map(|state| told(state, false)),
+            [None, None]
+        );
+    }
+}
