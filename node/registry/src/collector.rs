@@ -16,9 +16,6 @@ use execution::{CallError, Client, Clients, Header, Query};
 use types::receipts::ReceiptProof;
 use types::{Address, Root};
 
-#[cfg(test)]
-mod tests;
-
 /// After so many blocks in a row that cannot be had, the older ones are not asked for: a client prunes from the oldest on.
 const MISSES: u32 = 3;
 /// A stream with so many false proofs is not worth the headers that the rest would take.
@@ -287,3 +284,6 @@ const fn has_missed_enough(misses: &mut u32) -> bool {
     *misses = misses.saturating_add(1);
     *misses >= MISSES
 }
+
+#[cfg(test)]
+mod tests;

@@ -21,8 +21,14 @@ const OPERATOR: Floors = &[
     &["observer"],
 ];
 
-const REGISTRY: Floors =
-    &[&["state"], &["error"], &["storage"], &["keeper"], &["follower"], &["snapshot", "strangers"]];
+const REGISTRY: Floors = &[
+    &["state"],
+    &["error"],
+    &["storage"],
+    &["keeper"],
+    &["follower"],
+    &["collector", "snapshot", "strangers"],
+];
 
 const BEACON: Floors = &[&["http"], &["node"], &["ask"], &["nodes"], &["api"]];
 
