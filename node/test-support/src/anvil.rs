@@ -29,6 +29,20 @@ pub fn network_file(chain_id: u64, seconds_per_slot: u64) -> String {
     )
 }
 
+/// Does something while the registry at `contract` leaves out an event, as real ones have. In its place comes one that means nothing to nodes.
+#[cfg(feature = "http")]
+pub fn without_event<T>(rpc: Rpc, contract: Address, event: &str, work: impl FnOnce() -> T) -> T {
+    let [left_out, idle] =
+        [event, "NetworkEarningsWithdrawn"].map(|name| hex::encode(contracts_abi::topic(name).unwrap()));
+    let code = rpc.call("eth_getCode", &json!([contract, "latest"]));
+    let silent = code.as_str().unwrap().replace(&left_out, &idle);
+    assert_ne!(code, silent, "the contract has no {event}");
+    rpc.call("anvil_setCode", &json!([contract, silent]));
+    let done = work();
+    rpc.call("anvil_setCode", &json!([contract, code]));
+    done
+}
+
 /// A running anvil; dropping it ends the process.
 pub struct Anvil {
     _process: Process,

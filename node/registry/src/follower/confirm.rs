@@ -3,23 +3,33 @@
 //! Each cluster's tuple, which has its number of validators, is held against the hash that the contract keeps. Each key is confirmed with its
 //! owner and operators by trying to ask for its exit, and each operator's count leaves no room for a further cluster. So the checkpoint has exactly
 //! the contract's registrations, except that it may lack clusters that are liquidated.
+//!
+//! Contracts have changed tuples without an event, so a tuple that differs refuses nothing by itself: [`odd`] says what must hold then.
+
+mod odd;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{Bytes, U64, U256};
 use contracts_abi::call::{operator, validator};
 use contracts_abi::view::accounting::Books;
 use contracts_abi::view::{self, OperatorView};
-use contracts_abi::{ClusterRef, Generation, Revert};
+use contracts_abi::{Cluster, ClusterRef, Generation, Revert};
 use execution::{CallError, Client};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
-use types::Address;
+use types::{Address, PublicKeyBytes};
 
+use self::odd::{Counts, Odd};
 use crate::keeper::book::{Account, Book, Untrue};
+use crate::state::oddities::Oddities;
 
 /// Calls that are under way at the same time.
 const AT_ONCE: usize = 8;
 /// Keys in one call: about five million gas.
 const KEYS_AT_ONCE: usize = 500;
+/// Clusters whose tuples may differ. Each costs further calls, and so many are no history but a forgery, or a contract that we do not know.
+const MOST_ODD: usize = 256;
 /// Asks where it does not matter who does.
 const ANYBODY: Address = Address::repeat_byte(0xca);
 
@@ -32,6 +42,12 @@ pub(super) enum Unconfirmed {
 impl From<CallError> for Unconfirmed {
     fn from(error: CallError) -> Self {
         Self::Call(error)
+    }
+}
+
+impl From<Untrue> for Unconfirmed {
+    fn from(why: Untrue) -> Self {
+        Self::Untrue(why)
     }
 }
 
@@ -56,7 +72,11 @@ impl Contract<'_> {
         }
     }
 
-    async fn view<T, E>(self, data: Vec<u8>, read: fn(&[u8]) -> Result<T, E>) -> Result<T, CallError> {
+    pub(super) async fn view<T, E>(
+        self,
+        data: Vec<u8>,
+        read: fn(&[u8]) -> Result<T, E>,
+    ) -> Result<T, CallError> {
         let answer = self.call(ANYBODY, data).await?.ok().and_then(|bytes| read(&bytes).ok());
         answer.ok_or_else(|| {
             CallError::Unreadable("unexpected response from the contract's view function".to_owned())
@@ -73,37 +93,102 @@ impl Contract<'_> {
         })
     }
 
-    /// Holds all of a book against the contract.
-    pub(super) async fn confirm(self, book: &Book) -> Result<(), Unconfirmed> {
+    /// Holds all of a book against the contract. Returns, and logs, what is not confirmed and no reason to refuse it.
+    pub(super) async fn confirm(self, book: &Book) -> Result<Oddities, Unconfirmed> {
         let clusters: Vec<_> = book
             .clusters
             .iter()
             .map(|((owner, ids), account)| Box::pin(self.cluster(*owner, ids, account)))
             .collect();
-        stream::iter(clusters).buffer_unordered(AT_ONCE).try_collect::<()>().await?;
-        self.operators(book).await
+        let (mut clusters, mut odd) = (stream::iter(clusters).buffered(AT_ONCE), Vec::new());
+        while let Some(found) = clusters.try_next().await? {
+            odd.extend(found);
+            if odd.len() > MOST_ODD {
+                return Err(untrue(format!("more than {MOST_ODD} of its clusters differ from the contract")));
+            }
+        }
+        let (counted, revived) = self.operators(book).await?;
+        let counts = Counts::of(book, &odd, counted);
+        let oddities = counts.judge(&revived)?;
+        for owner in counts.owners_that_may_have_more() {
+            self.has_no_further_key(owner, book).await?;
+        }
+        for what in &oddities.named {
+            tracing::warn!(what, "not confirmed by the contract; duties are not affected (ODD-CLUSTERS.md)");
+        }
+        if oddities.more > 0 {
+            tracing::warn!(
+                more = oddities.more,
+                "further clusters or operators are not confirmed by the contract"
+            );
+        }
+        Ok(oddities)
     }
 
-    async fn cluster(self, owner: Address, ids: &[u64], account: &Account) -> Result<(), Unconfirmed> {
-        let wrong = |what: String| untrue(format!("the cluster of {owner} with operators {ids:?} {what}"));
-        let (listed, counted) = (account.keys.len(), account.tuple.validator_count);
-        if u32::try_from(listed) != Ok(counted) {
-            return Err(wrong(format!("has {counted} validators, not {listed}")));
-        }
-        let cluster = ClusterRef { operator_ids: ids.to_vec(), cluster: account.tuple };
+    /// Why the contract does not take this tuple, if it does not.
+    async fn objection(
+        self,
+        owner: Address,
+        ids: &[u64],
+        tuple: Cluster,
+    ) -> Result<Option<Revert>, CallError> {
+        let cluster = ClusterRef { operator_ids: ids.to_vec(), cluster: tuple };
         let mut answer = self.call(ANYBODY, Books::Current.burn_rate_call(owner, &cluster)).await?;
         // It has not migrated to ether.
         if matches!(answer, Err(Revert::Registry { name: "IncorrectClusterVersion", .. })) {
             answer = self.call(ANYBODY, Books::Legacy.burn_rate_call(owner, &cluster)).await?;
         }
-        answer.map_err(|revert| wrong(format!("differs from the contract: {revert}")))?;
+        Ok(answer.err())
+    }
+
+    /// Confirms a cluster's keys, which takes no tuple, and tells if its tuple is odd.
+    async fn cluster<'b>(
+        self,
+        owner: Address,
+        ids: &'b [u64],
+        account: &Account,
+    ) -> Result<Option<Odd<'b>>, Unconfirmed> {
+        let wrong = |what: String| untrue(format!("{} {what}", odd::name(owner, ids)));
+        let (listed, counted) = (account.keys.len(), account.tuple.validator_count);
+        if u32::try_from(listed) != Ok(counted) {
+            return Err(wrong(format!("has {counted} validators, not {listed}")));
+        }
+        let objection = self.objection(owner, ids, account.tuple).await?;
         let keys: Vec<_> = account.keys.iter().collect();
         for keys in keys.chunks(KEYS_AT_ONCE) {
             let exit = validator::bulk_exit(keys.iter().map(|key| key.0.to_vec()).collect(), ids.to_vec());
-            let answer = self.call(owner, exit.calldata).await?;
-            answer.map_err(|revert| wrong(format!("has different validators in the contract: {revert}")))?;
+            if let Err(revert) = self.call(owner, exit.calldata).await? {
+                let also = if objection.is_some() { "differs from the contract, and " } else { "" };
+                return Err(wrong(format!("{also}has different validators in the contract: {revert}")));
+            }
         }
-        Ok(())
+        let Some(objection) = objection else { return Ok(None) };
+        // The one tuple that can be guessed: a liquidation leaves nothing but the count.
+        let liquidated = Cluster { validator_count: counted, active: false, ..Cluster::NEW };
+        let is_liquidated = self.objection(owner, ids, liquidated).await?.is_none();
+        Ok(Some(Odd { owner, ids, tuple: account.tuple, objection, is_liquidated }))
+    }
+
+    /// An owner must have none of our keys but those that the book lists for it: that would be a second registration, and maybe the one that counts.
+    async fn has_no_further_key(self, owner: Address, book: &Book) -> Result<(), Unconfirmed> {
+        let mut keys = BTreeSet::new();
+        for ((_, ids), account) in &book.clusters {
+            keys.extend(account.keys.iter().copied().filter(|_| book.is_own(ids)));
+        }
+        for (_, account) in book.clusters.iter().filter(|((of, _), _)| *of == owner) {
+            keys.retain(|key| !account.keys.contains(key));
+        }
+        let ask = move |key: PublicKeyBytes| {
+            Box::pin(async move {
+                if self.view(view::validator_call(owner, &key.0), view::read_validator).await? {
+                    return Err(untrue(format!(
+                        "it leaves out that {owner} has registered validator {key} too"
+                    )));
+                }
+                Ok(())
+            })
+        };
+        stream::iter(keys).map(ask).buffer_unordered(AT_ONCE).try_collect().await
     }
 
     /// An operator's owner, whether it is registered, and its validators in clusters of either kind.
@@ -118,31 +203,38 @@ impl Contract<'_> {
         Ok((found.owner, found.is_registered(legacy.as_ref()), count))
     }
 
+    /// Returns the validators of each registered operator, and the removed operators that the contract has revived.
+    ///
     /// Ids are given out in order, and nodes ignore some operators: all are asked for, up to the first that does not exist.
-    async fn operators(self, book: &Book) -> Result<(), Unconfirmed> {
+    async fn operators(self, book: &Book) -> Result<(BTreeMap<u64, u64>, Vec<u64>), Unconfirmed> {
         let version = self.view(view::version_call(), view::read_version).await?;
         let unknown = || CallError::Unreadable(format!("unknown contract version {version}"));
-        let (generation, counts) = (Generation::from_version(&version).ok_or_else(unknown)?, book.counts());
+        let generation = Generation::from_version(&version).ok_or_else(unknown)?;
+        let own =
+            book.clusters.iter().filter(|((_, ids), account)| book.is_own(ids) && !account.keys.is_empty());
+        let fellows: BTreeSet<u64> = own.flat_map(|((_, ids), _)| ids).copied().collect();
         let ask =
             move |id| Box::pin(async move { self.operator(id, generation).await.map(|found| (id, found)) });
         let mut operators = stream::iter(1..).map(ask).buffered(AT_ONCE);
+        let (mut counts, mut revived) = (BTreeMap::new(), Vec::new());
         while let Some((id, (owner, is_registered, count))) = operators.try_next().await? {
             if owner.is_zero() {
-                let beyond = book.operators.range(id..).chain(book.operators.range(..1)).next();
-                return beyond
-                    .map_or(Ok(()), |(id, _)| Err(untrue(format!("the contract has no operator {id}"))));
+                if let Some((id, _)) = book.operators.range(id..).chain(book.operators.range(..1)).next() {
+                    return Err(untrue(format!("the contract has no operator {id}")));
+                }
+                break;
             }
-            if book.operators.get(&id).is_some_and(|listed| *listed != is_registered.then_some(owner)) {
-                return Err(untrue(format!("operator {id} differs from the contract")));
+            match book.operators.get(&id) {
+                // Early builds of v2 let a registration bring a removed operator back, without an event.
+                Some(None) if is_registered && !fellows.contains(&id) => revived.push(id),
+                Some(listed) if *listed != is_registered.then_some(owner) => {
+                    return Err(untrue(format!("operator {id} differs from the contract")));
+                }
+                _ => {}
             }
-            // Fewer are no sign against a checkpoint whose clusters are all confirmed: a removed operator has none.
-            let listed = counts.get(&id).copied().unwrap_or(0);
-            if count > listed {
-                return Err(untrue(format!(
-                    "operator {id} has {count} validators in the contract, not {listed}"
-                )));
-            }
+            // Also of the revived: a forger could call any operator removed.
+            counts.extend(is_registered.then_some((id, count)));
         }
-        Ok(())
+        Ok((counts, revived))
     }
 }

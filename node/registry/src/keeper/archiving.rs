@@ -5,11 +5,26 @@ use contracts_abi::RegistryEvent;
 use types::PublicKeyBytes;
 
 use crate::state::rows::OwnerRow;
-use crate::state::{Change, Changed};
+use crate::state::{Change, Changed, State, cluster_of};
 
-/// The facts of an event of `block` that made these changes. `position` counts the registrations of that block.
-pub(super) fn facts(event: &RegistryEvent, changes: &[Change], block: u64, position: &mut u32) -> Vec<Fact> {
+/// The facts of an event of `block` that makes these changes to `state`. `position` counts the registrations of that block.
+pub(super) fn facts(
+    state: &State,
+    event: &RegistryEvent,
+    changes: &[Change],
+    block: u64,
+    position: &mut u32,
+) -> Vec<Fact> {
     let mut facts: Vec<Fact> = changes.iter().filter_map(of_change).collect();
+    // By these two events alone, whatever the state makes of others: so every version writes the same rows. Readers go by the tuple.
+    if let RegistryEvent::ClusterLiquidated { owner, operator_ids, .. }
+    | RegistryEvent::ClusterReactivated { owner, operator_ids, .. } = event
+    {
+        let is_liquidated = matches!(event, RegistryEvent::ClusterLiquidated { .. });
+        let standing = if is_liquidated { Standing::Liquidated } else { Standing::Active };
+        let id = cluster_of(*owner, operator_ids.clone());
+        facts.extend(state.cluster(&id).map(|key| Fact::Standing(*key, *owner, standing)));
+    }
     if let Some((owner, operators, tuple)) = event.cluster() {
         facts.push(Fact::Row(Row::Cluster(ClusterRow { owner, operators: operators.to_vec(), tuple })));
     }
@@ -47,11 +62,7 @@ fn of_change(change: &Change) -> Option<Fact> {
         Change::Owner(changed) => changed.after.map(|OwnerRow { owner, fee_recipient, next_nonce }| {
             Fact::Row(Row::Owner(Owner { owner, fee_recipient, next_nonce }))
         }),
-        Change::Validator(Changed { key, before: Some(_), after: Some(row) }) => {
-            let standing = if row.liquidated { Standing::Liquidated } else { Standing::Active };
-            Some(Fact::Standing(*key, row.owner, standing))
-        }
-        // The event itself tells more of one that comes or goes.
+        // The event itself tells more.
         Change::Validator(_) | Change::Share(_) => None,
     }
 }

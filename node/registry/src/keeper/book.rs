@@ -13,15 +13,15 @@ pub(crate) struct Untrue(pub String);
 /// A cluster as the contract knows it.
 pub(crate) struct Account {
     pub tuple: Cluster,
-    /// As nodes see it, by the two events that say so. Other events show it in their tuple before those come.
-    is_liquidated: bool,
+    /// Its tuples show a liquidation or a reactivation of which no event told.
+    pub lacks_event: bool,
     /// Also those that nodes ignore.
     pub keys: BTreeSet<PublicKeyBytes>,
 }
 
 impl Account {
-    pub(super) const fn new(tuple: Cluster) -> Self {
-        Self { tuple, is_liquidated: !tuple.active, keys: BTreeSet::new() }
+    pub(crate) const fn new(tuple: Cluster) -> Self {
+        Self { tuple, lacks_event: false, keys: BTreeSet::new() }
     }
 }
 
@@ -30,18 +30,39 @@ pub(crate) struct Book {
     /// Registered operators with their owners; `None` for those that must have been removed.
     pub operators: BTreeMap<u64, Option<Address>>,
     pub clusters: BTreeMap<(Address, Vec<u64>), Account>,
+    /// Our operator. Less is tolerated of its clusters than of others.
+    pub own: Option<u64>,
+    own_text: Option<Vec<u8>>,
 }
 
 impl Book {
-    /// Follows an event. What it changes, the contract can no longer confirm; but it would not have emitted the event in any other state.
+    /// An empty one of the operator with this key.
+    pub(crate) fn of_operator(own_text: &[u8]) -> Self {
+        Self { own_text: Some(own_text.to_vec()), ..Self::default() }
+    }
+
+    /// Enters an operator; false if its id was known.
+    pub(super) fn add_operator(&mut self, id: u64, owner: Address, public_text: &[u8]) -> bool {
+        self.own = self.own.or((self.own_text.as_deref() == Some(public_text)).then_some(id));
+        self.operators.insert(id, Some(owner)).is_none()
+    }
+
+    /// Whether a cluster of these operators is ours.
+    pub(crate) fn is_own(&self, operators: &[u64]) -> bool {
+        self.own.is_some_and(|own| operators.contains(&own))
+    }
+
+    /// Follows an event. A registration that it changes, the contract can no longer confirm; but it would not have emitted the event in any other state.
     #[expect(clippy::wildcard_enum_match_arm, reason = "any other event tells of a tuple at most")]
     pub(crate) fn follow(&mut self, event: &RegistryEvent) -> Result<(), Untrue> {
         let fits = match event {
-            RegistryEvent::OperatorAdded { operator_id, owner, .. } => {
-                self.operators.insert(*operator_id, Some(*owner)).is_none()
+            RegistryEvent::OperatorAdded { operator_id, owner, public_key, .. } => {
+                self.add_operator(*operator_id, *owner, public_key)
             }
             RegistryEvent::OperatorRemoved { operator_id } => {
-                self.operators.insert(*operator_id, None) != Some(None)
+                // One that the contract has revived can be removed again.
+                self.operators.insert(*operator_id, None);
+                true
             }
             _ => true,
         };
@@ -51,7 +72,14 @@ impl Book {
         let Some((owner, operators, tuple)) = event.cluster() else { return Ok(()) };
         let account =
             self.clusters.entry((owner, operators.to_vec())).or_insert_with(|| Account::new(Cluster::NEW));
-        account.tuple = tuple;
+        let before = std::mem::replace(&mut account.tuple, tuple);
+        account.lacks_event |= match event {
+            RegistryEvent::ClusterLiquidated { .. } => !before.active,
+            // After a migration it repeats that event's tuple.
+            RegistryEvent::ClusterReactivated { .. } => before.active && before != tuple,
+            RegistryEvent::ClusterMigratedToEth { .. } => false,
+            _ => before.active != tuple.active,
+        };
         let key = |bytes: &[u8]| PublicKeyBytes::try_from(bytes).ok();
         let fits = match event {
             RegistryEvent::ValidatorAdded { public_key, .. } => {
@@ -60,8 +88,6 @@ impl Book {
             RegistryEvent::ValidatorRemoved { public_key, .. } => {
                 key(public_key).is_none_or(|key| account.keys.remove(&key))
             }
-            RegistryEvent::ClusterLiquidated { .. } => !std::mem::replace(&mut account.is_liquidated, true),
-            RegistryEvent::ClusterReactivated { .. } => std::mem::replace(&mut account.is_liquidated, false),
             _ => true,
         };
         let untrue = || {
@@ -70,17 +96,5 @@ impl Book {
             ))
         };
         fits.then_some(()).ok_or_else(untrue)
-    }
-
-    /// How many validators each operator is charged with: those of the clusters that are not liquidated.
-    pub(crate) fn counts(&self) -> BTreeMap<u64, u64> {
-        let mut counts = BTreeMap::<u64, u64>::new();
-        for ((_, operators), account) in self.clusters.iter().filter(|(_, account)| account.tuple.active) {
-            for count in operators.iter().map(|id| (*id, u64::from(account.tuple.validator_count))) {
-                let sum = counts.entry(count.0).or_default();
-                *sum = sum.saturating_add(count.1);
-            }
-        }
-        counts
     }
 }

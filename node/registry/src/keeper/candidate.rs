@@ -9,7 +9,7 @@ use checkpoint::{CheckpointError, Head, Reader, Registration, Row, Standing};
 use crypto::owner_nonce;
 use keyshares::ShareBlob;
 use types::rules::NetworkRules;
-use types::{Address, OperatorId, PublicKeyBytes, Root};
+use types::{Address, COMMITTEE_SIZES, OperatorId, PublicKeyBytes, Root};
 
 use super::book::{Account, Book, Untrue};
 use crate::state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
@@ -29,6 +29,8 @@ pub(crate) struct Candidate {
     pub own_operator: Option<OperatorId>,
     /// The registrations that gave us a share, also removed ones, in the order of the chain.
     pub(super) own: Vec<Registration>,
+    /// The ignored ones that name our operator.
+    pub(super) own_ignored: Vec<Registration>,
     /// Key and owner of the registrations that nodes ignore.
     pub(super) ignored: Vec<(PublicKeyBytes, Address)>,
 }
@@ -48,9 +50,11 @@ impl Candidate {
         if head.digest != digest {
             return Err(Untrue(format!("its digest is {}, expected {digest}", head.digest)));
         }
-        let (state, own, ignored) = Default::default();
-        let (mut candidate, mut book) =
-            (Self { head, state, own_operator: None, own, ignored }, Book::default());
+        let (state, own, own_ignored, ignored) = Default::default();
+        let (mut candidate, mut book) = (
+            Self { head, state, own_operator: None, own, own_ignored, ignored },
+            Book::of_operator(own_text),
+        );
         for row in Reader::new(open()?)? {
             candidate.add(row?, own_text, &mut book)?;
         }
@@ -64,7 +68,7 @@ impl Candidate {
                 if self.state.operator_with(&public_text).is_some() {
                     return Err(Untrue(format!("operator {id} has the same key as another operator")));
                 }
-                book.operators.insert(id, Some(owner));
+                book.add_operator(id, owner, &public_text);
                 let id = OperatorId(id);
                 self.own_operator = self.own_operator.or((public_text == own_text).then_some(id));
                 let row = Arc::new(OperatorRow { id, owner, public_text });
@@ -75,6 +79,9 @@ impl Candidate {
                 self.state.absorb(&Change::Owner(Changed::added(owner, row)));
             }
             Row::Cluster(row) => {
+                if !COMMITTEE_SIZES.contains(&row.operators.len()) {
+                    return Err(Untrue(format!("a cluster of {} has no committee", row.owner)));
+                }
                 book.clusters.insert((row.owner, row.operators), Account::new(row.tuple));
             }
             Row::Registration(row) => {
@@ -90,20 +97,25 @@ impl Candidate {
         if row.block > self.head.block {
             return Err("is registered after the checkpoint's block");
         }
+        // A row's standing follows two events alone, and a migration has reactivated clusters without them: the tuple says what holds.
+        let mut liquidated = false;
         if standing != Standing::Removed {
+            let is_own = book.is_own(&row.operators);
             let account = book.clusters.get_mut(&(owner, row.operators.clone())).ok_or("is in no cluster")?;
             if !account.keys.insert(key) {
                 return Err("appears twice in its cluster");
             }
-            if row.is_accepted() && (standing == Standing::Active) != account.tuple.active {
+            liquidated = !account.tuple.active;
+            if is_own && liquidated && standing == Standing::Active {
                 return Err("and its cluster have different liquidation states");
             }
         }
+        let is_own = self.own_operator.is_some_and(|own| row.operators.contains(&own.get()));
         if standing == Standing::Ignored {
             self.ignored.push((key, owner));
+            self.own_ignored.extend(is_own.then_some(row));
             return Ok(());
         }
-        let is_own = self.own_operator.is_some_and(|own| row.operators.contains(&own.get()));
         if row.is_accepted() {
             if self.state.validators.contains_key(&key) {
                 return Err("has two owners");
@@ -118,7 +130,6 @@ impl Candidate {
             row.operators.iter().for_each(|id| _ = book.operators.entry(*id).or_insert(None));
             let committee =
                 row.members().map(|(id, share)| Member { operator: OperatorId(id), share }).collect();
-            let liquidated = standing == Standing::Liquidated;
             let row = Arc::new(ValidatorRow { key, owner, committee, liquidated });
             self.state.absorb(&Change::Validator(Changed::added(key, row)));
         }

@@ -84,11 +84,15 @@ pub(crate) fn apply(state: &State, event: &RegistryEvent, judge: &Judge<'_>) -> 
         RegistryEvent::FeeRecipientAddressUpdated { owner, recipient } => {
             Ok(fee_recipient_updated(state, *owner, *recipient, &mut changes))
         }
-        RegistryEvent::ClusterDeposited { .. }
-        | RegistryEvent::ClusterWithdrawn { .. }
-        | RegistryEvent::ClusterMigratedToEth { .. }
-        | RegistryEvent::ClusterBalanceUpdated { .. }
-        | RegistryEvent::OperatorFeeDeclared { .. }
+        // A migration has reactivated clusters without the event for that, so the tuple decides.
+        RegistryEvent::ClusterDeposited { owner, operator_ids, cluster }
+        | RegistryEvent::ClusterWithdrawn { owner, operator_ids, cluster }
+        | RegistryEvent::ClusterMigratedToEth { owner, operator_ids, cluster }
+        | RegistryEvent::ClusterBalanceUpdated { owner, operator_ids, cluster } => {
+            let outcome = set_liquidated(state, *owner, operator_ids, !cluster.active, &mut changes);
+            Ok(if outcome == Outcome::Applied { outcome } else { Outcome::Ignored })
+        }
+        RegistryEvent::OperatorFeeDeclared { .. }
         | RegistryEvent::OperatorFeeExecuted { .. }
         | RegistryEvent::Ignored { .. } => Ok(Outcome::Ignored),
     };
@@ -198,7 +202,8 @@ fn validator_removed(
     Ok(Outcome::Applied)
 }
 
-fn set_liquidated(
+/// Marks all validators of a cluster.
+pub(crate) fn set_liquidated(
     state: &State,
     owner: Address,
     ids: &[u64],

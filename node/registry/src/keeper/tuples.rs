@@ -1,0 +1,83 @@
+//! Whether a cluster is liquidated, where only its tuple tells (`node/decisions/0157`).
+
+use std::collections::BTreeMap;
+
+use checkpoint::ClusterRow;
+use contracts_abi::RegistryEvent;
+use types::{OperatorId, Root};
+
+use super::work::{Work, returned};
+use super::{Difference, EventBlock, Keeper, KeeperError, Report, archiving};
+use crate::state::apply::{Outcome, set_liquidated};
+use crate::state::{Change, cluster_of};
+use crate::storage::activity::Action;
+use crate::storage::origin::Finding;
+
+/// The checkpoint that a state was taken from, if any, and what its audit says. When that changes, state and archive are other ones.
+#[derive(PartialEq, Eq)]
+pub(super) struct Footing(Option<(Root, Finding)>);
+
+impl Keeper {
+    fn footing(&self) -> Footing {
+        Footing(self.taken.as_ref().map(|taken| (taken.digest, taken.finding)))
+    }
+
+    /// Whether [`Self::follow_tuples`] is due.
+    pub(crate) fn has_unread_tuples(&self) -> bool {
+        self.tuples_followed != Some(self.footing())
+            && self.cursor.is_some_and(|cursor| self.archive.newest() == Some(cursor.number))
+    }
+
+    /// Marks validators as the last tuple of their cluster says. An earlier version did not, and a false checkpoint may have said otherwise than the
+    /// logs after it. `time` is that of the cursor: a share that comes back waits as after a reactivation then.
+    pub(crate) fn follow_tuples(&mut self, time: u64) -> Result<Report, KeeperError> {
+        let mut work = Work { has_own_archive: true, ..Work::default() };
+        let rows = self.archive.clusters().map_err(|error| archiving::tell(Err(error))).unwrap_or_default();
+        let last: BTreeMap<_, _> = rows
+            .into_iter()
+            .map(|ClusterRow { owner, operators, tuple }| ((owner, operators), tuple))
+            .collect();
+        for ((owner, operators), tuple) in last {
+            // The rows are not held against a digest.
+            let validators = self.state.cluster(&cluster_of(owner, operators.clone())).count();
+            if u32::try_from(validators).is_ok_and(|validators| validators <= tuple.validator_count) {
+                set_liquidated(&self.state, owner, &operators, !tuple.active, &mut work.changes);
+            }
+        }
+        if let Some(end) = self.cursor.filter(|_| !work.changes.is_empty()) {
+            let key =
+                |change: &Change| if let Change::Validator(row) = change { Some(row.key) } else { None };
+            let changed: Vec<_> = work.changes.iter().filter_map(key).collect();
+            work.returned = returned(&work.changes).into_iter().map(|validator| (validator, time)).collect();
+            let (validators, reactivated) = (changed.len(), work.returned.len());
+            let repair = Difference { changed, ..Difference::default() }.repair(end);
+            work.activity = Some(self.activity.replaced_by(&self.activity, repair));
+            self.replace_state(&mut work, end, self.proven)?;
+            tracing::warn!(
+                validators,
+                reactivated,
+                "registry repaired: clusters were liquidated or reactivated without an event (ODD-CLUSTERS.md)"
+            );
+        }
+        self.tuples_followed = Some(self.footing());
+        Ok(work.report)
+    }
+}
+
+/// What subscribers are told of an event whose tuple alone has liquidated or reactivated a cluster.
+pub(super) fn unannounced(event: &RegistryEvent, outcome: Outcome, block: &EventBlock) -> Option<Action> {
+    let (owner, ids, tuple) = event.cluster().filter(|_| outcome == Outcome::Applied)?;
+    let announces = |other: &RegistryEvent| {
+        matches!(other, RegistryEvent::ClusterLiquidated { .. } | RegistryEvent::ClusterReactivated { .. })
+            && other.cluster() == Some((owner, ids, tuple))
+    };
+    if block.events.iter().filter_map(|at| at.event.as_ref()).any(announces) {
+        return None;
+    }
+    let operators = ids.iter().copied().map(OperatorId).collect();
+    Some(if tuple.active {
+        Action::ClusterReactivated { owner, operators }
+    } else {
+        Action::ClusterLiquidated { owner, operators }
+    })
+}
