@@ -113,6 +113,26 @@ impl Vault {
         })
     }
 
+    /// Corrects whose these shares are, by a reading of the contract's whole history: a false checkpoint may have named another validator. Their
+    /// marks stay.
+    ///
+    /// # Errors
+    /// A failure of the history. Nothing is changed then.
+    pub fn rebind(&self, firsts: &[Signer]) -> Result<(), HistoryError> {
+        self.history.transact(|transaction| {
+            let mut tables = Tables(transaction);
+            for &Signer { validator, share } in firsts {
+                let old = tables.marks(&share)?;
+                let unknown = MarksRow { armed: false, validator, marks: Marks::default() };
+                let row = MarksRow { validator, ..old.unwrap_or(unknown) };
+                if old != Some(row) {
+                    tables.set_marks(&share, &row)?;
+                }
+            }
+            Ok(())
+        })
+    }
+
     /// Whether a restart finds all of these shares as it left them, so that [`Arming::Resume`] needs no floor.
     ///
     /// # Errors

@@ -90,6 +90,10 @@ impl Armer for Hand {
         Ok(())
     }
 
+    fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         assert!(places.is_empty());
         Ok(())

@@ -205,6 +205,10 @@ impl Armer for Armory {
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(self.for_writing().rebind(&firsts.iter().map(signer).collect::<Vec<_>>())?)
+    }
+
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.present(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());

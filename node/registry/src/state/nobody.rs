@@ -27,6 +27,10 @@ impl Armer for Nobody {
         Ok(())
     }
 
+    fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
     fn disarm(&self, _places: &[SharePlace]) -> Result<(), ArmFailed> {
         Ok(())
     }

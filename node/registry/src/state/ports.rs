@@ -114,6 +114,12 @@ pub trait Armer: Send + Sync {
     /// Not all are noted; the blocks are not applied, and tried again.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed>;
 
+    /// Corrects whose these shares are, durably and idempotently: the audit of a checkpoint has read every registration.
+    ///
+    /// # Errors
+    /// Not all are corrected; the audit does not end, and it is tried again.
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed>;
+
     /// Makes shares able to sign, durably and idempotently. Called before the validators are published.
     ///
     /// # Errors

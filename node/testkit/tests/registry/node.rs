@@ -50,6 +50,10 @@ impl Armer for Vault {
         Ok(())
     }
 
+    fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         let mut armed = self.armed.lock().unwrap();
         armed.retain(|place| !places.contains(place));

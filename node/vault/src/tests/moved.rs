@@ -99,4 +99,12 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     let vault = open(folder.path());
     assert_eq!(vault.claim(&given).unwrap(), [strangers(1), signer(2)], "after it left, and a restart");
     assert_eq!(vault.marks(&[signer(1).share]).unwrap(), marks);
+
+    // Only the audit of a checkpoint says otherwise.
+    vault.rebind(&[strangers(1), signer(7)]).unwrap();
+    drop(vault);
+    let vault = open(folder.path());
+    let given = [signer(1), strangers(1), strangers(7), signer(7)];
+    assert_eq!(vault.claim(&given).unwrap(), [signer(1), strangers(7)]);
+    assert_eq!(vault.marks(&[signer(1).share]).unwrap(), marks);
 }
