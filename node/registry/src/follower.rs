@@ -3,6 +3,7 @@
 //! One loop serves both: look at the head, read what lies between cursor and target, apply, publish when the target is reached, wait
 //! for a new head or the next poll.
 
+mod audit;
 mod branches;
 pub(crate) mod checkpoints;
 mod choice;
@@ -10,9 +11,13 @@ mod confirm;
 mod crowded;
 mod finality;
 pub(crate) mod handle;
+mod pace;
 pub(crate) mod probe;
+mod receipts;
+pub(crate) mod rehearsal;
 pub(crate) mod second_reading;
 pub(crate) mod status;
+mod survey;
 mod tip;
 pub(crate) mod unconfirmed;
 
@@ -31,6 +36,7 @@ use tokio::sync::{broadcast, watch};
 use self::branches::Second;
 use self::checkpoints::Checkpoints;
 use self::choice::Choice;
+use self::pace::Pace;
 use self::tip::TipReader;
 use crate::error::RegistryError;
 use crate::follower::handle::Timing;
@@ -92,6 +98,7 @@ pub struct Follower {
     diverged: BTreeSet<String>,
     lost_since: Option<Instant>,
     second: Second,
+    pace: Pace,
     skipped: u64,
     ahead: Option<Ahead>,
     /// A head, the cursor that was found in its chain, and the cursor's time: while both stand, the client is not asked again.
@@ -139,6 +146,7 @@ impl Follower {
             diverged: BTreeSet::new(),
             lost_since: None,
             second: Second::None,
+            pace: Pace::fixed(Some(u32::MAX)),
             skipped: 0,
             ahead: None,
             confirmed: None,
@@ -247,7 +255,8 @@ impl Follower {
     /// Waits for a new head or the next poll, and publishes the tip when it is read; `None` when the subscription has ended.
     async fn wait(&mut self, client: &Client, heads: &mut Option<Heads>) -> Option<()> {
         // A second reading may end before the next block comes, and a reading of the tip may fail.
-        let is_settled = self.keeper.as_ref().is_some_and(Keeper::is_proven) && !self.tip.is_behind();
+        let is_read = self.keeper.as_ref().is_some_and(Keeper::is_proven) || self.is_audit_withheld();
+        let is_settled = is_read && !self.tip.is_behind();
         let pause =
             if heads.is_some() && is_settled { self.timing.poll_with_subscription } else { self.timing.poll };
         let mut next = std::pin::pin!(async {
@@ -439,6 +448,8 @@ impl Follower {
         self.found(client);
         // What becomes of the proof, the state in use is published first: it would grow too old to sign by.
         let proven = self.prove(client, head).await;
+        self.follow_tuples(time).await?;
+        let proven = proven.and(self.seek_proofs(client).await);
         let publish = self.unpublished || !self.live;
         let left_over = (!self.live && !self.needs_second_reading()).then(|| self.setup.folder.clone());
         let (set, moves, block, digest) = self
@@ -479,6 +490,15 @@ impl Follower {
         self.follow_finality(client).await;
         self.offer_checkpoints(client).await;
         proven.map(|()| staleness(client, head, self.timing.leave_after).is_some())
+    }
+
+    /// See [`Keeper::follow_tuples`].
+    async fn follow_tuples(&mut self, time: u64) -> Result<(), Trouble> {
+        if self.keeper.as_ref().is_some_and(Keeper::has_unread_tuples) {
+            let report = self.with_keeper(move |keeper| keeper.follow_tuples(time)).await?;
+            self.note(&report);
+        }
+        Ok(())
     }
 
     /// Events on top of a snapshot are not published: they are judged by a state that may be wrong.

@@ -22,8 +22,10 @@ mod commit;
 pub(crate) mod counts;
 pub(crate) mod fetch;
 mod from_checkpoint;
+mod own_shares;
 pub(crate) mod proofs;
 mod range;
+mod tuples;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -51,6 +53,7 @@ use crate::storage::activity::{Action, Activity, Entry};
 use crate::storage::basis::Taken;
 use crate::storage::binding;
 use crate::storage::db::{self, LogPlace, UndoBlock};
+use crate::storage::firsts::Firsts;
 use crate::storage::origin::{self, Milestone, Origin};
 
 pub(crate) use change_over::{Difference, Other};
@@ -74,6 +77,8 @@ pub(crate) struct KeeperSetup {
     pub threads: usize,
     /// A block whose digest is remembered when a range ends with it.
     pub milestone: Option<u64>,
+    /// It reads the whole history beside a registry that rests on a checkpoint.
+    pub is_audit: bool,
 }
 
 pub(crate) struct Keeper {
@@ -97,8 +102,12 @@ pub(crate) struct Keeper {
     milestone: Option<Milestone>,
     /// The checkpoint that it was last taken from.
     taken: Option<Taken>,
+    /// Only an audit has them.
+    firsts: Option<Firsts>,
     /// What checkpoints are written from.
     pub(crate) archive: Archive,
+    /// What the state rested on when it was last held against the archive's tuples.
+    tuples_followed: Option<tuples::Footing>,
     /// Shared with a second reading.
     pub(crate) verdicts: Arc<Verdicts>,
 }
@@ -125,7 +134,9 @@ impl Keeper {
             origin: origin::load_origin(&db)?,
             milestone: origin::load_milestone(&db)?,
             taken: Taken::load(&db)?,
+            firsts: if setup.is_audit { Firsts::load(&db, cursor.is_some())? } else { None },
             archive: Archive::open(&setup.folder, &setup.rules),
+            tuples_followed: None,
             db,
         };
         if keeper.cursor.is_none() {
@@ -216,6 +227,7 @@ impl Keeper {
         let mut set = ValidatorSet::of(&self.state, block, &self.setup.own_text);
         // Shares without an operator of ours are left of a removal that nobody has noted.
         set.was_removed = set.own_operator.is_none() && (self.was_removed || !self.state.shares.is_empty());
+        set.unconfirmed = self.taken.as_ref().map(|taken| taken.odd.clone()).unwrap_or_default();
         self.hold_back(&mut set);
         set
     }
@@ -291,10 +303,11 @@ impl Keeper {
                 applied.as_ref().map_or(Outcome::Skipped(Malformed::Undecodable), |done| done.outcome);
             if let Some((done, event)) = applied.zip(at.event.as_ref()) {
                 if !work.may_lack_events {
-                    let facts = archiving::facts(event, &done.changes, number, &mut position);
+                    let facts = archiving::facts(&self.state, event, &done.changes, number, &mut position);
                     work.facts.extend(facts.into_iter().map(|fact| (number, fact)));
                 }
                 self.notice_rival(event, outcome, block, work);
+                self.notice_recipient(event, work);
                 work.notice(&done.changes, done.secret.map_err(KeeperError::Arm)?, block.timestamp);
                 work.notice_removal(&done.changes, &self.setup.own_text);
                 done.changes.iter().for_each(|change| self.state.absorb(change));
@@ -310,7 +323,10 @@ impl Keeper {
     fn note(&self, outcome: Outcome, block: &EventBlock, at: &EventAt, work: &mut Work) {
         let count = work.report.tally.entry((at.topic, matches!(outcome, Outcome::Skipped(_)))).or_default();
         *count = count.saturating_add(1);
-        if let Some(action) = at.event.as_ref().and_then(|event| Action::of(event, outcome)) {
+        let action = at.event.as_ref().and_then(|event| {
+            Action::of(event, outcome).or_else(|| tuples::unannounced(event, outcome, block))
+        });
+        if let Some(action) = action {
             let entry = Entry { block_hash: block.block.hash, time: block.timestamp, action };
             work.entries.push((LogPlace { block: block.block.number, index: at.index }, Arc::new(entry)));
         }

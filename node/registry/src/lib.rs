@@ -28,17 +28,20 @@
 //! 7. Two nodes at one block have one digest (`digest`); nothing in it depends on which operator computes it.
 //! 8. The blocks within the follow distance are read only to tell which of our validators leave in them ([`Tip`]).
 //! 9. Where logs cannot be had, a checkpoint that the contract confirms takes their place ([`CheckpointSource`]), until a second reading has audited it.
+//!    Meanwhile our shares in it sign as far as receipts prove them.
 //!
 //! # Deviations from the Go node
 //!
 //! * A validator whose share for us does not decrypt is stored like any other and marked; the Go node of that one operator
 //!   does not know the validator, so it would accept a registration that all others refuse. We have no duties for it either
 //!   way, and the digest stays equal.
+//! * A cluster is liquidated or not as the tuple of a migration, deposit, withdrawal or balance report says; the Go node goes by two events alone.
 //! * An operator that was removed from the registry stops at once; the Go node goes on until its next start.
 //! * Reorganisations within the last [`UNDO_BLOCKS`] blocks are undone; for deeper ones the new branch is read beside the present state, and taken over
 //!   when it is read.
 //! * Contract address and chain id are stored and compared, not the network's name alone.
 
+mod collector;
 mod error;
 mod follower;
 mod keeper;
@@ -48,13 +51,15 @@ mod storage;
 #[cfg(feature = "strangers")]
 pub mod strangers;
 
+pub use collector::{Collector, MissingProofs};
 pub use error::RegistryError;
 pub use execution::{BlockRef, CompleteLogs, ContractLog, ContractLogs, LogsError, Progress};
 pub use follower::Follower;
-pub use follower::checkpoints::CheckpointSource;
+pub use follower::checkpoints::{CheckpointSource, NotTaken};
 pub use follower::handle::{Registry, RegistryConfig, Timing};
 pub use follower::probe::{Probe, ProbeError};
-pub use follower::status::{Completeness, Problem, RegistryStatus, Tip};
+pub use follower::rehearsal::{Rehearsed, rehearse};
+pub use follower::status::{Audit, AuditState, Completeness, Problem, RegistryStatus, Tip};
 pub use keeper::UNDO_BLOCKS;
 pub use keeper::counts::Counts;
 pub use keyshares::{SHARES_PREFIX_LEN, ShareBlob};
@@ -62,11 +67,12 @@ pub use snapshot::{Difference, Differences, RegistryName, Snapshot, SnapshotErro
 pub use state::apply::{Malformed, Outcome};
 pub use state::faults::ShareFault;
 pub use state::nobody::Nobody;
+pub use state::oddities::Oddities;
 pub use state::ports::{
     ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
 };
 pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
-pub use state::set::{ExitRequest, OwnShare, RecipientChange, ValidatorSet};
+pub use state::set::{ExitRequest, OwnShare, RecipientChange, ShareProofs, ValidatorSet};
 pub use state::shared_map::SharedMap;
 pub use state::word::UnprovenShares;
 pub use storage::activity::{Action, Activity, Entry, Finalized, RefusalReason, Refused, Repair};

@@ -12,6 +12,8 @@
 #[path = "../../../contracts-abi/tests/local_registry/support.rs"]
 mod support;
 
+#[path = "real_contract/audit.rs"]
+mod audit;
 #[path = "real_contract/checkpoints.rs"]
 mod checkpoints;
 
@@ -46,6 +48,10 @@ struct Willing;
 impl Armer for Willing {
     fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
         assert!(shares.iter().all(|share| matches!(&share.secret, registry::ShareKey::Plain(key) if key.public_key().to_bytes() == share.place.share)));
+        Ok(())
+    }
+
+    fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
         Ok(())
     }
 

@@ -76,7 +76,7 @@ impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             // These have a remedy of their own.
-            Self::Share(fault @ (ShareFault::Unproven | ShareFault::RegisteredTwice)) => fault.fmt(f),
+            Self::Share(fault) if fault.waits() => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
                 "{fault}; the owner must remove the validator and register it again with new key shares"

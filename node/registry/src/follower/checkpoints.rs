@@ -14,10 +14,11 @@ use contracts_abi::{RegistryEvent, operator_key};
 use execution::reading::{self, ReadError};
 use execution::{BlockRef, CallError, Client, Header, Query};
 use tokio::task::JoinHandle;
-use types::Root;
+use types::{OperatorId, Root};
 
 use super::branches::Second;
 use super::confirm::{Contract, Unconfirmed};
+use super::receipts::{Seeking, Sought};
 use super::{Follower, Trouble, read_trouble};
 use crate::error::RegistryError;
 use crate::follower::handle::Timing;
@@ -26,6 +27,7 @@ use crate::keeper::book::{Book, Untrue};
 use crate::keeper::candidate::Candidate;
 use crate::keeper::{Confirmed, Keeper, archiving, fetch};
 use crate::state::word::UnprovenShares;
+use crate::storage::basis::Taken;
 use crate::storage::origin::Finding;
 
 /// In the data folder, while a checkpoint is tried.
@@ -41,6 +43,36 @@ pub trait CheckpointSource: Send + Sync {
         newer_than: Option<u64>,
         to: &'a Path,
     ) -> Pin<Box<dyn Future<Output = Result<Root, String>> + Send + 'a>>;
+
+    /// What those are called that may have proofs. They need no trust: a proof is held against the chain.
+    fn names(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Puts at `to` the proofs that the one with this number has of an operator up to a block; or says why there are none.
+    fn proofs<'a>(
+        &'a self,
+        _number: usize,
+        _block: u64,
+        _operator: OperatorId,
+        _to: &'a Path,
+    ) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send + 'a>> {
+        Box::pin(std::future::ready(Err("it has no proofs".to_owned())))
+    }
+}
+
+/// Why no checkpoint is taken.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum NotTaken {
+    /// The sources give none, or the execution client has not reached it.
+    #[error("{0}")]
+    Unavailable(String),
+    /// It is false, too old, or of another chain.
+    #[error("checkpoint rejected: {0}")]
+    Refused(String),
+    /// Somebody who must be asked does not answer.
+    #[error("checkpoint cannot be confirmed: {0}")]
+    Unconfirmed(String),
 }
 
 /// What the follower knows of checkpoints.
@@ -52,12 +84,24 @@ pub(super) struct Checkpoints {
     /// How often the history may still be read to fill the archive.
     pub readings_left: u8,
     tidying: Option<JoinHandle<()>>,
+    pub seeking: Seeking,
 }
 
 impl Checkpoints {
-    pub(super) const fn new(timing: &Timing) -> Self {
+    pub(super) fn new(timing: &Timing) -> Self {
         let pauses = Backoff::new(timing.backoff_most, timing.backoff_most.saturating_mul(LONGEST_PAUSE));
-        Self { source: None, pauses, failed: None, readings_left: 0, tidying: None }
+        Self {
+            source: None,
+            pauses,
+            failed: None,
+            readings_left: 0,
+            tidying: None,
+            seeking: Seeking::new(timing),
+        }
+    }
+
+    pub(super) fn source(&self) -> Option<Arc<dyn CheckpointSource>> {
+        self.source.as_ref().map(|(source, _)| Arc::clone(source))
     }
 
     pub(super) const fn has_source(&self) -> bool {
@@ -147,35 +191,45 @@ impl Follower {
         {
             return Err(Trouble::Client(problem.clone()));
         }
+        let problem = match self.attempt_checkpoint(client, newer_than).await {
+            Ok(Ok(_)) => {
+                self.checkpoints.failed = None;
+                self.checkpoints.pauses.reset();
+                return Ok(());
+            }
+            Ok(Err(why)) => Problem::Checkpoint { reason: why.to_string() },
+            Err(Trouble::Internal(error)) => {
+                let problem = Problem::Internal { reason: error.to_string() };
+                self.checkpoints.failed = Some((problem, Instant::now() + self.checkpoints.pauses.failed()));
+                return Err(Trouble::Internal(error));
+            }
+            Err(trouble) => return Err(trouble),
+        };
+        self.report(problem.clone());
+        tracing::error!("{problem}");
+        self.checkpoints.failed = Some((problem.clone(), Instant::now() + self.checkpoints.pauses.failed()));
+        Err(Trouble::Client(problem))
+    }
+
+    /// One attempt, of a start or of a rehearsal. Returns the time of the checkpoint's block.
+    pub(super) async fn attempt_checkpoint(
+        &mut self,
+        client: &Client,
+        newer_than: Option<u64>,
+    ) -> Result<Result<u64, NotTaken>, Trouble> {
         self.report(Problem::Syncing);
         let file = self.setup.folder.join(FETCHED);
         // What a crash has left.
         let _absent = tokio::fs::remove_file(&file).await;
         let taken = Box::pin(self.try_checkpoint(client, newer_than, &file)).await;
         let _moved = tokio::fs::remove_file(&file).await;
-        let reason = match taken {
-            Ok(()) => {
-                self.checkpoints.failed = None;
-                self.checkpoints.pauses.reset();
-                return Ok(());
-            }
-            Err(Failure::None(why)) => why,
-            Err(Failure::Refused(why)) => format!("checkpoint rejected: {why}"),
-            Err(Failure::Other(Trouble::Client(problem))) => {
-                format!("checkpoint cannot be confirmed: {problem}")
-            }
-            Err(Failure::Other(Trouble::Internal(error))) => {
-                let problem = Problem::Internal { reason: error.to_string() };
-                self.checkpoints.failed = Some((problem, Instant::now() + self.checkpoints.pauses.failed()));
-                return Err(Trouble::Internal(error));
-            }
+        Ok(match taken {
+            Ok(time) => Ok(time),
+            Err(Failure::None(why)) => Err(NotTaken::Unavailable(why)),
+            Err(Failure::Refused(why)) => Err(NotTaken::Refused(why.to_string())),
+            Err(Failure::Other(Trouble::Client(problem))) => Err(NotTaken::Unconfirmed(problem.to_string())),
             Err(Failure::Other(trouble)) => return Err(trouble),
-        };
-        let problem = Problem::Checkpoint { reason };
-        self.report(problem.clone());
-        tracing::error!("{problem}");
-        self.checkpoints.failed = Some((problem.clone(), Instant::now() + self.checkpoints.pauses.failed()));
-        Err(Trouble::Client(problem))
+        })
     }
 
     async fn try_checkpoint(
@@ -183,7 +237,7 @@ impl Follower {
         client: &Client,
         newer_than: Option<u64>,
         file: &Path,
-    ) -> Result<(), Failure> {
+    ) -> Result<u64, Failure> {
         let (source, unproven) =
             self.checkpoints.source.clone().ok_or(Failure::None("no source".to_owned()))?;
         let digest = source.fetch(newer_than, file).await.map_err(Failure::None)?;
@@ -202,6 +256,8 @@ impl Follower {
         }
         tracing::info!(block, %digest, "checking a registry checkpoint against the contract's state");
         let confirmed = self.confirm(client, candidate, book).await?;
+        let (time, (taken, missing)) =
+            (confirmed.time, self.with_proofs(client, &confirmed, unproven).await?);
 
         // Until the head is reached again, nothing is signed that could be slashed.
         self.withdraw_tip();
@@ -209,7 +265,7 @@ impl Follower {
         self.senders.completeness.send_modify(|known| known.proven = None);
         (self.live, self.ahead, self.confirmed, self.second) = (false, None, None, Second::None);
         let path = file.to_owned();
-        let taken = self.with_keeper(move |keeper| keeper.take_checkpoint(confirmed, unproven, &path));
+        let taken = self.with_keeper(move |keeper| keeper.take_checkpoint(confirmed, taken, &path));
         let (report, difference) = taken.await.map_err(Failure::Other)?;
         self.note(&report);
         self.found(client);
@@ -217,6 +273,7 @@ impl Follower {
         let (added, removed, changed) =
             (difference.added.len(), difference.removed.len(), difference.changed.len());
         tracing::info!(block, %digest, added, removed, changed, "registry loaded from a checkpoint; its history is not audited yet");
+        self.tell_proofs(missing);
         if newer_than.is_some() {
             tracing::warn!(
                 first = read.saturating_add(1),
@@ -224,7 +281,28 @@ impl Follower {
                 "contract events were skipped: exits requested before the checkpoint must be requested again"
             );
         }
-        Ok(())
+        Ok(time)
+    }
+
+    /// What is to be stored of a checkpoint, with all the proofs that can be had now; and why others are missing.
+    async fn with_proofs(
+        &mut self,
+        client: &Client,
+        confirmed: &Confirmed,
+        unproven: UnprovenShares,
+    ) -> Result<(Taken, Option<String>), Failure> {
+        let keeper = self.keeper.as_ref().ok_or(Failure::Other(Trouble::Fatal(RegistryError::Worker)))?;
+        let mut taken = keeper.before_proofs(confirmed, unproven);
+        // An earlier search is about another checkpoint, and would write to the same file.
+        self.checkpoints.seeking = Seeking::new(&self.timing);
+        let Some(operator) = confirmed.candidate.own_operator else { return Ok((taken, None)) };
+        let mut seeker = self.seeker(confirmed.search(&taken), operator, taken.basis().block);
+        // Trusted shares do not wait for the clients.
+        seeker.asks_clients = unproven == UnprovenShares::Hold;
+        let Sought { search, missing } = seeker.run(client).await;
+        self.checkpoints.seeking.pause_after(&search);
+        taken.add_proofs(search);
+        Ok((taken, missing))
     }
 
     async fn confirm(
@@ -269,7 +347,7 @@ impl Follower {
             return Err(Failure::of_reading(client, &ReadError::Reorganised));
         }
         match confirmed {
-            Ok(()) => Ok(Confirmed { candidate, time: header.timestamp(), is_operator_new }),
+            Ok(odd) => Ok(Confirmed { candidate, time: header.timestamp(), is_operator_new, odd }),
             Err(Unconfirmed::Untrue(why)) => Err(Failure::Refused(why)),
             Err(Unconfirmed::Call(error)) => Err(failed(error)),
         }

@@ -117,6 +117,7 @@ impl Registry {
             armer,
             threads: std::thread::available_parallelism().map_or(1, usize::from),
             milestone: None,
+            is_audit: false,
         };
         let mut keeper = Keeper::open(&setup)?;
         let digest = keeper.digest();

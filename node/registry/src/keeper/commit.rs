@@ -23,7 +23,7 @@ use crate::storage::origin::{self, Milestone};
 impl Keeper {
     /// Arms, cancels and keeps exits, commits, disarms.
     pub(super) fn commit(&mut self, work: &mut Work, end: BlockRef) -> Result<(), KeeperError> {
-        self.put_off_claims(work);
+        self.judge_shares(work)?;
         self.leave_out_foreign(work)?;
         work.taken = self.taken_at(work, end);
         work.report.changed = !work.changes.is_empty() || work.taken.is_some();
@@ -46,7 +46,7 @@ impl Keeper {
         if work.given.is_empty() {
             return Ok(());
         }
-        for place in self.setup.armer.claim(&work.given).map_err(KeeperError::Arm)? {
+        for place in self.claim(&work.given)? {
             // It may have been removed since, or registered again with a share of its own.
             let now = self.set().own_share(&place.validator).is_some_and(|own| own.key == place.share);
             let Some(before) = self.state.shares.get(&place.validator).filter(|_| now).cloned() else {
@@ -89,8 +89,10 @@ impl Keeper {
         activity.move_to(end.number, std::mem::take(&mut work.entries));
         activity.put(&self.activity, &mut batch)?;
         work.taken.iter().try_for_each(|taken| taken.put(&mut batch))?;
+        let has_new_firsts = self.cursor.is_none() || !work.given.is_empty();
+        self.firsts.iter().filter(|_| has_new_firsts).try_for_each(|firsts| firsts.put(&mut batch))?;
         self.archive_blocks(work, end);
-        self.db.commit(batch)?;
+        db::commit(&self.db, &work.changes, batch, self.state.validators.len())?;
         self.activity = activity;
         Ok(())
     }
@@ -139,10 +141,9 @@ impl Keeper {
         self.setup.armer.keep_exits(&own).map_err(KeeperError::Exits)
     }
 
-    /// The rows of a commit. What is beyond the bounds is forgotten in the same one.
+    /// The rows of a commit besides those of the state. What is beyond the bounds is forgotten in the same one.
     fn batch(&self, work: &mut Work, end: BlockRef, has_shares: bool) -> Batch<RegistryTable> {
         let mut batch = Batch::new();
-        work.changes.iter().for_each(|change| db::put_change(&mut batch, change));
         db::put_cursor(&mut batch, end, self.proven);
         if self.first_reading {
             db::put_first_reading(&mut batch, true);

@@ -5,29 +5,28 @@ use std::collections::btree_map::Entry;
 use std::path::Path;
 use std::sync::Arc;
 
-use checkpoint::{CheckpointError, Registration};
+use checkpoint::{CheckpointError, Head, Registration};
 use contracts_abi::RegistryEvent;
 use execution::BlockRef;
 use keyshares::ShareBlob;
-use types::PublicKeyBytes;
+use types::{OperatorId, PublicKeyBytes};
 
 use super::candidate::Candidate;
+use super::own_shares::unproven_recipients;
 use super::work::Work;
 use super::{Difference, EventBlock, Keeper, KeeperError, Report, UNDO_BLOCKS, archiving};
 use crate::state::apply::{Malformed, Outcome};
 use crate::state::faults::{self, ShareFault};
+use crate::state::oddities::Oddities;
 use crate::state::ports::SharePlace;
+use crate::state::receipts::{NO_VALIDATOR, Receipts, Search};
 use crate::state::rows::ShareRow;
-use crate::state::set::ValidatorSet;
 use crate::state::word::{UnprovenShares, Word};
 use crate::state::{Change, Changed};
 use crate::storage::activity::Activity;
 use crate::storage::basis::{Basis, Taken};
 use crate::storage::db::UndoBlock;
 use crate::storage::origin::Finding;
-
-/// Owns the shares whose first validator cannot be told. It is no key.
-const NO_VALIDATOR: PublicKeyBytes = PublicKeyBytes([0xff; 48]);
 
 /// A checkpoint of which the chain has confirmed all that it can.
 pub(crate) struct Confirmed {
@@ -36,6 +35,17 @@ pub(crate) struct Confirmed {
     pub time: u64,
     /// See [`Word::is_operator_new`].
     pub is_operator_new: bool,
+    pub odd: Oddities,
+}
+
+impl Confirmed {
+    /// A search for the proofs of our registrations in it, and of their owners' fee recipients.
+    pub(crate) fn search(&self, taken: &Taken) -> Search {
+        let Candidate { head, state, own, .. } = &self.candidate;
+        let owners = own.iter().filter(|row| row.is_accepted()).map(|row| row.owner);
+        let recipients = unproven_recipients(state, &taken.word, owners);
+        Search::new(taken.receipts.clone().unwrap_or_default(), head.contract, head.block, recipients)
+    }
 }
 
 impl Keeper {
@@ -53,29 +63,45 @@ impl Keeper {
         self.word().is_some()
     }
 
-    /// Takes a checkpoint's state, and its file as the base of the archive. The signing history stays as it is.
+    /// What is known of a checkpoint before any receipt.
+    pub(crate) fn before_proofs(&self, confirmed: &Confirmed, unproven: UnprovenShares) -> Taken {
+        let Confirmed { candidate, is_operator_new, .. } = confirmed;
+        let Head { block, block_hash, digest, .. } = candidate.head;
+        let mut word = Word::default();
+        (word.unproven, word.is_operator_new, word.proven) =
+            (unproven, *is_operator_new, self.still_proven(candidate).collect());
+        candidate.ignored.iter().for_each(|(key, owner)| word.add_rival(*key, *owner, block));
+        let known =
+            self.own_owners().filter_map(|owner| Some((owner, self.state.owners.get(&owner)?.fee_recipient)));
+        word.recipients =
+            known.filter(|(owner, to)| self.word().is_none_or(|word| word.has_chosen(*owner, *to))).collect();
+        let mut receipts = Receipts::new(candidate.own_operator.map(OperatorId::get), block);
+        for row in candidate.own.iter().chain(&candidate.own_ignored) {
+            receipts.list(row, |place| word.is_proven(place));
+        }
+        let receipts = (!is_operator_new).then_some(receipts);
+        Taken {
+            block,
+            block_hash,
+            digest,
+            finding: Finding::Unread,
+            word,
+            unclaimed: Vec::new(),
+            receipts,
+            odd: confirmed.odd.clone(),
+        }
+    }
+
+    /// Takes a checkpoint's state, and its file as the base of the archive. The signing history keeps its marks.
     pub(crate) fn take_checkpoint(
         &mut self,
-        Confirmed { mut candidate, time, is_operator_new }: Confirmed,
-        unproven: UnprovenShares,
+        Confirmed { mut candidate, time, .. }: Confirmed,
+        taken: Taken,
         file: &Path,
     ) -> Result<(Report, Difference), KeeperError> {
         let end = BlockRef { number: candidate.head.block, hash: candidate.head.block_hash };
-        let mut work = Work { has_own_archive: true, ..Work::default() };
+        let mut work = Work { has_own_archive: true, taken: Some(taken), ..Work::default() };
         self.open_shares(&mut candidate, &mut work)?;
-        let mut word = Word::default();
-        (word.unproven, word.is_operator_new, word.proven) =
-            (unproven, is_operator_new, self.still_proven(&candidate).collect());
-        candidate.ignored.iter().for_each(|(key, owner)| word.add_rival(*key, *owner, end.number));
-        let (digest, finding) = (candidate.head.digest, Finding::Unread);
-        work.taken = Some(Taken {
-            block: end.number,
-            block_hash: end.hash,
-            digest,
-            finding,
-            word,
-            unclaimed: Vec::new(),
-        });
 
         // Any of them may have been with other operators until that block, also those that were ours before.
         work.returned = candidate.state.shares.keys().map(|validator| (*validator, time)).collect();
@@ -167,39 +193,12 @@ impl Keeper {
 
     /// Decides anew about the shares that rest on the checkpoint.
     pub(crate) fn treat_unproven(&mut self, unproven: UnprovenShares) -> Result<Report, KeeperError> {
-        let mut work = Work { has_own_archive: true, ..Work::default() };
-        if let Some((mut taken, end)) = self.taken.clone().zip(self.cursor)
-            && taken.word().is_some_and(|word| word.unproven != unproven)
-        {
-            taken.word.unproven = unproven;
-            work.given =
-                taken.unclaimed.drain(..).map(|(validator, share)| SharePlace { validator, share }).collect();
-            work.taken = Some(taken);
-            self.replace_state(&mut work, end, self.proven)?;
-        }
-        Ok(work.report)
-    }
-
-    /// The signing history keeps for ever whose a share is said to be, and would overrule the audit. So it is not told of shares that wait for that.
-    pub(super) fn put_off_claims(&self, work: &mut Work) {
-        let Some(taken) = work.taken.as_ref().or(self.taken.as_ref()) else { return };
-        let Some(word) = taken.word().filter(|word| word.unproven == UnprovenShares::Hold) else { return };
-        let waiting: Vec<_> = work.given.extract_if(.., |place| !word.is_proven(place)).collect();
-        if !waiting.is_empty() {
-            let mut taken = taken.clone();
-            taken.unclaimed.extend(waiting.iter().map(|place| (place.validator, place.share)));
-            work.taken = Some(taken);
-        }
-    }
-
-    /// Marks the shares that the checkpoint's word is not enough for.
-    pub(super) fn hold_back(&self, set: &mut ValidatorSet) {
-        let Some(word) = self.word() else { return };
-        let held = set.own_active().filter_map(|(row, share)| {
-            Some((row.key, word.hold(&SharePlace { validator: row.key, share }, row.owner)?))
-        });
-        let held: Vec<_> = held.collect();
-        held.into_iter().for_each(|(validator, why)| set.hold(validator, why));
+        let is_other = |taken: &Taken| taken.word().is_some_and(|word| word.unproven != unproven);
+        let Some(mut taken) = self.taken.clone().filter(is_other) else { return Ok(Report::default()) };
+        taken.word.unproven = unproven;
+        let given =
+            taken.unclaimed.drain(..).map(|(validator, share)| SharePlace { validator, share }).collect();
+        self.commit_taken(taken, Work { given, ..Work::default() })
     }
 
     /// Follows the registrations that we ignore: with a false nonce or owner in the checkpoint, other nodes do not.
@@ -256,7 +255,14 @@ impl Keeper {
         };
         let finding = is_same
             .map_or(Finding::OtherBlock, |same| if same { Finding::Same } else { Finding::OtherState });
-        Some(Taken { finding, word: Word::default(), unclaimed: Vec::new(), ..*taken })
+        Some(Taken {
+            finding,
+            word: Word::default(),
+            unclaimed: Vec::new(),
+            receipts: None,
+            odd: Oddities::default(),
+            ..*taken
+        })
     }
 }
 

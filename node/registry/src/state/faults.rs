@@ -42,10 +42,36 @@ pub enum ShareFault {
     RegisteredTwice,
     /// Only a checkpoint says that the share was not another validator's first.
     #[error(
-        "the share is known only from an unaudited checkpoint: set execution.history_urls for the audit, or checkpoint.trust_shares \
-         (CHECKPOINTS.md)"
+        "the share is known only from an unaudited checkpoint, without a proof of its registration: add a source with proofs to \
+         checkpoint.sources, or set execution.history_urls (CHECKPOINTS.md)"
     )]
     Unproven,
+    /// Only a checkpoint names the fee recipient of the validator's owner.
+    #[error(
+        "the owner's fee recipient is known only from an unaudited checkpoint: add a source with proofs to checkpoint.sources, set \
+         execution.history_urls, or have the owner set the fee recipient again (CHECKPOINTS.md)"
+    )]
+    RecipientUnproven,
+    /// A registration that was never proven is removed. This share may really have been that one's, whose validator may run elsewhere now.
+    #[error(
+        "a removed validator of this operator was never proven, and this share could be a copy of its share: add a source with proofs to \
+         checkpoint.sources, or set execution.history_urls (CHECKPOINTS.md)"
+    )]
+    UnprovenRemoved,
+}
+
+impl ShareFault {
+    /// Whether a receipt can end it.
+    #[must_use]
+    pub const fn awaits_proof(self) -> bool {
+        matches!(self, Self::Unproven | Self::RecipientUnproven | Self::UnprovenRemoved)
+    }
+
+    /// Whether it is a doubt about a checkpoint, which the audit ends at the latest.
+    #[must_use]
+    pub const fn waits(self) -> bool {
+        self.awaits_proof() || matches!(self, Self::RegisteredTwice)
+    }
 }
 
 impl From<ShareError> for ShareFault {

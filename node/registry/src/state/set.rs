@@ -8,6 +8,7 @@ use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::state::State;
 use crate::state::faults::ShareFault;
+use crate::state::oddities::Oddities;
 use crate::state::ports::SharePlace;
 use crate::state::rows::{OperatorRow, OwnerRow, ValidatorRow};
 use crate::state::shared_map::SharedMap;
@@ -21,6 +22,17 @@ pub struct OwnShare {
     pub usable: bool,
 }
 
+/// How far our shares of validators that are not liquidated are proven, while the registry rests on a checkpoint.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ShareProofs {
+    /// Those that sign, and need no trust.
+    pub proven: usize,
+    /// Those that wait for a proof.
+    pub waiting: usize,
+    /// Their owners whose fee recipient only the checkpoint names.
+    pub unproven_recipients: Vec<Address>,
+}
+
 /// Operators, validators and owners at a block. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct ValidatorSet {
@@ -30,6 +42,10 @@ pub struct ValidatorSet {
     pub own_operator: Option<OperatorId>,
     /// Our operator was registered and removed: the contract never takes its key again.
     pub was_removed: bool,
+    /// All zero unless the registry rests on a checkpoint.
+    pub proofs: ShareProofs,
+    /// What the contract has not confirmed of the checkpoint that the registry rests on.
+    pub unconfirmed: Oddities,
     operators: Arc<BTreeMap<OperatorId, Arc<OperatorRow>>>,
     validators: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     owners: Arc<BTreeMap<Address, OwnerRow>>,
@@ -56,6 +72,8 @@ impl ValidatorSet {
             block,
             own_operator,
             was_removed: false,
+            proofs: ShareProofs::default(),
+            unconfirmed: Oddities::default(),
             operators: Arc::clone(&state.operators),
             validators: state.validators.clone(),
             owners: Arc::clone(&state.owners),

@@ -5,7 +5,7 @@
 //!
 //! * **Whose share it is.** A share that was ever encrypted for this operator can be listed under any of its validators, with share keys that
 //!   combine. A vote does not name its validator (`node/decisions/0051`). That is ruled out for an operator that is younger than the checkpoint,
-//!   and for a share that this registry has read from the logs itself.
+//!   and for a share that this registry has read from the logs itself. Any other needs its receipt (`receipts.rs`).
 //! * **Which registration counts**, where two accounts have registered one key.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ use crate::state::ports::SharePlace;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum UnprovenShares {
-    /// Wait for the audit.
+    /// Wait for its receipt, or for the audit.
     #[default]
     Hold,
     /// Sign: a false checkpoint then makes this operator one of the faulty few that a committee bears.
@@ -43,6 +43,12 @@ pub(crate) struct Word {
     pub is_operator_new: bool,
     /// Validators with our share of them, as read from the logs before the checkpoint was taken.
     pub proven: BTreeSet<(PublicKeyBytes, PublicKeyBytes)>,
+    /// Shares with the validator that they were first registered for, by receipts and by the logs after the checkpoint.
+    #[serde(default)]
+    pub firsts: BTreeMap<PublicKeyBytes, PublicKeyBytes>,
+    /// Owners with a fee recipient that they have chosen at some time, by a receipt or a log. **Bound**: each has cost gas.
+    #[serde(default)]
+    pub recipients: BTreeSet<(Address, Address)>,
     /// **Bound**: each has cost a registration's gas; those that are removed leave with their undo rows.
     rivals: BTreeMap<PublicKeyBytes, Vec<Rival>>,
 }
@@ -53,14 +59,51 @@ impl Word {
         self.is_operator_new || self.proven.contains(&(place.validator, place.share))
     }
 
-    /// Why a share of a validator of this owner must not sign.
-    pub(crate) fn hold(&self, place: &SharePlace, owner: Address) -> Option<ShareFault> {
+    /// Whether fees that go to this recipient go to the owner, or to an address that it has chosen.
+    pub(crate) fn has_chosen(&self, owner: Address, recipient: Address) -> bool {
+        recipient == owner || self.recipients.contains(&(owner, recipient))
+    }
+
+    /// Why a share of a validator of this owner must not sign. `has_lost_one` if another owner has removed a registration with us that was
+    /// never proven: the checkpoint may have hidden that it had this share.
+    pub(crate) fn hold(
+        &self,
+        place: &SharePlace,
+        owner: Address,
+        recipient: Address,
+        has_lost_one: bool,
+    ) -> Option<ShareFault> {
         let mut rivals = self.rivals.get(&place.validator).into_iter().flatten();
         if rivals.any(|rival| rival.removed.is_none() && rival.owner != owner) {
             return Some(ShareFault::RegisteredTwice);
         }
         let may_sign = self.is_proven(place) || self.unproven == UnprovenShares::Sign;
-        (!may_sign).then_some(ShareFault::Unproven)
+        if may_sign { None } else { self.doubt(place, owner, recipient, has_lost_one) }
+    }
+
+    /// What keeps receipts from proving such a share.
+    pub(crate) fn doubt(
+        &self,
+        place: &SharePlace,
+        owner: Address,
+        recipient: Address,
+        has_lost_one: bool,
+    ) -> Option<ShareFault> {
+        match self.firsts.get(&place.share) {
+            Some(first) if *first == place.validator => {}
+            Some(_) => return Some(ShareFault::OtherValidator),
+            None => return Some(ShareFault::Unproven),
+        }
+        if has_lost_one {
+            return Some(ShareFault::UnprovenRemoved);
+        }
+        (!self.has_chosen(owner, recipient)).then_some(ShareFault::RecipientUnproven)
+    }
+
+    /// Whether the contract still has a registration that was ignored at this block.
+    pub(crate) fn still_ignores(&self, key: &PublicKeyBytes, owner: Address, block: u64) -> bool {
+        let mut rivals = self.rivals.get(key).into_iter().flatten();
+        rivals.any(|rival| rival.owner == owner && rival.added <= block && rival.removed.is_none())
     }
 
     /// The contract has taken a registration in this block, and we ignore it.

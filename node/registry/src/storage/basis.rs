@@ -6,6 +6,8 @@ use store::{Batch, RegistryDb, RegistryTable};
 use types::{PublicKeyBytes, Root};
 
 use crate::error::RegistryError;
+use crate::state::oddities::Oddities;
+use crate::state::receipts::{Receipts, Search};
 use crate::state::word::{UnprovenShares, Word};
 use crate::storage::origin::Finding;
 
@@ -36,9 +38,15 @@ pub(crate) struct Taken {
     pub digest: Root,
     pub finding: Finding,
     pub word: Word,
-    /// Validators with the shares that are said to be theirs, in the order of the chain, of which the signing history is not told yet.
+    /// Validators with the shares that are said to be theirs, in the order of the chain, of which the signing history is told if they come to be trusted.
     /// **Bound**: the checkpoint's registrations with us, and later ones, each of which has cost gas.
     pub unclaimed: Vec<(PublicKeyBytes, PublicKeyBytes)>,
+    /// None for a new operator, after the audit, and in the row of an earlier version.
+    #[serde(default)]
+    pub receipts: Option<Receipts>,
+    /// Empty after the audit.
+    #[serde(default)]
+    pub odd: Oddities,
 }
 
 impl Taken {
@@ -50,6 +58,14 @@ impl Taken {
     pub(crate) fn put(&self, batch: &mut Batch<RegistryTable>) -> Result<(), RegistryError> {
         batch.put(RegistryTable::Binding, TAKEN, serde_json::to_vec(self).map_err(|_| LAYOUT)?);
         Ok(())
+    }
+
+    /// Adds what a search has proven.
+    pub(crate) fn add_proofs(&mut self, found: Search) {
+        self.word.recipients.extend(found.proven_recipients());
+        if let Some(receipts) = &mut self.receipts {
+            receipts.take_over(found.receipts);
+        }
     }
 
     /// What holds shares back, until the audit is done.

@@ -22,6 +22,7 @@ pub(super) fn setup(folder: &Path, own: u64, armer: &Arc<Spy>) -> KeeperSetup {
         armer: Arc::<Spy>::clone(armer),
         threads: 2,
         milestone: None,
+        is_audit: false,
     }
 }
 

@@ -1,5 +1,9 @@
 //! Checkpoints, true and false, against the contract's own answers, behind a client that has dropped old blocks.
 
+#[path = "checkpoints/odd.rs"]
+mod odd;
+#[path = "checkpoints/receipts.rs"]
+mod receipts;
 #[path = "checkpoints/world.rs"]
 mod world;
 
@@ -56,7 +60,8 @@ async fn a_first_start_has_the_registry_of_a_full_reading_and_signs_when_it_may(
     let node = Node::from(&world, 1, &file, Hold).await;
     assert_eq!(node.digest(&world).await, world.full.digest(&world).await);
     assert_eq!((node.active(), node.armed()), (vec![], vec![]));
-    assert_eq!([10, 14].map(|validator| node.fault(validator)), [Some(ShareFault::Unproven); 2]);
+    let faults = [10, 14].map(|validator| node.fault(validator).unwrap());
+    assert_eq!(faults, [ShareFault::Unproven, ShareFault::RecipientUnproven]);
     assert_eq!(node.checkpoint(), world.full.checkpoint(), "it writes what a full reading does");
     assert_eq!(node.offered().await, world.full.offered().await);
 

@@ -28,6 +28,7 @@ use test_support::execution::events::{key, secret};
 use test_support::execution::proxy::{self, Faults};
 use test_support::execution::pruning::Pruning;
 use tokio::task::JoinHandle;
+use types::receipts::ReceiptProof;
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
@@ -82,7 +83,8 @@ impl ShareDecryptor for Opener {
 /// Remembers what a signing history would.
 #[derive(Default)]
 pub struct Vault {
-    claimed: Mutex<BTreeMap<PublicKeyBytes, PublicKeyBytes>>,
+    /// Validators by share.
+    pub claimed: Mutex<BTreeMap<PublicKeyBytes, PublicKeyBytes>>,
     /// With the time that the floor is by.
     pub armed: Mutex<BTreeMap<SharePlace, Option<u64>>>,
     pub cancelled: Mutex<Vec<PublicKeyBytes>>,
@@ -106,6 +108,11 @@ impl Armer for Vault {
             return Err("the signing history is stopped".into());
         }
         self.armed.lock().unwrap().extend(shares.iter().map(|share| (share.place, share.since)));
+        Ok(())
+    }
+
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        self.claimed.lock().unwrap().extend(firsts.iter().map(|place| (place.share, place.validator)));
         Ok(())
     }
 
@@ -135,6 +142,8 @@ pub struct File {
     pub bytes: Vec<u8>,
     pub head: Head,
     pub time: u64,
+    /// What each of its sources has at the moment.
+    pub proofs: Arc<Mutex<Vec<Vec<ReceiptProof>>>>,
 }
 
 impl File {
@@ -143,7 +152,12 @@ impl File {
         let mut rows = Reader::new(self.bytes.as_slice()).unwrap().map(Result::unwrap).collect();
         let (mut head, mut bytes) = (self.head, Vec::new());
         lie(&mut head, &mut rows);
-        Self { head: checkpoint::write(head, &rows, &mut bytes).unwrap(), bytes, time: self.time }
+        Self { head: checkpoint::write(head, &rows, &mut bytes).unwrap(), bytes, ..self.clone() }
+    }
+
+    /// The same from sources with these proofs.
+    pub fn proven_by(&self, proofs: &[&[ReceiptProof]]) -> Self {
+        Self { proofs: Arc::new(Mutex::new(proofs.iter().map(|all| all.to_vec()).collect())), ..self.clone() }
     }
 }
 
@@ -159,6 +173,30 @@ impl CheckpointSource for Source {
         std::fs::write(to, &self.0.bytes).unwrap();
         Box::pin(std::future::ready(Ok(self.0.head.digest)))
     }
+
+    fn names(&self) -> Vec<String> {
+        (0..self.0.proofs.lock().unwrap().len()).map(|number| format!("source {number}")).collect()
+    }
+
+    fn proofs<'a>(
+        &'a self,
+        number: usize,
+        _: u64,
+        _: OperatorId,
+        to: &'a Path,
+    ) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send + 'a>> {
+        let (sources, mut bytes) = (self.0.proofs.lock().unwrap(), Vec::new());
+        sources[number].iter().for_each(|proof| checkpoint::write_proof(proof, &mut bytes).unwrap());
+        std::fs::write(to, bytes).unwrap();
+        Box::pin(std::future::ready(Ok(())))
+    }
+}
+
+/// The beginning of a header's RLP.
+fn raw(header: &Value) -> Value {
+    let fields = ["parentHash", "sha3Uncles", "miner", "stateRoot", "transactionsRoot", "receiptsRoot"];
+    let digits = fields.map(|name| &header[name].as_str().unwrap()[2..]);
+    format!("0xf90200{}", digits.map(|field| format!("{:x}{field}", 0x80 + field.len() / 2)).concat()).into()
 }
 
 pub struct World {
@@ -167,8 +205,10 @@ pub struct World {
     pub full: Node,
     /// Changes the parameters of the other nodes' `eth_call`s.
     pub calls: Arc<OnceLock<fn(&mut Value)>>,
+    /// A method for headers that their client has beyond anvil's.
+    pub headers_by: Arc<Mutex<&'static str>>,
     url: String,
-    faults: Arc<Faults>,
+    pub faults: Arc<Faults>,
 }
 
 impl World {
@@ -177,14 +217,19 @@ impl World {
     pub fn new() -> Self {
         let chain = Chain::with_operators(7);
         let calls = Arc::<OnceLock<fn(&mut Value)>>::default();
-        let change = Arc::clone(&calls);
+        let headers_by = Arc::<Mutex<&str>>::default();
+        let (change, known, rpc) = (Arc::clone(&calls), Arc::clone(&headers_by), chain.rpc);
         let (url, faults) = proxy::before(chain.rpc, move |method, params| {
+            if method == *known.lock().unwrap() {
+                let header = rpc.call("eth_getBlockByNumber", &json!([params[0], false]));
+                return Some(if method == "debug_getRawHeader" { raw(&header) } else { header });
+            }
             change.get().filter(|_| method == "eth_call")?(params);
             None
         });
         let folder = tempfile::tempdir().unwrap();
         let full = Node::run(&chain, &chain.anvil.url, 7, folder, Arc::default(), |follower| follower);
-        let world = Self { chain, full, calls, url, faults };
+        let world = Self { chain, full, calls, headers_by, url, faults };
         for (validator, operators) in [(10, LOW), (11, LOW), (12, HIGH), (13, LOW)] {
             world.register(1, validator, operators);
         }
@@ -212,9 +257,14 @@ impl World {
         );
     }
 
-    /// With the shares that operators 1 and 2 have of another validator, and keys for the other two that make them combine.
     pub fn register_copy(&self, by: usize, validator: u8, copied: u8) {
-        let (owner, copied) = (account(by).address(), split(copied, LOW, 0));
+        let owner = account(by).address();
+        self.register_with(by, validator, LOW, Self::copy(validator, owner, self.nonce(owner), copied));
+    }
+
+    /// The shares that operators 1 and 2 have of another validator, and keys for the other two that make them combine.
+    pub fn copy(validator: u8, owner: Address, nonce: u64, copied: u8) -> Vec<u8> {
+        let copied = split(copied, LOW, 0);
         let [first, second] = [0, 1].map(|at| copied[at].secret.public_key());
         // The validator's key stands at 0, which is no operator's place: so all places are moved up by one.
         let points: Vec<(OperatorId, PublicKey)> =
@@ -223,9 +273,9 @@ impl World {
             let given = points.iter().find(|(at, _)| at.get() == id + 1).map(|(_, key)| key.to_bytes());
             given.unwrap_or_else(|| shamir::interpolate_public_key(&points, id + 1).unwrap().to_bytes())
         });
-        let signature = owner_nonce::sign(&secret(validator), &owner, self.nonce(owner));
+        let signature = owner_nonce::sign(&secret(validator), &owner, nonce);
         let sealed: Vec<_> = copied.iter().map(seal).collect();
-        self.register_with(by, validator, LOW, ShareBlob::join(&signature, &keys, &sealed));
+        ShareBlob::join(&signature, &keys, &sealed)
     }
 
     pub fn register_with(&self, by: usize, validator: u8, operators: [u64; 4], shares: Vec<u8>) {
@@ -257,7 +307,7 @@ impl World {
         self.chain.rpc.call("evm_setNextBlockTimestamp", &json!([time + 10]));
         self.full.digest(self).await;
         let bytes = self.full.checkpoint();
-        File { head: checkpoint::verify(bytes.as_slice()).unwrap(), bytes, time }
+        File { head: checkpoint::verify(bytes.as_slice()).unwrap(), bytes, time, proofs: Arc::default() }
     }
 
     /// Time passes, and the client drops all that is older than a checkpoint.
@@ -266,8 +316,34 @@ impl World {
         *self.faults.pruned_below.lock().unwrap() = Some((Pruning::Erigon, file.head.block));
     }
 
+    /// What operator 1 would make of a checkpoint.
+    pub async fn rehearse(
+        &self,
+        file: &File,
+        below: &Path,
+    ) -> Result<registry::Rehearsed, registry::NotTaken> {
+        let (config, source) =
+            (config(&self.chain, &self.url, 1, below), Source(file.clone(), Arc::default()));
+        registry::rehearse(config, &[], Some(Arc::new(Opener(1))), Arc::new(source), UnprovenShares::Hold)
+            .await
+    }
+
     pub fn unprune(&self) {
         *self.faults.pruned_below.lock().unwrap() = None;
+    }
+}
+
+fn config(chain: &Chain, url: &str, operator: u8, folder: &Path) -> RegistryConfig {
+    let mut rules = NetworkRules::from_toml(include_str!("../../../../types/samples/local.toml")).unwrap();
+    rules.contract = chain.address;
+    let pause = Duration::from_millis(50);
+    let timing = Timing { poll: pause, backoff_least: pause, backoff_most: pause, ..Timing::of(&rules) };
+    RegistryConfig {
+        folder: folder.to_owned(),
+        rules: Arc::new(rules),
+        urls: vec![url.parse().unwrap()],
+        operator_key_text: key_text(operator.into()),
+        timing,
     }
 }
 
@@ -291,18 +367,7 @@ impl Node {
         vault: Arc<Vault>,
         equip: impl FnOnce(Follower) -> Follower,
     ) -> Self {
-        let mut rules =
-            NetworkRules::from_toml(include_str!("../../../../types/samples/local.toml")).unwrap();
-        rules.contract = chain.address;
-        let pause = Duration::from_millis(50);
-        let timing = Timing { poll: pause, backoff_least: pause, backoff_most: pause, ..Timing::of(&rules) };
-        let config = RegistryConfig {
-            folder: folder.path().to_owned(),
-            rules: Arc::new(rules),
-            urls: vec![url.parse().unwrap()],
-            operator_key_text: key_text(operator.into()),
-            timing,
-        };
+        let config = config(chain, url, operator, folder.path());
         // Keys are in memory only.
         vault.armed.lock().unwrap().clear();
         let armer = Arc::<Vault>::clone(&vault);

@@ -1,0 +1,380 @@
+//! Gets the receipts that prove our shares and our owners' fee recipients: when a checkpoint is taken, and in the background while any is missing.
+//!
+//! Those that this node has kept come first, then the sources in their order, and then the execution clients, for the blocks that the checkpoint names. Whoever gives a proof, it is
+//! held against a header of the client in use, so a bad one costs nothing but a request.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::BufReader;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use alloy_primitives::{Bytes, U64};
+use checkpoint::{ProofReader, ProofStore};
+use common::Backoff;
+use execution::reading::{self, ReadError};
+use execution::{BlockRef, CallError, Client, Header, Query};
+use tokio::sync::mpsc;
+use tokio::task::{JoinSet, spawn_blocking};
+use types::receipts::ReceiptProof;
+use types::rules::NetworkRules;
+use types::{Address, OperatorId, Root};
+
+use super::checkpoints::CheckpointSource;
+use super::{Follower, Trouble};
+use crate::follower::handle::Timing;
+use crate::keeper::Keeper;
+use crate::state::receipts::Search;
+use crate::state::set::ShareProofs;
+
+/// In the data folder, while the proofs of a source are read.
+const STREAM: &str = "checkpoint.proofs";
+/// The pause between two searches grows to so many times the longest of a connection, which is an hour: each may be a large download.
+const LONGEST_PAUSE: u32 = 360;
+/// A source is left after so many proofs that prove nothing, beyond one for each that is missing.
+const USELESS_MOST: usize = 1024;
+/// Where that field begins in a header's RLP: after the list's length, four hashes and an address.
+const RAW_RECEIPTS_ROOT: usize = 3 + 4 * 33 + 21;
+/// Owners in one request for logs.
+const OWNERS_AT_ONCE: usize = 256;
+
+/// The search in the background.
+pub(super) struct Seeking {
+    /// One at most, with the digest of its checkpoint. Dropped, it ends.
+    task: JoinSet<(Root, Sought)>,
+    pauses: Backoff,
+    due: Instant,
+    /// Those whose fee recipients the last one was for: a new owner does not wait for the pause.
+    owners: BTreeSet<Address>,
+    /// The archive was read for a checkpoint that an earlier version took.
+    has_listed: bool,
+}
+
+impl Seeking {
+    pub(super) fn new(timing: &Timing) -> Self {
+        let pauses = Backoff::new(timing.backoff_most, timing.backoff_most.saturating_mul(LONGEST_PAUSE));
+        Self { task: JoinSet::new(), pauses, due: Instant::now(), owners: BTreeSet::new(), has_listed: false }
+    }
+
+    /// The next one is due after a pause, unless it is for other owners than this one.
+    pub(super) fn pause_after(&mut self, search: &Search) {
+        (self.due, self.owners) = (Instant::now() + self.pauses.failed(), search.unproven_owners().collect());
+    }
+}
+
+/// What came of a search.
+pub(super) struct Sought {
+    pub search: Search,
+    /// Why proofs are still missing, and what to do.
+    pub missing: Option<String>,
+}
+
+/// One search.
+pub(super) struct Seeker {
+    search: Search,
+    operator: OperatorId,
+    /// The newest block of the registry.
+    last: BlockRef,
+    rules: Arc<NetworkRules>,
+    folder: PathBuf,
+    source: Option<Arc<dyn CheckpointSource>>,
+    /// The execution clients are asked for what the sources lack.
+    pub asks_clients: bool,
+    /// Receipts roots by block; none where the client lacks the header. **Bound**: the proofs that are missing, and [`USELESS_MOST`] a source.
+    roots: BTreeMap<u64, Option<Root>>,
+    /// What each source and the clients lacked.
+    troubles: Vec<String>,
+}
+
+impl Seeker {
+    /// Finds what it can.
+    pub(super) async fn run(mut self, client: &Client) -> Sought {
+        let before = self.search.clone();
+        let asked = Box::pin(self.ask_all(client)).await;
+        self.troubles.extend(asked.err().map(|error| error.to_string()));
+        // Headers were asked for by number.
+        let header = client.kept_header(self.last.number).await.ok().flatten();
+        if header.is_none_or(|header| header.hash != self.last.hash) {
+            self.troubles.push(format!("the execution client does not confirm block {}", self.last.number));
+            self.search = before;
+        }
+        let missing = (!self.search.is_done()).then(|| self.why());
+        Sought { search: self.search, missing }
+    }
+
+    fn why(&self) -> String {
+        if let Some((block, _)) = self.roots.iter().rfind(|(_, root)| root.is_none()) {
+            return format!(
+                "the execution client lacks the header of block {block}: enable its debug API, use a client that keeps all headers, or let the audit run"
+            );
+        }
+        let troubles = match self.troubles.as_slice() {
+            [] => "the chain has no such registration or fee recipient, so the checkpoint may be false"
+                .to_owned(),
+            troubles => troubles.join("; "),
+        };
+        format!("{troubles}: add a source with proofs to checkpoint.sources, or set execution.history_urls")
+    }
+
+    async fn ask_all(&mut self, client: &Client) -> Result<(), ReadError> {
+        self.ask_store(client).await?;
+        let file = self.folder.join(STREAM);
+        let asked = self.ask_sources(client).await;
+        let _absent = tokio::fs::remove_file(file).await;
+        asked?;
+        if self.search.is_done() || !self.asks_clients {
+            return Ok(());
+        }
+        let head = client.head().await?;
+        let registrations = self.ask_clients(client, self.missing_blocks(), &head).await;
+        let blocks = self.blocks_of_recipients(client, &head).await?;
+        registrations.and(self.ask_clients(client, blocks, &head).await)
+    }
+
+    /// What proved an earlier checkpoint proves the same registrations in this one.
+    async fn ask_store(&mut self, client: &Client) -> Result<(), CallError> {
+        let store = ProofStore::open(&self.folder, &self.rules);
+        for block in self.missing_blocks() {
+            let store = store.clone();
+            for proof in spawn_blocking(move || store.of_block(block)).await.unwrap_or_default() {
+                if self.search.wants(&proof) {
+                    self.take(client, proof).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Where the checkpoint says that the registrations without a proof are.
+    fn missing_blocks(&self) -> BTreeSet<u64> {
+        self.search.receipts.unproven().map(|entry| entry.block).collect()
+    }
+
+    async fn ask_sources(&mut self, client: &Client) -> Result<(), CallError> {
+        let (Some(source), file) = (self.source.clone(), self.folder.join(STREAM)) else { return Ok(()) };
+        for (number, name) in source.names().into_iter().enumerate() {
+            if self.search.is_done() {
+                break;
+            }
+            if let Err(why) = source.proofs(number, self.search.block(), self.operator, &file).await {
+                self.troubles.push(format!("{name}: {why}"));
+                continue;
+            }
+            let refused = self.read(client, file.clone()).await?;
+            if refused > 0 {
+                tracing::warn!(source = %name, refused, "checkpoint source gave proofs that do not match the chain");
+                self.troubles.push(format!("{name}: {refused} of its proofs do not match the chain"));
+                continue;
+            }
+            if !self.search.is_done() {
+                self.troubles.push(format!("{name}: lacks some proofs"));
+            }
+            let (store, file) = (ProofStore::open(&self.folder, &self.rules), file.clone());
+            keep(move || store.adopt(&file)).await;
+        }
+        Ok(())
+    }
+
+    /// Takes the proofs in a file that are of use, and returns how many of them were false.
+    async fn read(&mut self, client: &Client, file: PathBuf) -> Result<usize, CallError> {
+        let (wanted, (sender, mut proofs)) = (self.search.clone(), mpsc::channel(1));
+        spawn_blocking(move || {
+            let all = File::open(file).into_iter().flat_map(|file| ProofReader::new(BufReader::new(file)));
+            let mut of_use = all.take_while(|_| !sender.is_closed()).filter(|proof| wanted.wants(proof));
+            of_use.all(|proof| sender.blocking_send(proof).is_ok())
+        });
+        let mut patience = USELESS_MOST.saturating_add(self.search.receipts.unproven().count());
+        let mut refused = 0_usize;
+        while patience > 0
+            && let Some(proof) = proofs.recv().await
+        {
+            if self.search.wants(&proof) {
+                let verdict = self.take(client, proof).await?;
+                patience = patience.saturating_sub((verdict != Some(true)).into());
+                refused = refused.saturating_add((verdict == Some(false)).into());
+            }
+        }
+        Ok(refused)
+    }
+
+    async fn root(&mut self, client: &Client, block: u64) -> Result<Option<Root>, CallError> {
+        if let Some(root) = self.roots.get(&block) {
+            return Ok(*root);
+        }
+        let root = match client.kept_header(block).await? {
+            Some(header) => header.receipts_root(),
+            None => raw_receipts_root(client, block).await?,
+        };
+        self.roots.insert(block, root);
+        Ok(root)
+    }
+
+    /// Whether a proof is true; `None` if the client cannot tell.
+    async fn take(&mut self, client: &Client, proof: ReceiptProof) -> Result<Option<bool>, CallError> {
+        let Some(root) = self.root(client, proof.block).await? else { return Ok(None) };
+        let is_true = self.search.take(&proof, root);
+        if is_true {
+            let store = ProofStore::open(&self.folder, &self.rules);
+            keep(move || store.put(&proof)).await;
+        }
+        Ok(Some(is_true))
+    }
+
+    /// From the newest block down: a client that lacks one lacks the older ones too.
+    async fn ask_clients(
+        &mut self,
+        client: &Client,
+        blocks: BTreeSet<u64>,
+        head: &Header,
+    ) -> Result<(), ReadError> {
+        let query = Query::all(self.rules.contract);
+        for block in blocks.into_iter().rev() {
+            if self.root(client, block).await?.is_none() {
+                break;
+            }
+            for proof in Box::pin(reading::prove(client, &query, block, head)).await?.1 {
+                if self.search.wants(&proof) {
+                    self.take(client, proof).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The blocks in which the owners last chose a recipient. A checkpoint does not name them, so the clients' index is asked.
+    async fn blocks_of_recipients(
+        &mut self,
+        client: &Client,
+        head: &Header,
+    ) -> Result<BTreeSet<u64>, ReadError> {
+        let owners: Vec<Root> = self.search.unproven_owners().map(|owner| owner.into_word()).collect();
+        let (mut newest, mut oldest) = (BTreeMap::new(), self.rules.deploy_block);
+        if !owners.is_empty() && !reading::can_read(client, oldest, head).await? {
+            oldest = Box::pin(reading::oldest_block(client, oldest, head)).await?;
+        }
+        for owners in owners.chunks(OWNERS_AT_ONCE) {
+            let kind = contracts_abi::topic("FeeRecipientAddressUpdated").into_iter().collect();
+            let query = Query { contract: self.rules.contract, topics: vec![kind, owners.to_vec()] };
+            let mut first = oldest;
+            while first <= self.last.number {
+                let found = reading::read_index(client, &query, None, first..=self.last.number, head).await?;
+                for block in &found.blocks {
+                    let owners = block.logs.iter().filter_map(|log| log.topics.get(1));
+                    newest.extend(owners.map(|owner| (*owner, block.block.number)));
+                }
+                first = found.end.number().max(first).saturating_add(1);
+            }
+        }
+        if newest.len() < owners.len() && oldest > self.rules.deploy_block {
+            self.troubles.push(format!("no execution client has the logs before block {oldest}"));
+        }
+        Ok(newest.into_values().collect())
+    }
+}
+
+/// A client that makes its headers from whole blocks has none for those whose bodies it has dropped, except in its `debug` API.
+async fn raw_receipts_root(client: &Client, block: u64) -> Result<Option<Root>, CallError> {
+    let header: Option<Bytes> = match client.call("debug_getRawHeader", (U64::from(block),)).await {
+        Err(CallError::Refused { .. }) => None,
+        answer => answer?,
+    };
+    let field = header.as_ref().and_then(|header| header.get(RAW_RECEIPTS_ROOT..)?.strip_prefix(&[0xa0]));
+    Ok(field.and_then(<[u8]>::first_chunk).map(|root| Root::new(*root)))
+}
+
+/// Keeps proofs for other nodes. No duty depends on that.
+async fn keep(store: impl FnOnce() -> std::io::Result<()> + Send + 'static) {
+    if let Ok(Err(error)) = spawn_blocking(store).await {
+        tracing::warn!(%error, "cannot store checkpoint proofs: check the data directory's disk");
+    }
+}
+
+impl Follower {
+    /// A search for a registry whose newest block is `last`.
+    pub(super) fn seeker(&self, search: Search, operator: OperatorId, last: BlockRef) -> Seeker {
+        Seeker {
+            search,
+            operator,
+            last,
+            rules: Arc::clone(&self.setup.rules),
+            folder: self.setup.folder.clone(),
+            source: self.checkpoints.source(),
+            asks_clients: true,
+            roots: BTreeMap::new(),
+            troubles: Vec::new(),
+        }
+    }
+
+    /// A search for what the registry lacks now, and the digest of its checkpoint.
+    pub(super) fn next_seeker(&self) -> Option<(Root, Seeker)> {
+        let keeper = self.keeper.as_ref()?;
+        let (search, operator) = keeper.search()?;
+        Some((keeper.basis()?.digest, self.seeker(search, operator, keeper.cursor()?)))
+    }
+
+    /// At the head: takes what the last search has found, and begins the next when it is due.
+    pub(super) async fn seek_proofs(&mut self, client: &Client) -> Result<(), Trouble> {
+        if !self.checkpoints.seeking.has_listed && self.keeper.as_ref().is_some_and(Keeper::lacks_listing) {
+            let report = self.with_keeper(Keeper::list_from_archive).await?;
+            self.checkpoints.seeking.has_listed = true;
+            self.note(&report);
+        }
+        let seeking = &mut self.checkpoints.seeking;
+        if let Some(done) = seeking.task.try_join_next() {
+            seeking.due = Instant::now() + seeking.pauses.failed();
+            if let Ok((digest, sought)) = done {
+                self.take_proofs(digest, sought).await?;
+            }
+        }
+        let Some(recipients) = self.keeper.as_ref().and_then(Keeper::lacks_proofs) else {
+            self.checkpoints.seeking.task.abort_all();
+            self.senders.status.send_if_modified(|status| status.proofs_missing.take().is_some());
+            return Ok(());
+        };
+        let seeking = &mut self.checkpoints.seeking;
+        let is_new = recipients.keys().any(|owner| !seeking.owners.contains(owner));
+        if !seeking.task.is_empty() || !is_new && Instant::now() < seeking.due {
+            return Ok(());
+        }
+        if is_new {
+            seeking.pauses.reset();
+        }
+        seeking.owners = recipients.into_keys().collect();
+        let place = (0..self.clients.count()).find(|place| self.clients.name(*place) == client.name);
+        let (Some((digest, seeker)), Some(place)) = (self.next_seeker(), place) else { return Ok(()) };
+        let clients = self.clients.clone();
+        self.checkpoints.seeking.task.spawn(async move {
+            let sought = match clients.connect(place).await {
+                Ok(client) => seeker.run(&client).await,
+                Err(error) => Sought { search: seeker.search, missing: Some(error.to_string()) },
+            };
+            (digest, sought)
+        });
+        Ok(())
+    }
+
+    /// Arms what a search has proven.
+    pub(super) async fn take_proofs(&mut self, digest: Root, sought: Sought) -> Result<(), Trouble> {
+        let Sought { search, missing } = sought;
+        let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search)).await?;
+        self.note(&report);
+        if report.changed || missing != self.senders.status.borrow().proofs_missing {
+            self.tell_proofs(missing);
+        }
+        Ok(())
+    }
+
+    /// Says how many shares are proven, and why the others wait.
+    pub(super) fn tell_proofs(&self, missing: Option<String>) {
+        let proofs = self.keeper.as_ref().map(|keeper| keeper.set().proofs).unwrap_or_default();
+        let ShareProofs { proven, waiting, unproven_recipients } = proofs;
+        let fee_recipients = unproven_recipients.len();
+        if let Some(why) = &missing {
+            tracing::warn!(proven, waiting, fee_recipients, "checkpoint proofs are missing: {why}");
+        } else if proven > 0 {
+            tracing::info!(proven, waiting, "this operator's shares are proven by their receipts");
+        }
+        self.senders.status.send_modify(|status| status.proofs_missing = missing);
+    }
+}

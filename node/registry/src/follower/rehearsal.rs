@@ -1,0 +1,190 @@
+//! What a first start would make of a checkpoint. It is one: the same follower runs in a temporary directory, with a vault that holds no key.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use execution::BlockRef;
+use types::{Address, OperatorId, PublicKeyBytes, Root};
+use url::Url;
+
+use super::checkpoints::{CheckpointSource, NotTaken};
+use super::{Follower, Trouble, lost};
+use crate::error::RegistryError;
+use crate::follower::handle::{Registry, RegistryConfig};
+use crate::state::faults::ShareFault;
+use crate::state::nobody::Nobody;
+use crate::state::ports::{
+    ArmFailed, Armer, Arming, HistoryMark, ShareKey, ShareOpener, SharePlace, ShareToArm,
+};
+use crate::state::set::ExitRequest;
+use crate::state::word::UnprovenShares;
+use crate::storage::firsts::Firsts;
+
+/// A checkpoint that a start would take, and our shares once the logs after it are read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rehearsed {
+    /// Its block.
+    pub block: BlockRef,
+    /// Its digest.
+    pub digest: Root,
+    /// Unix seconds of its block.
+    pub time: u64,
+    /// Unix seconds of the newest block that gives us a share which would sign; `time` if none is newer.
+    pub since: u64,
+    /// Ours, if it is registered.
+    pub operator: Option<OperatorId>,
+    /// The validators whose share would sign.
+    pub signing: Vec<PublicKeyBytes>,
+    /// Those whose share would not, and why.
+    pub not_signing: Vec<(PublicKeyBytes, ShareFault)>,
+    /// Ours that are liquidated. They are in neither list.
+    pub liquidated: usize,
+    /// Those of `signing` that need no trust.
+    pub proven: usize,
+    /// Owners whose fee recipient only the checkpoint names.
+    pub unproven_recipients: Vec<Address>,
+    /// Why proofs are missing, and what to do.
+    pub lacking: Option<String>,
+    /// The shares were decrypted. Otherwise each is taken to be sound.
+    pub opened: bool,
+}
+
+/// Takes every ciphertext for sound.
+struct Unopened;
+
+impl ShareOpener for Unopened {
+    fn check(
+        &self,
+        ciphertext: &[u8],
+        _: &PublicKeyBytes,
+    ) -> Result<Result<ShareKey, ShareFault>, ArmFailed> {
+        Ok(Ok(ShareKey::Encrypted(ciphertext.to_vec())))
+    }
+
+    fn reopen(&self, ciphertext: &[u8], _: &PublicKeyBytes) -> Option<ShareKey> {
+        Some(ShareKey::Encrypted(ciphertext.to_vec()))
+    }
+}
+
+/// An empty signing history in memory. Secrets are dropped as they come.
+#[derive(Default)]
+struct Stage {
+    firsts: Mutex<Firsts>,
+    since: Mutex<Option<u64>>,
+}
+
+impl Armer for Stage {
+    fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
+        Ok(self.firsts.lock().unwrap_or_else(PoisonError::into_inner).claim(given))
+    }
+
+    fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
+    fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let mut since = self.since.lock().unwrap_or_else(PoisonError::into_inner);
+        *since = shares.iter().map(|share| share.since.unwrap_or(now)).max().max(*since);
+        Ok(())
+    }
+
+    fn disarm(&self, _places: &[SharePlace]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
+    fn remove_exits(&self, _validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
+    fn keep_exits(&self, _requests: &[ExitRequest]) -> Result<(), ArmFailed> {
+        Ok(())
+    }
+
+    fn mark(&self) -> HistoryMark {
+        Nobody.mark()
+    }
+}
+
+fn failed(why: impl std::fmt::Display) -> NotTaken {
+    NotTaken::Unconfirmed(why.to_string())
+}
+
+fn not_taken(trouble: Trouble) -> NotTaken {
+    match trouble {
+        Trouble::Fatal(error) => failed(error),
+        Trouble::Client(problem) => failed(problem),
+        Trouble::Internal(error) => failed(error),
+        Trouble::Elsewhere => failed("the execution clients changed"),
+    }
+}
+
+/// Fetches, confirms and proves a checkpoint, and reads the logs after it. All is kept in a new directory below `config.folder`, which is
+/// removed afterwards. Without an `opener` no share is decrypted.
+///
+/// # Errors
+/// Why a start would not take it.
+pub async fn rehearse(
+    config: RegistryConfig,
+    history_urls: &[Url],
+    opener: Option<Arc<dyn ShareOpener>>,
+    source: Arc<dyn CheckpointSource>,
+    unproven: UnprovenShares,
+) -> Result<Rehearsed, NotTaken> {
+    let folder = tempfile::Builder::new().prefix("capstan-rehearsal-").tempdir_in(&config.folder);
+    let folder = folder.map_err(|error| failed(format!("no temporary directory (set TMPDIR): {error}")))?;
+    let config = RegistryConfig { folder: folder.path().to_owned(), ..config };
+    let (opened, stage) = (opener.is_some(), Arc::<Stage>::default());
+    let (opener, armer) = (opener.unwrap_or_else(|| Arc::new(Unopened)), Arc::<Stage>::clone(&stage));
+    let open = tokio::task::spawn_blocking(move || Registry::open(config, opener, armer));
+    let (registry, follower) = open.await.map_err(failed)?.map_err(failed)?;
+    let mut follower = Box::new(follower.with_history_urls(history_urls).with_checkpoints(source, unproven));
+    let time = Box::pin(follower.rehearse()).await?;
+
+    let keeper = follower.keeper.as_ref().and_then(|keeper| Some((keeper.basis()?, keeper.set())));
+    let (basis, set) = keeper.ok_or_else(|| failed(RegistryError::Worker))?;
+    let own = set.validators().values().filter(|row| set.own_share(&row.key).is_some());
+    let (liquidated, active): (Vec<_>, Vec<_>) = own.partition(|row| row.liquidated);
+    let since = *stage.since.lock().unwrap_or_else(PoisonError::into_inner);
+    Ok(Rehearsed {
+        block: basis.block,
+        digest: basis.digest,
+        time,
+        since: since.unwrap_or(time),
+        operator: set.own_operator,
+        signing: set.own_active().map(|(row, _)| row.key).collect(),
+        not_signing: active.iter().filter_map(|row| Some((row.key, set.share_fault(&row.key)?))).collect(),
+        liquidated: liquidated.len(),
+        proven: set.proofs.proven,
+        unproven_recipients: set.proofs.unproven_recipients.clone(),
+        lacking: registry.status().proofs_missing,
+        opened,
+    })
+}
+
+impl Follower {
+    /// Goes as far as a start does before its first duty, and returns the time of the checkpoint's block.
+    async fn rehearse(&mut self) -> Result<u64, NotTaken> {
+        let client = self.connect().await.map_err(not_taken)?.client;
+        let time = self.attempt_checkpoint(&client, None).await.map_err(not_taken)??;
+        let asked = self.keeper.as_ref().and_then(|keeper| keeper.lacks_proofs()).unwrap_or_default();
+        let head = client.head().await.map_err(|error| not_taken(lost(&client, &error)))?;
+        let target = head.number().saturating_sub(self.setup.rules.follow_distance);
+        while let Some(cursor) = self.cursor().filter(|cursor| cursor.number < target) {
+            let step = self.step(&client, cursor.number.saturating_add(1), target, &head);
+            Box::pin(step).await.map_err(not_taken)?;
+        }
+        self.follow_tuples(head.timestamp()).await.map_err(not_taken)?;
+        match self.keeper.as_ref().and_then(|keeper| keeper.lacks_proofs()) {
+            None => self.senders.status.send_modify(|status| status.proofs_missing = None),
+            // Owners that came after the checkpoint.
+            Some(now) if now.keys().any(|owner| !asked.contains_key(owner)) => {
+                if let Some((digest, seeker)) = self.next_seeker() {
+                    let sought = seeker.run(&client).await;
+                    self.take_proofs(digest, sought).await.map_err(not_taken)?;
+                }
+            }
+            Some(_) => {}
+        }
+        Ok(time)
+    }
+}

@@ -1,0 +1,231 @@
+//! Whose our shares are while the registry rests on a checkpoint: what receipts add to its word, what the signing history is told, and what
+//! the audit corrects there.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use checkpoint::{Registration, Row, Standing};
+use contracts_abi::RegistryEvent;
+use types::{Address, OperatorId, Root};
+
+use super::work::Work;
+use super::{Keeper, KeeperError, Report};
+use crate::state::faults::{self, ShareFault};
+use crate::state::ports::SharePlace;
+use crate::state::receipts::{Entry, NO_VALIDATOR, Receipts, Search};
+use crate::state::rows::ShareRow;
+use crate::state::set::{ShareProofs, ValidatorSet};
+use crate::state::word::{UnprovenShares, Word};
+use crate::state::{Change, Changed, State};
+use crate::storage::basis::Taken;
+
+/// Those of these owners whose fee recipient is not known to be their choice, each with it.
+pub(super) fn unproven_recipients(
+    state: &State,
+    word: &Word,
+    owners: impl Iterator<Item = Address>,
+) -> BTreeMap<Address, Address> {
+    let recipients = owners.filter_map(|owner| Some((owner, state.owners.get(&owner)?.fee_recipient)));
+    recipients.filter(|(owner, recipient)| !word.has_chosen(*owner, *recipient)).collect()
+}
+
+impl Keeper {
+    /// The checkpoint, while the registry rests on it.
+    fn resting_on(&self) -> Option<&Taken> {
+        self.taken.as_ref().filter(|taken| taken.word().is_some())
+    }
+
+    fn own_operator(&self) -> Option<OperatorId> {
+        self.state.operator_with(&self.setup.own_text)
+    }
+
+    /// The owners of the validators that we have a usable share of.
+    pub(super) fn own_owners(&self) -> impl Iterator<Item = Address> {
+        let usable = self.state.shares.iter().filter(|(_, share)| share.usable);
+        usable.filter_map(|(validator, _)| Some(self.state.validators.get(validator)?.owner))
+    }
+
+    /// The owners whose fee recipient lacks its proof; `None` if no proof of any kind is missing.
+    pub(crate) fn lacks_proofs(&self) -> Option<BTreeMap<Address, Address>> {
+        let taken = self.resting_on()?;
+        let recipients = unproven_recipients(&self.state, &taken.word, self.own_owners());
+        let lacks_share = taken.receipts.iter().flat_map(Receipts::unproven).next().is_some();
+        (lacks_share || !recipients.is_empty()).then_some(recipients)
+    }
+
+    /// A search for the proofs that are missing, and the operator that they are of.
+    pub(crate) fn search(&self) -> Option<(Search, OperatorId)> {
+        let (recipients, receipts) = (self.lacks_proofs()?, self.resting_on()?.receipts.clone());
+        let (contract, last) = (self.setup.rules.contract, self.cursor?.number);
+        Some((Search::new(receipts.unwrap_or_default(), contract, last, recipients), self.own_operator()?))
+    }
+
+    /// Takes over what was proven of the checkpoint with this digest, and arms the shares that may sign now. No block gives them to us, so
+    /// they get the floor of a registration of this moment.
+    pub(crate) fn take_proofs(&mut self, digest: Root, found: Search) -> Result<Report, KeeperError> {
+        let Some(mut taken) = self.resting_on().filter(|taken| taken.digest == digest).cloned() else {
+            return Ok(Report::default());
+        };
+        taken.add_proofs(found);
+        self.commit_taken(taken, Work::default())
+    }
+
+    /// Commits what is new of the checkpoint, at the cursor.
+    pub(super) fn commit_taken(&mut self, taken: Taken, mut work: Work) -> Result<Report, KeeperError> {
+        (work.taken, work.has_own_archive) = (Some(taken), true);
+        if let Some(end) = self.cursor {
+            self.replace_state(&mut work, end, self.proven)?;
+        }
+        Ok(work.report)
+    }
+
+    /// Whether an earlier version took the checkpoint, which did not note the registrations that name us.
+    pub(crate) fn lacks_listing(&self) -> bool {
+        self.resting_on().is_some_and(|taken| taken.receipts.is_none() && !taken.word.is_operator_new)
+    }
+
+    /// Finds those registrations in the archive, which is the checkpoint and the logs after it. Reads all its rows.
+    pub(crate) fn list_from_archive(&mut self) -> Result<Report, KeeperError> {
+        let (Some(mut taken), Some(end)) = (self.resting_on().cloned(), self.cursor) else {
+            return Ok(Report::default());
+        };
+        let own = self.own_operator().map(OperatorId::get);
+        let mut rows: Vec<Registration> = Vec::new();
+        let read = self.archive.each_row(end.number, |row| {
+            if let Row::Registration(row) = row
+                && own.is_some_and(|own| row.operators.contains(&own))
+            {
+                rows.push(row.clone());
+            }
+        });
+        if let Err(error) = read {
+            tracing::warn!(%error, "cannot list this operator's registrations in the checkpoint: its shares wait for the audit");
+            return Ok(Report::default());
+        }
+        rows.sort_by_key(|row| (row.block, row.position));
+        let (mut receipts, mut work) = (Receipts::new(own, taken.block), Work::default());
+        for row in rows {
+            if row.block <= taken.block {
+                receipts.list(&row, |place| taken.word.is_proven(place));
+            } else if let Some((_, share)) = row.members().find(|(id, _)| Some(*id) == own)
+                && row.standing != Standing::Ignored
+            {
+                let place = SharePlace { validator: row.key, share };
+                receipts.add_later(place, row.owner);
+                work.changes.extend(self.unless_combining(&place, &taken.word));
+            }
+        }
+        taken.receipts = Some(receipts);
+        self.commit_taken(taken, work)
+    }
+
+    /// The change that makes a share from the logs unusable, if its keys do not combine: a copy of a whole sharing never does.
+    fn unless_combining(&self, place: &SharePlace, word: &Word) -> Option<Change> {
+        let row = self.state.validators.get(&place.validator)?;
+        let before = self.state.shares.get(&place.validator).filter(|share| share.usable)?;
+        let needs_proof = word.unproven == UnprovenShares::Hold && !word.is_proven(place);
+        if !needs_proof || row.share_of(self.own_operator()?) != Some(place.share) || faults::combine(row) {
+            return None;
+        }
+        let after =
+            ShareRow { usable: false, fault: Some(ShareFault::NotCombining), ..ShareRow::clone(before) };
+        let (before, after) = (Some(Arc::clone(before)), Some(Arc::new(after)));
+        Some(Change::Share(Changed { key: place.validator, before, after }))
+    }
+
+    /// Notes a fee recipient that an owner chooses after the checkpoint.
+    pub(super) fn notice_recipient(&self, event: &RegistryEvent, work: &mut Work) {
+        if let (RegistryEvent::FeeRecipientAddressUpdated { owner, recipient }, Some(taken)) =
+            (event, self.resting_on())
+        {
+            work.taken.get_or_insert_with(|| taken.clone()).word.recipients.insert((*owner, *recipient));
+        }
+    }
+
+    /// Decides anew which shares are proven, and tells the signing history of those. Of the others it is not told, unless they are trusted.
+    pub(super) fn judge_shares(&mut self, work: &mut Work) -> Result<(), KeeperError> {
+        let taken = work.taken.as_ref().or(self.taken.as_ref().filter(|_| !work.given.is_empty()));
+        let Some(mut taken) = taken.filter(|taken| taken.word().is_some()).cloned() else { return Ok(()) };
+        if let Some(receipts) = &mut taken.receipts {
+            let from_logs = if work.has_own_archive { [].as_slice() } else { work.given.as_slice() };
+            for place in from_logs {
+                let owner = self.state.validators.get(&place.validator).map(|row| row.owner);
+                receipts.add_later(*place, owner.unwrap_or_default());
+                if let Some(change) = self.unless_combining(place, &taken.word) {
+                    self.state.absorb(&change);
+                    work.changes.push(change);
+                }
+            }
+            let firsts = receipts.firsts().into_iter();
+            let new = firsts.filter(|(share, first)| {
+                *first != NO_VALIDATOR && taken.word.firsts.get(share) != Some(first)
+            });
+            let new: Vec<_> = new.map(|(share, validator)| SharePlace { validator, share }).collect();
+            if !new.is_empty() {
+                let foreign = self.setup.armer.claim(&new).map_err(KeeperError::Arm)?;
+                foreign.iter().for_each(|place| receipts.refuse(place.share));
+            }
+            taken.word.firsts = receipts.firsts();
+        }
+        if taken.word.unproven == UnprovenShares::Hold {
+            let waiting = work.given.extract_if(.., |place| !taken.word.is_proven(place));
+            taken.unclaimed.extend(waiting.map(|place| (place.validator, place.share)));
+        }
+        work.taken = Some(taken);
+        Ok(())
+    }
+
+    /// The owners of registrations that were never proven, and are removed by now.
+    fn lost_owners(&self, taken: &Taken) -> BTreeSet<Address> {
+        let own = self.own_operator();
+        let is_there = |entry: &&Entry| match entry.share {
+            Some(share) => self.state.validators.get(&entry.validator).is_some_and(|row| {
+                row.owner == entry.owner && own.and_then(|own| row.share_of(own)) == Some(share)
+            }),
+            None => taken.word.still_ignores(&entry.validator, entry.owner, taken.block),
+        };
+        let unproven = taken.receipts.iter().flat_map(Receipts::unproven);
+        unproven.filter(|entry| !is_there(entry)).map(|entry| entry.owner).collect()
+    }
+
+    /// Marks the shares that the checkpoint's word is not enough for, and counts them.
+    pub(super) fn hold_back(&self, set: &mut ValidatorSet) {
+        let Some(taken) = self.resting_on() else { return };
+        let (word, lost) = (&taken.word, self.lost_owners(taken));
+        let owners = set.own_active().map(|(row, _)| row.owner);
+        let unproven_recipients = unproven_recipients(&self.state, word, owners).into_keys().collect();
+        let (mut proofs, mut held) =
+            (ShareProofs { unproven_recipients, ..ShareProofs::default() }, Vec::new());
+        for (row, share) in set.own_active() {
+            let place = SharePlace { validator: row.key, share };
+            let has_lost_one = lost.iter().any(|owner| *owner != row.owner);
+            let recipient = set.fee_recipient(row);
+            let needs_no_trust =
+                word.is_proven(&place) || word.doubt(&place, row.owner, recipient, has_lost_one).is_none();
+            match word.hold(&place, row.owner, recipient, has_lost_one) {
+                Some(why) => held.push((row.key, why)),
+                None => proofs.proven = proofs.proven.saturating_add(needs_no_trust.into()),
+            }
+        }
+        proofs.waiting = held.iter().filter(|(_, why)| why.awaits_proof()).count();
+        held.into_iter().for_each(|(validator, why)| set.hold(validator, why));
+        set.proofs = proofs;
+    }
+
+    /// Notes whose these shares are, and returns those that are another validator's. An audit goes by what it has read itself.
+    pub(super) fn claim(&mut self, given: &[SharePlace]) -> Result<Vec<SharePlace>, KeeperError> {
+        let foreign = self.setup.armer.claim(given).map_err(KeeperError::Arm)?;
+        Ok(self.firsts.as_mut().map_or(foreign, |firsts| firsts.claim(given)))
+    }
+
+    /// False for an audit that was begun as another reading, or by an earlier version.
+    pub(crate) const fn knows_firsts(&self) -> bool {
+        !self.setup.is_audit || self.firsts.is_some()
+    }
+
+    /// Corrects the signing history by an audit. Until its state is committed, a restart may undo that, and then does it again.
+    pub(super) fn rebind(&self, audit: &Self) -> Result<(), KeeperError> {
+        let Some(firsts) = &audit.firsts else { return Ok(()) };
+        self.setup.armer.rebind(&firsts.places()).map_err(KeeperError::Arm)
+    }
+}
