@@ -144,7 +144,7 @@ pub struct RegistryStatus {
 /// Whether the registry's history is verified, and which gaps were found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Completeness {
-    /// Whether the logs of every synced block were verified against the block header, so that no event is missing.
+    /// Whether no event that the registry depends on is missing, as verified against block headers and the contract.
     pub is_proven: bool,
     /// The last verified block; null before the first.
     pub proven_block: Option<u64>,
@@ -158,6 +158,9 @@ pub struct Completeness {
     /// The checkpoint that the registry started or caught up from, if any.
     #[serde(default)]
     pub checkpoint: Option<Basis>,
+    /// The background reading of the history, while one is needed.
+    #[serde(default)]
+    pub audit: Option<crate::Audit>,
 }
 
 /// The checkpoint that a registry started or caught up from.
@@ -173,6 +176,18 @@ pub struct Basis {
     pub audited_percent: u64,
     /// Whether the operator has chosen to sign with shares that only the checkpoint vouches for.
     pub trusts_shares: bool,
+    /// This operator's shares that sign without trust in the checkpoint: a receipt or a log proves them. 0 after the audit.
+    #[serde(default)]
+    pub proven_shares: u64,
+    /// This operator's shares that wait for a proof.
+    #[serde(default)]
+    pub waiting_shares: u64,
+    /// Owners of this operator's validators whose fee recipient only the checkpoint names.
+    #[serde(default)]
+    pub unproven_fee_recipients: u64,
+    /// Why proofs are missing, and what to do.
+    #[serde(default)]
+    pub proofs_missing: Option<String>,
 }
 
 impl Basis {
@@ -194,7 +209,11 @@ impl std::fmt::Display for Basis {
         let Self { block, digest, audited_percent, .. } = self;
         let checkpoint = format!("the checkpoint of block {block} ({digest})");
         if self.is_in_use() {
-            write!(f, "based on {checkpoint}; the audit has read {audited_percent} % of the earlier history")
+            write!(f, "based on {checkpoint}; the audit has read {audited_percent} % of the earlier history")?;
+            match (self.proven_shares, self.waiting_shares) {
+                (0, 0) => Ok(()),
+                (proven, waiting) => write!(f, "; shares: {proven} proven, {waiting} waiting for a proof"),
+            }
         } else if self.is_wrong() {
             write!(
                 f,

@@ -1,30 +1,42 @@
 //! Checkpoints as the node meets them: fetched for the registry, served on the API, written for a command.
 
-use std::fs::File;
-use std::io::{self, BufWriter, Write};
-use std::num::NonZeroU64;
+mod supply;
+
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use anyhow::Context;
-use api_client::checkpoints::{Offer, Offers, Source, Sources};
-use checkpoint::{Archive, CheckpointError};
-use common::files;
+use api_client::checkpoints::Sources;
 use futures::future::BoxFuture;
 use health::Reason;
-use registry::{CheckpointSource, Completeness, Finding, Follower, Registry, ShareFault, UnprovenShares};
-use types::{NetworkRules, Root};
+use registry::{CheckpointSource, Completeness, Finding, Follower, Registry, ShareProofs, UnprovenShares};
+use types::{NetworkRules, OperatorId, Root};
 use url::Url;
 
+use self::supply::{Served, Supply};
+pub use self::supply::{show, write};
 use crate::config::NodeConfig;
 use crate::errors::usage;
 
 /// The sources of the configuration, as the registry asks them.
-struct Fetcher {
+pub(crate) struct Fetcher {
     sources: Option<Sources>,
     rules: Arc<NetworkRules>,
-    /// Those of the last checkpoint that was fetched: at most a few for each source.
-    warnings: Mutex<Vec<String>>,
+    /// Of the last checkpoint that was fetched: how many sources named it, and at most a few warnings for each source.
+    last: Mutex<(usize, Vec<String>)>,
+}
+
+impl Fetcher {
+    pub(crate) fn of(config: &NodeConfig, rules: &Arc<NetworkRules>) -> Self {
+        Self { sources: config.checkpoint.sources(), rules: Arc::clone(rules), last: Mutex::default() }
+    }
+
+    pub(crate) fn last(&self) -> (usize, Vec<String>) {
+        self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+pub(crate) const fn unproven_shares(config: &NodeConfig) -> UnprovenShares {
+    if config.checkpoint.trust_shares { UnprovenShares::Sign } else { UnprovenShares::Hold }
 }
 
 impl CheckpointSource for Fetcher {
@@ -38,8 +50,26 @@ impl CheckpointSource for Fetcher {
             let found =
                 sources.fetch(&self.rules, newer_than, to).await.map_err(|error| error.to_string())?;
             found.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            *self.warnings.lock().unwrap_or_else(PoisonError::into_inner) = found.warnings;
+            *self.last.lock().unwrap_or_else(PoisonError::into_inner) = (found.sources.len(), found.warnings);
             Ok(found.head.digest)
+        })
+    }
+
+    fn names(&self) -> Vec<String> {
+        self.sources.iter().flat_map(Sources::all).map(ToString::to_string).collect()
+    }
+
+    fn proofs<'a>(
+        &'a self,
+        number: usize,
+        block: u64,
+        operator: OperatorId,
+        to: &'a Path,
+    ) -> BoxFuture<'a, Result<(), String>> {
+        Box::pin(async move {
+            let found = self.sources.as_ref().and_then(|sources| Some((sources, sources.all().get(number)?)));
+            let (sources, source) = found.ok_or("no such source")?;
+            sources.proofs(source, block, operator.get(), to).await
         })
     }
 }
@@ -47,8 +77,8 @@ impl CheckpointSource for Fetcher {
 /// What a running node has to do with checkpoints.
 pub struct Checkpoints {
     fetcher: Arc<Fetcher>,
-    /// Of downloads, if it serves any.
-    pace: Option<NonZeroU64>,
+    /// If it serves any.
+    pub(crate) supply: Option<Arc<Supply>>,
 }
 
 impl Checkpoints {
@@ -60,38 +90,36 @@ impl Checkpoints {
         mut follower: Follower,
     ) -> anyhow::Result<(Self, Follower)> {
         let section = &config.checkpoint;
-        let fetcher = Arc::new(Fetcher {
-            sources: section.sources(),
-            rules: Arc::clone(rules),
-            warnings: Mutex::default(),
-        });
+        let fetcher = Arc::new(Fetcher::of(config, rules));
         let history: Result<Vec<Url>, _> =
             config.execution.history_urls.iter().map(|url| url.parse()).collect();
         follower = follower
             .with_history_urls(&history.map_err(|error| usage(format!("execution.history_urls: {error}")))?);
         // `trust_shares` also holds for a checkpoint whose sources are no longer named.
         if fetcher.sources.is_some() || rests_on_checkpoint(&registry.completeness().borrow()) {
-            let unproven = if section.trust_shares { UnprovenShares::Sign } else { UnprovenShares::Hold };
-            follower = follower.with_checkpoints(Arc::clone(&fetcher) as _, unproven);
+            follower = follower.with_checkpoints(Arc::clone(&fetcher) as _, unproven_shares(config));
         }
         if section.serve {
             follower = follower.completing_checkpoints();
         }
-        Ok((Self { fetcher, pace: section.pace() }, follower))
+        Ok((Self { fetcher, supply: Supply::of(config, rules)? }, follower))
     }
 
     /// What an operator should know of the checkpoint and its sources.
     pub(crate) fn reasons(&self, registry: &Registry, rules: &NetworkRules) -> Vec<Reason> {
-        let wrong = basis(&registry.completeness().borrow(), rules).filter(api::Basis::is_wrong);
+        let wrong = basis(registry, rules).filter(api::Basis::is_wrong);
         let wrong = wrong.map(|basis| Reason::CheckpointWrong { detail: format!("the registry {basis}") });
-        let warnings = self.fetcher.warnings.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let registry::Oddities { named, more } = registry.set().unconfirmed.clone();
+        let odd = (!named.is_empty()).then_some(Reason::CheckpointUnconfirmed { named, more });
+        let wrong = wrong.into_iter().chain(missing_proofs(registry)).chain(odd);
+        let (_, warnings) = self.fetcher.last();
         warnings.into_iter().map(|detail| Reason::CheckpointWarning { detail }).chain(wrong).collect()
     }
 
     /// Those for the API, if they are served.
     pub(crate) fn served(&self, registry: &Registry, node: &str) -> Option<Arc<dyn api::Checkpoints>> {
         let (registry, node) = (registry.clone(), node.to_owned());
-        Some(Arc::new(Served { pace: self.pace?, registry, node }))
+        Some(Arc::new(Served { supply: self.supply.clone()?, registry, node }))
     }
 }
 
@@ -99,120 +127,38 @@ fn rests_on_checkpoint(known: &Completeness) -> bool {
     known.checkpoint.is_some_and(|basis| basis.finding == Finding::Unread)
 }
 
-/// Why the operator signs nothing, if that is because all its shares wait for the audit.
+/// Why the operator signs nothing, if that is because all its shares wait for their proofs or the audit.
 pub(crate) fn obstacle(registry: &Registry) -> Option<Reason> {
-    let (known, set) = (*registry.completeness().borrow(), registry.set());
-    let basis = known.checkpoint.filter(|_| rests_on_checkpoint(&known) && set.own_operator.is_some())?;
-    let may_wait = !basis.signs_unproven && !basis.is_operator_new && set.own_active().next().is_none();
-    let waits = |key| set.share_fault(key) == Some(ShareFault::Unproven);
-    (may_wait && set.validators().keys().any(waits)).then_some(Reason::CheckpointAudit)
+    let set = registry.set();
+    (set.proofs.waiting > 0 && set.own_active().next().is_none()).then_some(Reason::CheckpointAudit)
+}
+
+fn missing_proofs(registry: &Registry) -> impl Iterator<Item = Reason> + use<> {
+    let ShareProofs { proven, waiting, unproven_recipients } = registry.set().proofs.clone();
+    let detail = registry.status().proofs_missing.unwrap_or_else(|| "looking for their proofs".to_owned());
+    let shares = (waiting > 0).then_some(Reason::SharesUnproven { waiting, proven, detail });
+    let owners = unproven_recipients.len();
+    shares.into_iter().chain((owners > 0).then_some(Reason::FeeRecipientUnproven { owners }))
 }
 
 /// The checkpoint of a registry, for the status.
-pub(crate) fn basis(known: &Completeness, rules: &NetworkRules) -> Option<api::Basis> {
+pub(crate) fn basis(registry: &Registry, rules: &NetworkRules) -> Option<api::Basis> {
+    let (known, set) = (*registry.completeness().borrow(), registry.set());
+    let count = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
     let basis = known.checkpoint?;
     let since_first = |block: u64| block.saturating_sub(rules.deploy_block);
-    let read = since_first(known.proven.unwrap_or_default()).saturating_mul(100)
+    let read = since_first(known.proven.max(known.audit.and_then(|audit| audit.read)).unwrap_or_default())
+        .saturating_mul(100)
         / since_first(basis.block.number).max(1);
     Some(api::Basis {
         block: basis.block.number,
         digest: basis.digest.to_string(),
         finding: basis.finding.name().to_owned(),
-        audited_percent: if rests_on_checkpoint(known) { read.min(100) } else { 100 },
+        audited_percent: if rests_on_checkpoint(&known) { read.min(100) } else { 100 },
         trusts_shares: basis.signs_unproven,
+        proven_shares: count(set.proofs.proven),
+        waiting_shares: count(set.proofs.waiting),
+        unproven_fee_recipients: count(set.proofs.unproven_recipients.len()),
+        proofs_missing: registry.status().proofs_missing,
     })
-}
-
-struct Served {
-    registry: Registry,
-    node: String,
-    pace: NonZeroU64,
-}
-
-impl api::Checkpoints for Served {
-    fn offers(&self) -> Result<Offers, String> {
-        let (archive, known) = (self.registry.checkpoints(), *self.registry.completeness().borrow());
-        let blocks = archive.offered();
-        if blocks.is_empty() {
-            let is_proven = known.proven >= self.registry.status().block.map(|block| block.number);
-            return Err(if archive.is_whole() {
-                "this node has read too few blocks for a checkpoint: try again later".to_owned()
-            } else if is_proven {
-                CheckpointError::NotKept.to_string()
-            } else {
-                "this node's registry is not verified as complete yet: use another source, or wait until its status shows it as complete".to_owned()
-            });
-        }
-        let checkpoints: Result<_, _> =
-            blocks.into_iter().map(|block| archive.head(block).map(Offer::from)).collect();
-        Ok(Offers { node: self.node.clone(), checkpoints: checkpoints.map_err(|error| error.to_string())? })
-    }
-
-    fn write(&self, block: u64, to: &mut dyn Write) -> io::Result<()> {
-        self.registry.checkpoints().write(block, to).map(drop).map_err(io::Error::other)
-    }
-
-    fn bytes_per_second(&self) -> NonZeroU64 {
-        self.pace
-    }
-}
-
-/// Writes a checkpoint of a node that runs or does not: of this block, or the newest that all nodes offer, or on a young chain of the last
-/// block that was read.
-///
-/// # Errors
-/// The file exists or cannot be written, or the data folder has no such checkpoint.
-pub fn write(config: &NodeConfig, block: Option<u64>, path: &Path) -> anyhow::Result<Offer> {
-    files::refuse_existing(path)?;
-    let archive = Archive::read_only(&config.data_dir, &crate::setup::rules(config)?)?;
-    let offered = archive.offered();
-    let block = block.or(offered.first().copied()).or(archive.newest()).ok_or(CheckpointError::NotKept)?;
-    archive
-        .head(block)
-        .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
-    let draft = path.with_added_extension("part");
-    let write = || -> anyhow::Result<_> {
-        let mut file = BufWriter::new(File::create(&draft)?);
-        let head = archive.write(block, &mut file)?;
-        file.into_inner()?.sync_all()?;
-        files::publish_new(&draft, path)?;
-        Ok(head.into())
-    };
-    let written = write().with_context(|| format!("cannot write {}", path.display()));
-    let _published = std::fs::remove_file(&draft);
-    written
-}
-
-/// The checkpoints of one source, newest first.
-///
-/// # Errors
-/// It is no source, or has none.
-pub async fn show(source: &str) -> anyhow::Result<Vec<Offer>> {
-    let source: Source = source.parse().map_err(usage)?;
-    let heads = source.heads().await.map_err(|why| anyhow::anyhow!("{source}: {why}"))?;
-    Ok(heads.into_iter().map(Offer::from).collect())
-}
-
-/// What the sources of a configuration have now, for `run --check`.
-///
-/// # Errors
-/// They give no checkpoint.
-pub async fn probe(config: &NodeConfig, rules: &NetworkRules) -> Option<anyhow::Result<String>> {
-    let sources = config.checkpoint.sources()?;
-    let words = match sources.find(rules, None).await {
-        Ok(found) => {
-            let (block, digest) = (found.head.block, found.head.digest);
-            let first = format!(
-                "{digest} at block {block}, from {}",
-                common::words::plural(found.sources.len(), "source")
-            );
-            [vec![first], found.warnings].concat().join("; ")
-        }
-        // Sources move on, and a node with a registry starts without them.
-        Err(error) if config.data_dir.join(store::DatabaseFile::Registry.name()).exists() => {
-            format!("no checkpoint available (only needed after long downtime): {error}")
-        }
-        Err(error) => return Some(Err(error.into())),
-    };
-    Some(Ok(words))
 }

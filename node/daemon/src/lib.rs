@@ -4,6 +4,7 @@
 //! them. [`view`] answers the API, and [`control`] the commands that act on a running node.
 
 pub mod arithmetic;
+pub mod audit;
 pub mod checkpoints;
 pub mod config;
 pub mod control;
@@ -14,6 +15,7 @@ pub mod disks;
 pub mod errors;
 pub mod events;
 pub mod history_file;
+pub mod inspection;
 pub mod keys;
 pub mod lifecycle;
 mod lock_wait;
@@ -22,6 +24,7 @@ pub mod operator_names;
 mod ports;
 pub mod reach;
 mod readiness;
+pub mod rehearsal;
 pub mod rewards;
 pub mod setup;
 pub mod slashings;

@@ -152,8 +152,9 @@ impl Known {
                 proven_block: known.proven,
                 holes: known.holes,
                 repaired: known.repaired,
+                audit: known.audit.as_ref().map(crate::audit::status),
                 snapshot: known.origin.map(|origin| snapshot(&origin)),
-                checkpoint: checkpoints::basis(&known, &self.clock.rules().network),
+                checkpoint: checkpoints::basis(&self.registry, &self.clock.rules().network),
             },
         }
     }

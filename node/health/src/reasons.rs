@@ -263,15 +263,15 @@ reasons! {
         says: ("{detail}"),
         remedy: "Wait: `capstan status` shows the progress. A checkpoint shortens a first start (CHECKPOINTS.md).",
     }
-    /// All shares come from a checkpoint that is not audited yet.
+    /// All shares come from a checkpoint, and none is proven yet.
     "checkpoint_audit" CheckpointAudit => {
         is: Obstacle, fault: ThisMachine, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [],
         says: (
-            "all shares are waiting for the checkpoint audit: set execution.history_urls to a client with old blocks, or \
-             checkpoint.trust_shares (CHECKPOINTS.md)"
+            "all shares are waiting for the checkpoint audit or for their proofs: add a source with proofs to checkpoint.sources, or set \
+             execution.history_urls (CHECKPOINTS.md)"
         ),
-        remedy: "Give the audit old blocks with execution.history_urls, or set checkpoint.trust_shares. See CHECKPOINTS.md.",
+        remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
     }
     /// The registry is too old to sign by.
     "registry_too_old" RegistryTooOld { age: RegistryAge } => {
@@ -789,6 +789,20 @@ reasons! {
         ),
         remedy: "If it lasts, fix the beacon node that the log names.",
     }
+    /// Shares from a checkpoint do not sign, because a receipt is missing.
+    "shares_unproven" SharesUnproven { waiting: usize, proven: usize, detail: String } => {
+        is: Note, fault: ThisMachine, stops: SomeDuties, urgency: Ticket, fitness: Eligible,
+        explains: [],
+        says: ("{} waiting for a proof, {proven} proven: {detail}", counted(*waiting, "share")),
+        remedy: "Add a source with proofs to checkpoint.sources, or a client with old receipts to execution.history_urls. See CHECKPOINTS.md.",
+    }
+    /// Only a checkpoint says where an owner's fees go.
+    "fee_recipient_unproven" FeeRecipientUnproven { owners: usize } => {
+        is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
+        explains: [],
+        says: ("only the checkpoint names the fee recipient of {}", counted(*owners, "owner")),
+        remedy: "Add a source with proofs to checkpoint.sources, set execution.history_urls, or have the owner set the fee recipient again. See CHECKPOINTS.md.",
+    }
     /// The audit has found the registry's checkpoint to be wrong.
     "checkpoint_wrong" CheckpointWrong { detail: String } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: Ticket, fitness: Eligible,
@@ -796,12 +810,26 @@ reasons! {
         says: ("{detail}"),
         remedy: "Remove its source from checkpoint.sources. See CHECKPOINTS.md.",
     }
+    /// The contract does not confirm some clusters or operators of the checkpoint.
+    "checkpoint_unconfirmed" CheckpointUnconfirmed { named: Vec<String>, more: usize } => {
+        is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
+        explains: [],
+        says: ("in the checkpoint, and not confirmed by the contract: {}{}", named.join(", "), and_more(*more)),
+        remedy: "A true history can have these, and the audit ends the note. If they are many, compare the digest with another source's. See ODD-CLUSTERS.md.",
+    }
     /// A source of checkpoints failed, or differed from the others.
     "checkpoint_warning" CheckpointWarning { detail: String } => {
         is: Note, fault: NotKnown, stops: Nothing, urgency: None, fitness: Eligible,
         explains: [],
         says: ("{detail}"),
         remedy: "Check that entry of checkpoint.sources. See CHECKPOINTS.md.",
+    }
+    /// The registry's background proof is off, or would need a hosted execution client.
+    "audit_not_running" AuditNotRunning { detail: String } => {
+        is: Note, fault: Nobody, stops: Nothing, urgency: None, fitness: Eligible,
+        explains: [],
+        says: ("registry history not verified: {detail}"),
+        remedy: "Set execution.audit_requests_per_s and run `capstan reload`, if the cost is acceptable. See REGISTRY.md.",
     }
     /// The node's own host name or its port mapping does not work.
     "address_problem" AddressProblem { detail: String } => {

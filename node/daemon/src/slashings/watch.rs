@@ -114,7 +114,9 @@ fn own(one: &AssignedValidator, set: &ValidatorSet) -> Option<Own> {
     // Only a checkpoint says whose these are.
     let is_in_doubt = matches!(
         one.cause,
-        Cause::Unusable(Unusable::Share(ShareFault::Unproven | ShareFault::RegisteredTwice))
+        Cause::Unusable(Unusable::Share(
+            ShareFault::Unproven | ShareFault::UnprovenRemoved | ShareFault::RegisteredTwice
+        ))
     );
     let row = set
         .validator(&one.public_key)

@@ -1,5 +1,8 @@
 //! Nodes and staking commands behind an execution client that has dropped its history.
 
+mod before_a_start;
+mod proofs;
+
 use std::fs::File;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -58,8 +61,10 @@ impl Pruned {
     }
 
     fn wait_for_offer(&self, node: &Node) -> Value {
-        let is_new =
-            |offers: &Value| offers["checkpoints"][0]["block"].as_u64() >= Some(self.chain.block() - KEPT);
+        let is_new = |offers: &Value| {
+            let newest = &offers["checkpoints"][0];
+            newest["block"].as_u64() >= Some(self.chain.block() - KEPT) && newest["proofs"].is_object()
+        };
         node.until("/v1/checkpoints", is_new)["checkpoints"][0].take()
     }
 
@@ -185,7 +190,10 @@ fn a_node_begins_from_a_file_with_its_digest_and_audits_it_when_it_gets_the_hist
     let registry = world.registry(&new);
     assert_eq!(registry["digest"], whole["digest"]);
     let (block, digest) = (&written["block"], &written["digest"]);
-    let basis = json!({ "block": block, "digest": digest, "finding": "unread", "audited_percent": 0, "trusts_shares": true });
+    let basis = json!({
+        "block": block, "digest": digest, "finding": "unread", "audited_percent": 0, "trusts_shares": true,
+        "proven_shares": 0, "waiting_shares": 0, "unproven_fee_recipients": 0, "proofs_missing": null,
+    });
     assert_eq!(
         (&registry["completeness"]["checkpoint"], &registry["completeness"]["is_proven"]),
         (&basis, &false.into())
@@ -237,7 +245,23 @@ fn a_node_begins_from_nodes_that_agree_and_catches_up_from_them_after_a_long_pau
 }
 
 #[test]
-fn an_operator_whose_shares_all_wait_for_the_audit_is_not_ready() {
+fn the_status_names_a_cluster_that_the_contract_does_not_confirm() {
+    let (mut world, mut new) = (Pruned::start(), Node::new());
+    let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
+    let deposit =
+        || world.chain.ok("cluster deposit --operators 1,2,3,5 --amount 1eth --signer-key-file owner");
+    test_support::anvil::without_event(world.chain.rpc, CONTRACT, "ClusterDeposited", deposit);
+    world.age();
+    let digest = world.serving().write(&new.place.path("file"))["digest"].take();
+
+    new.start(&pruned, &format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\n"));
+    let cluster = format!("the cluster of {OWNER} with operators [1, 2, 3, 5]");
+    new.until("/v1/status", |status| status["notes"].to_string().contains(&cluster));
+    has(new.log(), &cluster);
+}
+
+#[test]
+fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
     let (mut world, mut node) = (Pruned::start(), Node::new());
     let shown = node.place.json(&[
         "operator",
@@ -258,13 +282,28 @@ fn an_operator_whose_shares_all_wait_for_the_audit_is_not_ready() {
     let pruned = std::mem::replace(&mut world.chain.url, world.whole.clone());
     world.chain.ok(&REGISTER.replace("keys ", "own "));
     world.age();
-    let digest = world.serving().write(&node.place.path("file"))["digest"].take();
+    let serving = world.serving();
+    let written = serving.write(&node.place.path("file"));
+    let (digest, rows) = (&written["digest"], written["bytes"].as_u64().unwrap());
+    // Its proofs come after its rows.
+    File::options().write(true).open(node.place.path("file")).unwrap().set_len(rows).unwrap();
 
     node.role = "[operator]\nkey_file = \"operator.json\"\npassword_file = \"operator.pass\"".to_owned();
     node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\"]\ndigest = {digest}\n"));
     node.until("/v1/status", |status| {
         status["not_ready_because"].to_string().contains("all shares are waiting for the checkpoint audit")
     });
+    let counts = |status: &Value| {
+        ["proven_shares", "waiting_shares"].map(|name| status["registry"]["completeness"]["checkpoint"][name].as_u64())
+    };
+    let waiting = node.until("/v1/status", |status| counts(status) == [Some(0), Some(1)]);
+    has(&waiting["notes"], "1 share waiting for a proof, 0 proven: ");
+    has(node.log(), "checkpoint proofs are missing");
+
+    node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\", \"{}\"]\ndigest = {digest}\n", serving.url()));
+    let proven = node.until("/v1/status", |status| counts(status) == [Some(1), Some(0)]);
+    assert!(!proven["causes"].to_string().contains("proof"), "{proven}");
+    has(node.place.run(&["status", "--api-url", &node.url()]).stdout, "shares: 1 proven, 0 waiting");
 }
 
 #[test]
@@ -344,7 +383,7 @@ fn the_staking_commands_refuse_a_checkpoint_that_the_chain_contradicts() {
                 row.tuple.balance += U256::ONE;
             }
         },
-        "has a different state",
+        "IncorrectClusterState",
     );
     refused(
         head,
