@@ -183,7 +183,8 @@ async fn the_oldest_block_is_found_and_a_failing_client_is_not_called_pruned() {
         assert_eq!(reading::oldest_block(&client, 1, &head).await.unwrap(), 201, "{pruning:?}");
         assert!(!reading::can_read(&client, 200, &head).await.unwrap(), "{pruning:?}");
         assert!(reading::can_read(&client, 201, &head).await.unwrap(), "{pruning:?}");
-        let has_headers = matches!(pruning, Pruning::Silent | Pruning::Erigon | Pruning::Nethermind);
+        let has_headers =
+            matches!(pruning, Pruning::Silent | Pruning::Erigon | Pruning::Nethermind | Pruning::Reth);
         assert_eq!(reading::old_header(&client, 200, &head).await.unwrap().is_some(), has_headers);
     }
     backend.script().refuses_logs = true;

@@ -82,7 +82,7 @@ async fn digest_and_event_ids_are_those_of_a_chain_of_today() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn pruning_and_missing_receipts_are_noticed_without_filters() {
-    let manners = [Some(Pruning::Silent), Some(Pruning::Erigon), None];
+    let manners = [Some(Pruning::Silent), Some(Pruning::Erigon), Some(Pruning::Reth), None];
     for (filters, pruning) in
         WITHOUT.into_iter().flat_map(|filters| manners.map(|pruning| (filters, pruning)))
     {

@@ -41,12 +41,15 @@ impl Faults {
             let hash = params[0].get("blockHash").filter(|_| oldest > 0)?;
             behind.ask("eth_getBlockByHash", &json!([hash, false])).ok()?.get("number").map(number)
         };
-        if pruning::first_block(method, params).or_else(by_hash).is_some_and(|block| block < oldest)
-            && let Some(answer) = manner.answer(method)
-        {
+        let is_dropped =
+            pruning::first_block(method, params).or_else(by_hash).is_some_and(|block| block < oldest);
+        if is_dropped && let Some(answer) = manner.answer(method) {
             return answer.map_err(|(code, words)| RpcError::new(code, words));
         }
         let mut answer = behind.ask(method, params)?;
+        if is_dropped {
+            manner.strip(&mut answer);
+        }
         if let Some(filter) = answer.get_mut("logsBloom").filter(|_| self.filters_of_ones.load(SeqCst)) {
             *filter = json!(Bloom::repeat_byte(0xff));
         }
