@@ -5,8 +5,8 @@ import path from "node:path";
 import { Capstan } from "../devnet.d/lib/capstan.mjs";
 import { outputOf } from "../devnet.d/lib/command.mjs";
 import { messageOf } from "../devnet.d/lib/errors.mjs";
+import { adapt, blocks } from "../devnet.d/lib/pages.mjs";
 import { sleep, waitFor } from "../devnet.d/lib/wait.mjs";
-import { adapt, blocks } from "../devnet.d/scenarios/install/pages.mjs";
 import { FORMS } from "./helm.mjs";
 /** @import { Namespace } from "./cluster.mjs" */
 /** @import { Container } from "./container.mjs" */

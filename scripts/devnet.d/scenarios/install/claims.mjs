@@ -2,9 +2,9 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { SLOTS_PER_EPOCH, repository } from "../../lib/layout.mjs";
+import { adapt } from "../../lib/pages.mjs";
 import { waitFor } from "../../lib/wait.mjs";
 import { run } from "./machine.mjs";
-import { adapt } from "./pages.mjs";
 /** @import { Network } from "../../network/network.mjs" */
 
 /**

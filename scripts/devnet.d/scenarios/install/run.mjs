@@ -5,11 +5,11 @@ import { cpSync, mkdirSync, rmSync } from "node:fs";
 import path from "node:path";
 import { claimNoSlashableVotes } from "../../judge/safety.mjs";
 import { repository } from "../../lib/layout.mjs";
+import { blocks } from "../../lib/pages.mjs";
 import { CLUSTER } from "../../lib/plans.mjs";
 import { EARLIER_PROGRAM, runPackage } from "./debian.mjs";
 import { runImage } from "./image.mjs";
 import { Machine, run } from "./machine.mjs";
-import { blocks } from "./pages.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

@@ -1,7 +1,7 @@
 // The handbook's commands, so that what is tested is what is printed.
 import { readFileSync } from "node:fs";
 import path from "node:path";
-import { repository } from "../../lib/layout.mjs";
+import { repository } from "./layout.mjs";
 
 /**
  * The indented code blocks between a heading of a page in deploy/ and the next heading.
