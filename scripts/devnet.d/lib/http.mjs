@@ -82,11 +82,12 @@ export function setListening(server, url, isListening) {
  * @param {string} url
  * @param {string} method
  * @param {unknown[]} [params]
+ * @param {Record<string, string>} [headers]
  * @returns {Promise<T>}
  */
-export async function rpc(url, method, params = []) {
+export async function rpc(url, method, params = [], headers = {}) {
   /** @type {{ result: T, error?: { message: string, code: number } }} */
-  const { result, error } = await post(url, { jsonrpc: "2.0", id: 1, method, params });
+  const { result, error } = await request(url, { method: "POST", body: JSON.stringify({ jsonrpc: "2.0", id: 1, method, params }), headers });
   if (error) throw new Error(`${method}: ${error.message} (${error.code})`);
   return result;
 }

@@ -143,13 +143,18 @@
  * @property {string[]} not_ready_because
  * @property {Cause[]} causes the root cause first
  * @property {string[]} notes what the operator should know although the node may be ready
- * @property {{ block: number | null, block_hash: string | null, digest: string | null }} registry
+ * @property {{ block: number | null, block_hash: string | null, digest: string | null, completeness: { checkpoint?: Basis | null } }} registry
  * @property {{ node: string | null }} beacon
  * @property {{ connected: number, troubled_subnets?: { problem: string }[] }} peers
  * @property {{ known: number, mine: number, ready: number }} validators
  * @property {Totals} duties
  * @property {Record<string, number>} refused
  * @property {Safety} safety
+ */
+
+/**
+ * The checkpoint that a registry began from.
+ * @typedef {{ block: number, finding: string, proven_shares: number, waiting_shares: number }} Basis
  */
 
 /**

@@ -23,6 +23,8 @@ import { runFinality } from "./finality/run.mjs";
 import { TWO_GAS_LIMITS, runGasLimit } from "./gas-limit/run.mjs";
 import { GETH, beforeGeth, runGeth } from "./geth/run.mjs";
 import { FORKS as GLOAS_FORKS, runGloas } from "./gloas/run.mjs";
+import { runGoAndBack } from "./go-and-back/run.mjs";
+import { startGoNode } from "./go-node/nodes.mjs";
 import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
 import { needsGoNode, runGoNode, startMixed } from "./go-node/run.mjs";
 import { FULL as GO_PEERS, SHORT as GO_PEERS_IN_SHORT } from "./go-peers/plan.mjs";
@@ -40,6 +42,7 @@ import { runPool } from "./pool/run.mjs";
 import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
 import { runRelay } from "./relay/run.mjs";
+import { RETH, needsReth, runReth, startReth } from "./reth/run.mjs";
 import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
@@ -91,11 +94,13 @@ const settled = (name, forks) => ({ ...ALL_DUTIES, name, forks, doppelganger: []
  */
 
 /**
- * A committee of Go nodes alone. A trial judges a whole epoch, so slots are short, and the nodes get more of them to start in.
+ * A committee of Go nodes alone. Whole epochs are judged, so slots are short, and the nodes get more of them to start in.
+ * @param {string} name
+ * @param {number} syncMembers
  * @returns {Omit<Scenario, "run">}
  */
-const amongGoNodes = () => ({
-  plan: { ...mixedPlanOf({ validators: 64, syncMembers: 2 }), name: "trial", startSlot: 20, gasLimits: {} },
+const amongGoNodes = (name, syncMembers) => ({
+  plan: { ...mixedPlanOf({ validators: 64, syncMembers }), name, startSlot: 20, gasLimits: {} },
   needs: needsGoNode,
   start: (net, input) => startMixed(net, input, net.plan.operators),
   secondsPerSlot: 4,
@@ -158,6 +163,7 @@ export const SCENARIOS = {
   "best-block": { plan: BEST_BLOCK, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl, withoutBuilder: [SPARE] }), run: runBestBlock, minSecondsPerSlot: 6, isOnRequest: true },
   "gas-limit": { plan: TWO_GAS_LIMITS, before: startRelay, beaconOptions: (layout) => ({ builder: layout.relayUrl }), run: runGasLimit, isOnRequest: true },
   prysm: { plan: PRYSM, needs: needsPrysm, start: startPrysm, run: runPrysm, secondsPerSlot: 12, isIsolated: true, isOnRequest: true, isOpenEnded: true },
+  reth: { plan: RETH, needs: needsReth, start: startReth, run: runReth, secondsPerSlot: 4, isIsolated: true, isOnRequest: true, budgetSeconds: 600 },
   "go-node": {
     get plan() {
       return mixedPlanOf(readSettings());
@@ -170,7 +176,8 @@ export const SCENARIOS = {
     isOnRequest: true,
     isOpenEnded: true,
   },
-  trial: { ...(process.env.CAPSTAN_GO_NODE ? amongGoNodes() : { plan: TRIAL }), run: runTrial, isOnRequest: true },
+  "go-and-back": { ...amongGoNodes("go-and-back", 0), run: (net) => runGoAndBack(net, startGoNode), tools: ["listener"], isOnRequest: true, budgetSeconds: 600 },
+  trial: { ...(process.env.CAPSTAN_GO_NODE ? amongGoNodes("trial", 2) : { plan: TRIAL }), run: runTrial, isOnRequest: true },
   "ssv-dkg": { plan: SSV_DKG, needs: needsSsvDkg, start: startServers, run: runSsvDkg, isIsolated: true, isOnRequest: true, budgetSeconds: 300 },
   slow: { plan: { ...settled("slow", { fulu: 0, boole: 1 }), timeouts: PUBLIC_TIMEOUTS }, run: runSlow, secondsPerSlot: 12, isOnRequest: true, isOpenEnded: true },
 };

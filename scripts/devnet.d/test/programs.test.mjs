@@ -11,7 +11,7 @@ import { badDuties, countRequests } from "../scenarios/prysm/judge.mjs";
 import { epochsOf } from "../scenarios/prysm/plan.mjs";
 
 test("without its program a scenario says that it did not run, and fails", async () => {
-  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", "go-node": "CAPSTAN_GO_NODE" })) {
+  for (const [name, variable] of Object.entries({ prysm: "CAPSTAN_PRYSM", reth: "CAPSTAN_RETH", "go-node": "CAPSTAN_GO_NODE", "go-and-back": "CAPSTAN_GO_NODE" })) {
     const { code, stdout, stderr } = await capture("scripts/devnet", ["check", name, "--binary", "absent", "--dir", "target/no-network"], { cwd: repository, env: { [variable]: "" } });
     assert.deepEqual([code, stdout], [1, ""]);
     assert.match(stderr, new RegExp(`did not run: set ${variable} `));

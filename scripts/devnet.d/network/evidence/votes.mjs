@@ -28,6 +28,16 @@ export function voteOf(validator, data) {
 }
 
 /**
+ * What a vote has signed.
+ * @param {Vote} vote
+ * @returns {AttestationData}
+ */
+export function dataOf({ identity }) {
+  const [slot, index, head, source, sourceRoot, target, targetRoot] = identity.split("/");
+  return { slot, index, beacon_block_root: head, source: { epoch: source, root: sourceRoot }, target: { epoch: target, root: targetRoot } };
+}
+
+/**
  * Set bits of a 0x-hex SSZ bitvector, lowest bit of the lowest byte first.
  * @param {string} hex
  */

@@ -16,6 +16,7 @@ import { createKeys, operatorName, registerOnChain, writeConfigurations } from "
 /** @import { Layout } from "../../lib/layout.mjs" */
 /** @import { Processes } from "../../lib/processes.mjs" */
 /** @import { BeaconOptions } from "./consensus.mjs" */
+/** @import { ExecutionClient } from "./execution.mjs" */
 
 const READY_DEADLINE_MILLIS = 90_000;
 
@@ -31,12 +32,14 @@ const READY_DEADLINE_MILLIS = 90_000;
  * @param {(text: string) => void} input.step
  * @param {BeaconOptions} [input.beaconOptions]
  * @param {typeof startBeacons} [input.startNodes]
+ * @param {ExecutionClient} [input.client] in the place of the plan's
+ * @param {() => Promise<void>} [input.whenRegistered] what is done before the time of genesis is chosen
  */
-export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {}, startNodes = startBeacons }) {
+export async function startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds, step, beaconOptions = {}, startNodes = startBeacons, client, whenRegistered }) {
   const { plan } = layout;
   const capstan = new Capstan(program);
   step("starting the execution client, deploying the registry");
-  const execution = plan.execution === "geth" ? (await import("../geth/client.mjs")).geth : anvil;
+  const execution = client ?? (plan.execution === "geth" ? (await import("../geth/client.mjs")).geth : anvil);
   // Shares that were registered before genesis sit out no epoch, and its very second is not before it.
   const behindSeconds = (plan.startSlot ?? 0) * secondsPerSlot;
   const accounts = await execution.start(layout, processes, behindSeconds > 0 ? behindSeconds + secondsPerSlot : 0);
@@ -76,6 +79,7 @@ export async function startChain({ layout, processes, program, secondsPerSlot, g
     beaconOptions = { ...beaconOptions, deposits };
   }
 
+  await whenRegistered?.();
   if (behindSeconds > 0) await execution.catchUp(layout, processes, secondsPerSlot);
   const genesisTime = Math.floor(Date.now() / 1000) + genesisDelaySeconds - behindSeconds;
   saveState(layout, { program, secondsPerSlot, genesisTime, contract, accounts: accounts.available_accounts, operators, clusters, changes: [] });
