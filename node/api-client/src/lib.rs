@@ -2,6 +2,7 @@
 //!
 //! The node may be a stranger's and of another version: answers are bounded, and a field that was added later needs a default.
 
+mod audit;
 pub mod checkpoints;
 mod lists;
 mod stakes;
@@ -9,6 +10,7 @@ mod status;
 
 use std::time::Duration;
 
+pub use audit::Audit;
 use common::SafeUrl;
 use common::http::{self, BodyError};
 pub use lists::*;

@@ -39,7 +39,7 @@ mod validators;
 mod view;
 
 pub use api_client::{
-    Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork, Lag,
+    Audit, Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork, Lag,
     Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge, RegistryStatus,
     Relay, Results, Safety, Signer, SlashingBrake, Snapshot, Stake, StakedValidator, Stakes, Standby,
     StandbyMachine, Status, StoppedOwner, SubnetProblem, TroubledSubnet, TrustedPeer, Validator, Validators,

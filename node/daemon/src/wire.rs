@@ -141,6 +141,7 @@ async fn start_tasks(
     setup.trial.iter().for_each(|trial| trial.show(&view));
     tasks.open("events", STOP_TIMEOUT, |stop| events::run(Arc::clone(&view), stop));
     let (mut execution_urls, serve_last) = (reloader.execution_urls(), reloader.serve_last());
+    let audit_pace = reloader.audit_pace();
     let control = Arc::new(Controlled {
         view: Arc::clone(&view),
         reloader: reloader.into(),
@@ -209,6 +210,8 @@ async fn start_tasks(
     // At 12 s, until a second after votes are due.
     let busy = Duration::from_millis(setup.rules.slot_millis()).saturating_mul(5) / 12;
     let follower = follower.with_changing_urls(execution_urls.clone()).giving_way_for(busy);
+    let follower = follower
+        .with_audit_pace(audit_pace, crate::audit::near_proposals(clock.clone(), Arc::clone(&overview)));
     let (checkpoints, follower) = Checkpoints::equip(&setup.config, &setup.rules, &registry, follower)?;
     let (log, dropped_traces) = (events::duty_log(&view, &registry), traces::Dropped::default());
     let (log, exporter) = match receivers {
@@ -218,6 +221,14 @@ async fn start_tasks(
         }
         None => (log, None),
     };
+    if let Some(supply) = checkpoints.supply.clone() {
+        let is_busy = crate::audit::near_proposals(clock.clone(), Arc::clone(&overview));
+        let collect = Box::pin(supply.collect(registry.checkpoints(), execution_urls.clone(), is_busy));
+        tasks.open("receipt proofs", STOP_TIMEOUT, |stop| async move {
+            stop.run_until_cancelled(collect).await;
+            Ok(())
+        });
+    }
     tasks.open("journal", STOP_TIMEOUT, |stop| journal_upkeep::run(log.clone(), clock.clone(), stop));
     let fork = chain.network.fork_at(clock.slot());
     let config = setup.network(fork)?;

@@ -23,6 +23,9 @@ impl Known {
         reasons.extend(self.signer_obstacle());
         reasons.extend(self.spare_clients.reasons(&registry));
         reasons.extend(self.checkpoints.reasons(&self.registry, &self.clock.rules().network));
+        let known = *self.registry.completeness().borrow();
+        reasons
+            .extend(crate::audit::reason(&known, known.proven >= registry.block.map(|block| block.number)));
         reasons.extend(reach::reasons(&self.network.reach().borrow()));
         reasons.extend(self.deafness.reasons());
         reasons
