@@ -77,11 +77,27 @@ impl Registry {
         keys: &[PublicKeyBytes],
     ) -> Result<Option<Removals>> {
         let since = history.last_block.saturating_sub(SETTLED_EPOCHS * self.rules.slots_per_epoch());
+        let recent = |key: &PublicKeyBytes| {
+            let claim = history.claim(key);
+            Some((*key, claim.released.filter(|block| *block >= since)?, claim))
+        };
+        let claims: Vec<_> = keys.iter().filter_map(recent).collect();
+        // Running a move again must not end a doubt, only because a newer checkpoint has passed the removal.
+        let owners: BTreeMap<_, _> =
+            claims.iter().filter_map(|(key, _, claim)| Some((*key, claim.released_before_by?))).collect();
+        let (earlier, has_all_logs) = Box::pin(self.removals_before(&owners, since)).await?;
+        if !has_all_logs && earlier.len() < owners.len() {
+            self.out.note(format_args!(
+                "warning: the validators were removed before the checkpoint, and the execution client has pruned that event, so it is not \
+                 known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped"
+            ));
+        }
         let mut removed = BTreeMap::<_, Vec<_>>::new();
-        for (key, claim) in keys.iter().map(|key| (*key, history.claim(key))) {
-            if let Some(block) = claim.released.filter(|block| *block >= since) {
-                removed.entry((block, claim.was_run)).or_default().push(key);
-            }
+        for (key, block, claim) in claims {
+            removed
+                .entry(earlier.get(&key).copied().unwrap_or((block, claim.was_run)))
+                .or_default()
+                .push(key);
         }
         let (spec, now) = (beacon.spec().await?, beacon.epoch(&self.rules));
         let (mut last, mut silent_before, mut is_untold) = (None, None, false);

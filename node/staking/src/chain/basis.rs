@@ -1,7 +1,8 @@
 //! A checkpoint in place of the events up to its block.
 //!
 //! It is fetched when it is first needed, and its block must be in the client's chain. The contract confirms the owner's clusters, and by their
-//! counts that none of their registrations is left out. It knows neither nonces nor operators' keys: those rest on the sources.
+//! counts that none of their registrations is left out. It knows neither nonces nor operators' keys: those rest on the sources. A tuple that
+//! differs costs only its own cluster, as it would without a checkpoint: contracts have changed tuples without an event.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -11,12 +12,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use alloy_primitives::Address;
 use api_client::checkpoints::Sources;
 use checkpoint::{CheckpointError, ClusterRow, Operator, Reader, Registration, Row};
-use execution::BlockRef;
+use contracts_abi::{RegistryEvent, topic};
+use execution::{BlockRef, ContractLog, Query};
 use keyshares::nonce;
 use tokio::sync::OnceCell;
 use types::{OperatorId, PublicKeyBytes};
 
 use super::error::ChainError;
+use super::eth::event;
 use super::history::History;
 use super::registry::Registry;
 
@@ -120,6 +123,34 @@ impl Registry {
         Ok(Before { block: Some(*block), ..read.await.map_err(unreadable)?.map_err(unreadable)? })
     }
 
+    /// The removals of these keys by these owners from block `first` to the checkpoint's, as far as the client still has their logs: each one's
+    /// block, and whether its cluster was active. Also tells whether the client has all those blocks.
+    pub(crate) async fn removals_before(
+        &self,
+        owners: &BTreeMap<PublicKeyBytes, Address>,
+        first: u64,
+    ) -> Result<(BTreeMap<PublicKeyBytes, (u64, bool)>, bool), ChainError> {
+        let mut found = BTreeMap::new();
+        let Some((last, _)) = Box::pin(self.fetched()).await?.filter(|_| !owners.is_empty()) else {
+            return Ok((found, true));
+        };
+        let first = first.max(self.rules.deploy_block);
+        let oldest = self.rpc.oldest_block(first).await?;
+        let topics = vec![topic("ValidatorRemoved").into_iter().collect()];
+        let take = |_, logs: Vec<ContractLog>| {
+            for log in logs {
+                if let Some(RegistryEvent::ValidatorRemoved { owner, public_key, cluster, .. }) = event(&log)
+                    && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())
+                    && owners.get(&key) == Some(&owner)
+                {
+                    found.insert(key, (log.block.number, cluster.active));
+                }
+            }
+        };
+        self.rpc.each_log(&Query { contract: self.address, topics }, oldest..=last.number, take).await?;
+        Ok((found, oldest <= first))
+    }
+
     /// Holds a history that begins from a checkpoint against the contract as it is now.
     pub(super) async fn confirm(&self, history: &History, keys: &[PublicKeyBytes]) -> Result<(), ChainError> {
         let (owner, before) = (history.owner, &history.before);
@@ -141,7 +172,17 @@ impl Registry {
             {
                 match self.funds(owner, &cluster).await {
                     Err(ChainError::Reverted(_)) => {
-                        return refuse(format!("the cluster of operators {name} has a different state"));
+                        let keys = history.validators_of(ids);
+                        if self.has_validators(owner, &keys).await?.contains(&false) {
+                            return refuse(format!(
+                                "the cluster of operators {name} has different validators"
+                            ));
+                        }
+                        self.out.note(format_args!(
+                            "warning: the cluster of operators {name} has a different state in the contract than in the checkpoint, so \
+                             the contract refuses calls for it. If the account has just sent a transaction, run the command again; \
+                             otherwise try other checkpoint sources (ODD-CLUSTERS.md)"
+                        ));
                     }
                     funds => drop(funds?),
                 }

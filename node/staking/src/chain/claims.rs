@@ -35,6 +35,8 @@ pub struct Claim {
     pub released: Option<u64>,
     /// Whether its cluster was active until then.
     pub was_run: bool,
+    /// Who removed it, if only a checkpoint tells of that. [`Self::released`] is then the checkpoint's block, and [`Self::was_run`] is not known.
+    pub released_before_by: Option<Address>,
 }
 
 impl Registry {
@@ -108,7 +110,10 @@ fn in_checkpoint(
                     (Some(row.owner), row.operators.iter().copied().map(OperatorId).collect());
             }
             // It does not tell when, or whether the cluster was active: what makes a move wait longest is assumed.
-            Row::Removed => claim.released = before.block.map(|block| block.number),
+            Row::Removed => {
+                claim.released = before.block.map(|block| block.number);
+                claim.released_before_by = Some(row.owner);
+            }
             Row::Ignored if row.owner == asked_about => {
                 claim.ignored_for = last_holder
                     .filter(|last: &(_, _)| last.0 == row.key && last.1 != row.owner)
@@ -156,7 +161,7 @@ pub(super) fn of(
             }
         } else if let RegistryEvent::ValidatorRemoved { owner, cluster, .. } = event {
             if claim.holder == Some(*owner) {
-                claim.was_run = cluster.active;
+                (claim.was_run, claim.released_before_by) = (cluster.active, None);
                 (claim.holder, claim.operators, claim.released) = (None, Vec::new(), Some(log.block.number));
             }
             claim.ignored_for = claim.ignored_for.filter(|_| *owner != asked_about);

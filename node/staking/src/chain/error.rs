@@ -396,6 +396,14 @@ pub enum ChainError {
         /// Which one.
         id: OperatorId,
     },
+    /// Neither the checkpoint nor the events since have the operator.
+    #[error(
+        "operator {id} is not registered, by the checkpoint: it was removed, nodes ignore it, or it never existed. Check the ids, or choose another"
+    )]
+    UnlistedOperator {
+        /// Which one.
+        id: OperatorId,
+    },
     /// The operator was removed.
     #[error("operator {id} was removed from the registry: choose another")]
     RemovedOperator {

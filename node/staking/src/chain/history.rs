@@ -250,6 +250,10 @@ impl History {
     pub fn operators(&self, ids: &[OperatorId]) -> Result<Vec<RegisteredOperator>, ChainError> {
         let mut known = accepted_in(&self.before);
         self.events.iter().for_each(|event| apply(&mut known, event));
+        if let Some(&id) = ids.iter().find(|id| self.before.block.is_some() && !known.contains_key(&id.get()))
+        {
+            return Err(ChainError::UnlistedOperator { id });
+        }
         ids.iter().map(|id| registered(&known, *id)).collect()
     }
 }
@@ -285,7 +289,12 @@ pub(super) enum Standing<'e> {
 }
 
 pub(super) fn accepted_in(before: &Before) -> BTreeMap<u64, Standing<'_>> {
-    before.operators.iter().map(|row| (row.id, Standing::Accepted(&row.public_text))).collect()
+    // Nodes accepted these registrations when they knew all their operators: one that is not listed was removed since.
+    let accepted = before.registrations.iter().filter(|row| row.standing != checkpoint::Standing::Ignored);
+    let mut known: BTreeMap<_, _> =
+        accepted.flat_map(|row| &row.operators).map(|id| (*id, Standing::Removed)).collect();
+    known.extend(before.operators.iter().map(|row| (row.id, Standing::Accepted(&row.public_text))));
+    known
 }
 
 pub(super) fn apply<'e>(known: &mut BTreeMap<u64, Standing<'e>>, event: &'e RegistryEvent) {

@@ -8,6 +8,7 @@ mod calls;
 mod checkpoints;
 mod clients;
 mod fate;
+mod from_checkpoint;
 mod model;
 mod moving;
 mod ready;
@@ -55,7 +56,7 @@ static OPERATORS: LazyLock<Vec<RegisteredOperator>> = LazyLock::new(|| {
 
 /// A chain with five operators, and a folder in which commands run.
 struct Chain {
-    _anvil: Anvil,
+    anvil: Anvil,
     url: String,
     rpc: Rpc,
     place: Place,
@@ -68,7 +69,7 @@ impl Chain {
         let anvil = Anvil::start(arguments);
         anvil.place(&dev_registry::runtime_bytecode().unwrap());
         let (url, rpc) = (anvil.url.clone(), anvil.rpc);
-        let chain = Self { _anvil: anvil, url, rpc, place: Place::new(), reruns: 0 };
+        let chain = Self { anvil, url, rpc, place: Place::new(), reruns: 0 };
         chain.set("setAccounting(bool)", 1);
         chain.set("updateNetworkFee(uint256)", FEE);
         chain.set("updateLiquidationThresholdPeriod(uint64)", THRESHOLD_BLOCKS);

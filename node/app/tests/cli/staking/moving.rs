@@ -1,5 +1,7 @@
 //! Validators that are at work get neither a second signer nor none. The scenario `moves` of the local network does it with real operators.
 
+mod from_checkpoint;
+
 use contracts_abi::call::validator::{Assignment, register};
 use contracts_abi::{Cluster, ClusterRef, Generation};
 use test_support::beacon_chain::{BeaconChain, Config, ETHER, FAR_FUTURE, PATH_LIVENESS, credentials};
