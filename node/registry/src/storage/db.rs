@@ -6,7 +6,7 @@ use std::sync::Arc;
 use execution::BlockRef;
 use ssz::{Decode, Encode};
 use ssz_derive::{Decode, Encode};
-use store::{Batch, RegistryDb, RegistryTable};
+use store::{Batch, Generation, RegistryDb, RegistryTable, StoreError};
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use crate::error::RegistryError;
@@ -35,6 +35,11 @@ const OPERATORS: u8 = 1;
 const VALIDATORS: u8 = 2;
 const SHARES: u8 = 3;
 const OWNERS: u8 = 4;
+
+/// Changes in one batch of the engine, which takes about 100 MB for them. A range of blocks has fewer, a checkpoint more.
+const LARGEST_BATCH: usize = 16_384;
+/// Changes in each part of a larger commit.
+const PART: usize = 1_024;
 
 /// Table, key, and the value before and after.
 struct Row {
@@ -88,6 +93,24 @@ pub(crate) fn put_change(batch: &mut Batch<RegistryTable>, change: &Change) {
         Some(value) => batch.put(row.table, row.key, value),
         None => batch.remove(row.table, row.key),
     }
+}
+
+/// Commits changes of the state and a batch of other rows as one. `validators` tells how large the file is.
+pub(crate) fn commit(
+    db: &RegistryDb,
+    changes: &[Change],
+    rest: Batch<RegistryTable>,
+    validators: usize,
+) -> Result<Generation, StoreError> {
+    let with = |mut batch, changes: &[Change]| {
+        changes.iter().for_each(|change| put_change(&mut batch, change));
+        batch
+    };
+    // In parts the whole file is written anew, which must not cost many times the changes.
+    if changes.len() <= LARGEST_BATCH.max(validators / 8) {
+        return db.commit(with(rest, changes));
+    }
+    db.commit_in_parts(changes.chunks(PART).map(|part| with(Batch::new(), part)).chain([rest]))
 }
 
 /// The rows that take these changes back.
@@ -299,4 +322,35 @@ pub(crate) fn load_skipped(db: &RegistryDb) -> Result<Vec<LogPlace>, RegistryErr
         Ok(())
     })?;
     Ok(places)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::MetadataExt;
+
+    use super::*;
+
+    #[test]
+    fn more_changes_than_a_batch_holds_are_one_commit_with_their_cursor() {
+        let folder = tempfile::tempdir().unwrap();
+        let db = RegistryDb::open(folder.path()).unwrap();
+        let file = || folder.path().join("registry/db").metadata().unwrap().ino();
+        let change = |number: usize| {
+            let owner = Address::left_padding_from(&(number % 3).to_be_bytes());
+            let row = OwnerRow { owner, fee_recipient: owner, next_nonce: number.try_into().unwrap() };
+            Change::Owner(Changed::added(owner, row))
+        };
+        for (count, is_in_parts) in [(LARGEST_BATCH, false), (LARGEST_BATCH + 1, true)] {
+            let (changes, mut rest) = ((0..count).map(change).collect::<Vec<_>>(), Batch::new());
+            let end = BlockRef { number: count.try_into().unwrap(), hash: Root::ZERO };
+            put_cursor(&mut rest, end, true);
+            let (before, generation) = (file(), db.generation());
+            assert_eq!(commit(&db, &changes, rest, 0).unwrap(), Generation(generation.0 + 1));
+            assert_eq!(file() != before, is_in_parts);
+            let mut expected = State::default();
+            changes.iter().for_each(|change| expected.absorb(change));
+            assert_eq!(load_state(&db).unwrap().owners, expected.owners);
+            assert_eq!(load_cursor(&db).unwrap(), Some(end));
+        }
+    }
 }

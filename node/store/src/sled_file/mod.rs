@@ -566,7 +566,7 @@ impl Engine {
         Ok(head)
     }
 
-    /// The only place where a sled file is written: batch, flush, `fdatasync`, and only then the return.
+    /// The only place where a sled file in use is written: batch, flush, `fdatasync`, and only then the return.
     fn write_durably(&self, batch: sled::Batch) -> Result<(), StoreError> {
         self.db.apply_batch(batch).map_err(|error| self.failed("writing", error))?;
         self.db.flush().map_err(|error| self.failed("flushing", error))?;
