@@ -37,6 +37,19 @@ async fn a_reading_is_bounded_by_events_and_by_bytes() {
     }
 }
 
+/// Each reading asks four questions besides those for its logs.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_stretch_without_events_is_one_reading_of_the_index() {
+    let mut chain = Chain::new();
+    chain.mine_logs(vec![(vec![Root::ZERO], Vec::new())]);
+    chain.mine_empty(21_000);
+    let (_backend, server, _) = served(chain).await;
+    let client = Clients::new(&[server.http()], timing().request).connect(0).await.unwrap();
+    let (head, query) = (client.head().await.unwrap(), Query::all(contract()));
+    let found = reading::read_index(&client, &query, None, 0..=head.number(), &head).await.unwrap();
+    assert_eq!(found.end.block(), head.block());
+}
+
 /// The hole gives the third registration another nonce in the first reading: that verdict is of no use to the second.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_second_reading_verifies_only_what_the_first_has_not() {
