@@ -24,11 +24,12 @@ const CRATES: [(&str, &str); 4] = [
     ),
 ];
 
-/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, which shares `registry` holds back after a checkpoint, and
+/// Rules of other crates that need no connection: what `beacon` makes of wrong dates, which shares `registry` proves or holds back after a checkpoint, and
 /// how `daemon` takes over after a restore. Each with its name here, what `crate` means in it, and the names that mean something else.
-const FILES: [(&str, &str, &str, &str); 3] = [
+const FILES: [(&str, &str, &str, &str); 4] = [
     ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside", ""),
     ("word", "registry/src/state/word.rs", "doubles::registry::inside", ""),
+    ("receipts", "registry/src/state/receipts.rs", "doubles::registry::inside", ""),
     ("takeover", "daemon/src/tasks/takeover.rs", "product", "doubles::tokio, product::{operator, vault}"),
 ];
 

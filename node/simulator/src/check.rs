@@ -2,6 +2,7 @@
 
 mod blocks;
 mod builders;
+mod checkpoints;
 mod exemptions;
 mod leaders;
 mod premises;
@@ -53,7 +54,7 @@ const COMBINATIONS: [(&[&str], &str, Invariant); 6] = [
 ];
 
 /// Words that a scenario must have to show a defect. The search leaves out the other seeds, which saves most of its time.
-const NEEDS: [(&str, &[&str]); 45] = [
+const NEEDS: [(&str, &[&str]); 49] = [
     ("second-request-outwaits-go-nodes", &["BeaconSwitched", "Silent", r#""Go""#]),
     ("replays-hold-an-exit-back", &["Exit", "Replay", "Partition"]),
     ("vote-not-submitted-again", &["BeaconFailing"]),
@@ -88,6 +89,10 @@ const NEEDS: [(&str, &[&str]); 45] = [
     ("fence-not-asked", &["Standby"]),
     ("shared-rows-not-merged", &["Standby"]),
     ("unproven-share-signs", &["FormerShares"]),
+    ("proof-not-checked", &["FormerShares"]),
+    ("proof-of-another-validator-taken", &["OfAnother"]),
+    ("copy-of-a-removed-share-signs", &["CopyAndOriginal"]),
+    ("lie-outlasts-the-audit", &["CopyAlone"]),
     ("second-registration-signs", &["IgnoredRegistration"]),
     ("early-messages-dropped", &[r#""clock_ms":-"#]),
     ("slot-begun-by-a-fast-clock", &["OldGo"]),
@@ -106,7 +111,7 @@ const NEEDS: [(&str, &[&str]); 45] = [
 
 /// Runs the tests whose name has the text `only`.
 pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
-    let tests: [(&str, &dyn Fn() -> Result<()>); 21] = [
+    let tests: [(&str, &dyn Fn() -> Result<()>); 22] = [
         ("the same seed gives the same trace", &same_trace),
         ("ready tasks run in every order", &task_orders),
         ("seeds give valid scenarios, and mistakes in a file are refused", &|| validation(fixtures)),
@@ -119,6 +124,9 @@ pub fn all(search: Search, fixtures: &Path, only: &str) -> Result<()> {
         ("too many exempt histories fail", &|| exemptions::ceiling_fails(fixtures)),
         ("a pair is counted outside a premise, and there is none within", &|| {
             premises::pairs_are_counted(fixtures)
+        }),
+        ("a false checkpoint with a bad proof costs that share and no other", &|| {
+            checkpoints::lies_cost_only_their_share(fixtures)
         }),
         ("builders are told one gas limit, which no minority chooses", &builders::gas_limits),
         ("direct builders are asked where a quorum has them", &builders::direct_builders),

@@ -8,13 +8,13 @@ use anyhow::{Context, Result, bail, ensure};
 use crate::injection::Injection;
 use crate::report::Totals;
 use crate::scenario::Premise::{self, FewFaulty, JustifiedKnown, SplitShows, TimeKnown};
-use crate::scenario::{Change, Fault, Risk, Scenario, Split};
+use crate::scenario::{Change, Fault, Lie, Proofs, Risk, Scenario, Split};
 use crate::{fixture, history};
 
 type Mend = fn(&mut Scenario);
 
 /// A fixture that breaks one premise, and small changes that keep it.
-const CASES: [(Premise, &str, &[Mend]); 4] = [
+const CASES: [(Premise, &str, &[Mend]); 5] = [
     (
         SplitShows,
         "outside-a-split-that-does-not-show.json",
@@ -34,13 +34,28 @@ const CASES: [(Premise, &str, &[Mend]); 4] = [
     ),
     (JustifiedKnown, "outside-a-restore-after-a-split.json", &[|it| split(it).loser_justifies = false]),
     (FewFaulty, "outside-trust-in-a-false-checkpoint.json", &[|it| it.incidents[0].operators.truncate(1)]),
+    (
+        FewFaulty,
+        "outside-a-copy-of-a-hidden-registration.json",
+        &[
+            |it| it.incidents[0].operators.truncate(1),
+            |it| it.incidents[0].fault = untrusted(Lie::CopyAndOriginal, Proofs::True, false),
+            |it| it.incidents[0].fault = untrusted(Lie::CopyAlone, Proofs::OfAnother, false),
+            |it| it.incidents[0].fault = untrusted(Lie::CopyAlone, Proofs::True, true),
+            |it| it.incidents[0].fault = untrusted(Lie::FormerShares, Proofs::Forged, false),
+        ],
+    ),
 ];
+
+const fn untrusted(lie: Lie, proofs: Proofs, was_away: bool) -> Fault {
+    Fault::Checkpoint { lie, proofs, trusts: false, was_away }
+}
 
 fn split(scenario: &mut Scenario) -> &mut Split {
     scenario.chain.split.as_mut().expect("the fixture has a split")
 }
 
-fn totals(scenario: &Scenario) -> Result<Totals> {
+pub(super) fn totals(scenario: &Scenario) -> Result<Totals> {
     scenario.validate()?;
     let history = history::run(scenario, Injection::NONE);
     if let Some(violation) = history.violation {

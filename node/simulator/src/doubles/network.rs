@@ -46,7 +46,15 @@ pub struct InboundMessage {
     pub received_at: SystemTime,
 }
 
+/// Tells a node from its peer, and no more.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Who {
+    Own,
+    Other,
+}
+
 pub struct PeerRecord {
+    pub peer: Who,
     pub state: PeerState,
     pub meshed: Vec<Topic>,
     pub subscribed: Vec<Topic>,
@@ -108,9 +116,18 @@ impl NetworkHandle {
         self.subscribe(Vec::new()).await
     }
 
+    pub const fn peer_id(&self) -> Who {
+        Who::Own
+    }
+
     pub async fn peers(&self) -> Result<Vec<PeerRecord>, CommandError> {
         let topics = world::with(|world| world.here().topics.clone());
-        Ok(vec![PeerRecord { state: PeerState::Connected, meshed: topics.clone(), subscribed: topics }])
+        Ok(vec![PeerRecord {
+            peer: Who::Other,
+            state: PeerState::Connected,
+            meshed: topics.clone(),
+            subscribed: topics,
+        }])
     }
 
     pub fn connected(&self) -> watch::Receiver<usize> {

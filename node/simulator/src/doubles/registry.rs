@@ -6,7 +6,7 @@ use std::sync::Arc;
 pub use ::registry::*;
 use types::{Address, OperatorId, PublicKeyBytes};
 
-/// The private names that [`crate::product::word`] takes from its crate.
+/// The private names that [`crate::product::word`] and [`crate::product::receipts`] take from their crate.
 pub mod inside {
     pub mod state {
         pub use ::registry as faults;
@@ -27,6 +27,7 @@ pub struct ShareToArm {
 
 pub trait Armer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed>;
+    fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed>;
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed>;
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed>;
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use types::{Epoch, Slot};
 
 pub use self::chain::{Chain, Split};
-pub use self::checkpoints::{DISGUISED, Lie, MOVED};
+pub use self::checkpoints::{DISGUISED, Lie, MOVED, Proofs};
 pub use self::healing::TAKEOVER;
 pub use self::premises::{Conflict, Premise, Risk};
 pub use self::proposals::{CLOCK_DISPARITY_MS, Client, Reorg, Setup};
@@ -280,6 +280,8 @@ pub enum Fault {
     /// incident. One that trusts signs with shares that rest on the checkpoint's word.
     Checkpoint {
         lie: Lie,
+        #[serde(default)]
+        proofs: Proofs,
         trusts: bool,
         was_away: bool,
     },

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 
 use super::chain::{epoch, first_slot};
 use super::{
-    Choice, Committee, EQUIPPED, Fault, Incident, Kind, Lie, MOVED, SLOT_MS, SLOTS_PER_EPOCH, SPARE,
-    Scenario, VALIDATORS,
+    Choice, Committee, EQUIPPED, Fault, Incident, Kind, MOVED, SLOT_MS, SLOTS_PER_EPOCH, SPARE, Scenario,
+    VALIDATORS,
 };
 
 /// With a clock that is further ahead, the registry's age or the newest block stops every vote.
@@ -22,7 +22,7 @@ pub enum Premise {
     TimeKnown,
     /// A node is not restored after it has followed a branch that justified more than the chain.
     JustifiedKnown,
-    /// At most f operators are traitors or trust a false checkpoint.
+    /// At most f operators are traitors or deceived by a false checkpoint: with trust, or by a copy whose original it hides.
     FewFaulty,
 }
 
@@ -183,10 +183,9 @@ impl Scenario {
     }
 
     fn has_too_many_faulty(&self) -> bool {
-        let deceived = Fault::Checkpoint { lie: Lie::FormerShares, trusts: true, was_away: false };
         let is_faulty = |operator: &u64| {
             self.conduct(*operator).is_some()
-                || self.incidents.iter().any(|one| one.fault == deceived && one.operators.contains(operator))
+                || self.incidents.iter().any(|one| one.fault.deceives() && one.operators.contains(operator))
         };
         let committee = Committee::first(self.size);
         committee.operators().filter(is_faulty).count() > committee.tolerated()

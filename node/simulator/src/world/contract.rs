@@ -9,6 +9,7 @@ use tokio::sync::{broadcast, watch};
 use types::{Address, ChainRules, Epoch, OperatorId, Root};
 
 use super::proposals::{FIRST_RECIPIENT, NEW_RECIPIENT};
+use super::receipts::Offer;
 use super::{now_ms, now_slot, with};
 use crate::doubles::crypto::bls::SecretKey;
 use crate::doubles::registry::{
@@ -19,10 +20,12 @@ use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
 use crate::product::operator::{Armory, Directory, Surveyor};
+use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
 use crate::product::word::{UnprovenShares, Word};
 use crate::scenario::{
-    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, SLOT_MS, Scenario, VALIDATORS,
+    Change, Choice, Committee, DISGUISED, EXIT_DELAY, Fault, Kind, Lie, MOVED, Proofs, SLOT_MS, Scenario,
+    VALIDATORS,
 };
 
 /// A node reads a block so long after the start of its slot at most, in microseconds.
@@ -55,6 +58,8 @@ struct Checkpoint {
     word: Word,
     /// Unix seconds of its block.
     time: u64,
+    /// The fee recipient that it names.
+    recipient: Address,
     /// Shares that the signing history knows as another validator's.
     foreign: Vec<SharePlace>,
 }
@@ -64,12 +69,12 @@ fn followed_in(slot: u64) -> Rc<Scenario> {
     with(|world| Rc::clone(world.followed_in(slot)))
 }
 
-/// Lie, trust and absence, if the current host rests on a checkpoint now.
-fn checkpoint_now() -> Option<(Lie, bool, bool)> {
+/// Lie, proofs, trust and absence, if the current host rests on a checkpoint now.
+fn checkpoint_now() -> Option<(Lie, Proofs, bool, bool)> {
     with(|world| {
         world.incidents_at(now_ms()).find_map(|incident| {
-            let Fault::Checkpoint { lie, trusts, was_away } = incident.fault else { return None };
-            Some((lie, trusts, was_away))
+            let Fault::Checkpoint { lie, proofs, trusts, was_away } = incident.fault else { return None };
+            Some((lie, proofs, trusts, was_away))
         })
     })
 }
@@ -115,7 +120,7 @@ impl Follower {
 
     /// As `registry` does once the contract has confirmed one. Its block is the last that is applied.
     fn take_checkpoint(&mut self, slot: u64) -> Result<(), ArmFailed> {
-        let Some((lie, trusts, was_away)) = checkpoint_now() else { return Ok(()) };
+        let Some((lie, proofs, trusts, was_away)) = checkpoint_now() else { return Ok(()) };
         let mut word = Word::default();
         word.unproven = if trusts { UnprovenShares::Sign } else { UnprovenShares::Hold };
         if was_away {
@@ -125,11 +130,21 @@ impl Follower {
         if lie == Lie::IgnoredRegistration {
             word.add_rival(Key::of_validator(MOVED).bytes(), Address::repeat_byte(1), 0);
         }
-        let time = self.time(self.cursor(slot).cast_signed());
-        self.checkpoint = Some(Checkpoint { lie, word, time, foreign: Vec::new() });
-        let places: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.place(validator, slot)).collect();
-        let foreign = self.armory.claim(&places)?;
-        self.checkpoint.iter_mut().for_each(|checkpoint| checkpoint.foreign.clone_from(&foreign));
+        let (time, recipient) = (self.time(self.cursor(slot).cast_signed()), self.fee_recipient(slot));
+        let listed = |validator| self.committee_by(Some(lie), validator, slot);
+        let offer = Offer::new((lie, proofs), Committee::first(self.scenario.size), listed, recipient);
+        let mut search = offer.search(self.operator, |place| word.is_proven(place));
+        word.recipients
+            .extend(search.proven_recipients().chain(was_away.then_some((Address::ZERO, recipient))));
+        // The signing history is told of the shares that are proven, and then of those that need no proof.
+        let firsts = search.receipts.firsts().into_iter().filter(|(_, first)| *first != NO_VALIDATOR);
+        let firsts: Vec<_> = firsts.map(|(share, validator)| SharePlace { validator, share }).collect();
+        self.armory.claim(&firsts)?.iter().for_each(|place| search.receipts.refuse(place.share));
+        word.firsts = search.receipts.firsts();
+        let given: Vec<_> =
+            offer.given(self.operator).filter(|place| trusts || word.is_proven(place)).collect();
+        let foreign = self.armory.claim(&given)?;
+        self.checkpoint = Some(Checkpoint { lie, word, time, recipient, foreign });
         Ok(())
     }
 
@@ -142,7 +157,10 @@ impl Follower {
         let (kept, new): (Vec<_>, Vec<_>) =
             shares(self).into_iter().partition(|share| gone.contains(&share.place));
         gone.retain(|place| kept.iter().all(|share| share.place != *place));
-        let armed = self.armory.arm(new, Arming::Anew).and_then(|()| self.armory.disarm(&gone));
+        let rebound = self.rebind(&gone);
+        let armed = rebound
+            .and_then(|()| self.armory.arm(new, Arming::Anew))
+            .and_then(|()| self.armory.disarm(&gone));
         match armed {
             Ok(()) => self.publish_set(slot),
             Err(_) => self.checkpoint = checkpoint,
@@ -150,17 +168,27 @@ impl Follower {
         armed
     }
 
-    fn tells(&self, lie: Lie) -> bool {
-        self.checkpoint.as_ref().is_some_and(|checkpoint| checkpoint.lie == lie)
+    /// Tells the signing history whose the first shares are. It must not take one that is `gone` for a false validator's any more.
+    fn rebind(&self, gone: &[SharePlace]) -> Result<(), ArmFailed> {
+        let firsts: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.place(validator, 0)).collect();
+        self.armory.rebind(&firsts)?;
+        let lies: Vec<_> = gone.iter().filter(|place| !firsts.contains(place)).copied().collect();
+        let refused = self.armory.claim(&lies)?;
+        require!(refused == lies, Invariant::NoSlashing, "a share stays a false validator's after the audit");
+        Ok(())
+    }
+
+    fn lie(&self) -> Option<Lie> {
+        self.checkpoint.as_ref().map(|checkpoint| checkpoint.lie)
     }
 
     /// Why this operator's share must not sign.
     fn fault(&self, place: &SharePlace) -> Option<ShareFault> {
-        let Checkpoint { word, foreign, .. } = self.checkpoint.as_ref()?;
+        let Checkpoint { word, recipient, foreign, .. } = self.checkpoint.as_ref()?;
         foreign
             .contains(place)
             .then_some(ShareFault::OtherValidator)
-            .or_else(|| word.hold(place, Address::ZERO))
+            .or_else(|| word.hold(place, Address::ZERO, *recipient, false))
     }
 
     fn arm_long_ago(&self, vault: &Vault, shares: impl Iterator<Item = ShareToArm>) -> Result<(), ArmFailed> {
@@ -351,13 +379,19 @@ impl Follower {
     }
 
     fn committee(&self, validator: u64, slot: u64) -> Option<Committee> {
+        self.committee_by(self.lie(), validator, slot)
+    }
+
+    fn committee_by(&self, lie: Option<Lie>, validator: u64, slot: u64) -> Option<Committee> {
+        let is_with_the_first = validator == MOVED && lie == Some(Lie::IgnoredRegistration)
+            || validator == DISGUISED && lie.is_some_and(Lie::disguises);
         self.last_change(validator, slot)
-            .filter(|_| !(validator == MOVED && self.tells(Lie::IgnoredRegistration)))
+            .filter(|_| !is_with_the_first)
             .map_or(Some(Committee::first(self.scenario.size)), |change| change.to)
     }
 
     fn share_key(&self, validator: u64, committee: Committee, operator: u64) -> &'static Key {
-        let is_disguise = validator == DISGUISED && self.tells(Lie::FormerShares);
+        let is_disguise = validator == DISGUISED && self.lie().is_some_and(Lie::disguises);
         Key::of_share(if is_disguise { MOVED } else { validator }, committee, operator)
     }
 

@@ -11,6 +11,7 @@ pub mod gossip;
 pub mod group;
 pub mod process;
 pub mod proposals;
+mod receipts;
 mod sectors;
 pub mod signer;
 pub mod submissions;
