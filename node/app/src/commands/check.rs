@@ -67,7 +67,11 @@ impl Finding {
         match grade {
             Grade::Ok => Self::good(what, detail),
             Grade::Warning => Self::good(what, format!("warning: {detail}")),
-            Grade::Skipped => Self::bad(what, exit, format!("not known: {detail}")),
+            Grade::Skipped => {
+                // A start needs no count. If the cause would stop one, it has a line of its own.
+                let exit = if what == "shares" { Exit::Ok } else { exit };
+                Self::bad(what, exit, format!("not known: {detail}"))
+            }
             Grade::Failed => Self::bad(what, exit, detail),
         }
     }
@@ -340,7 +344,11 @@ impl Display for Report {
         }
         f.write_char('\n')?;
         for finding in &self.checks {
-            let mark = if finding.ok { "ok    " } else { "FAILED" };
+            let mark = match (finding.ok, finding.exit == Exit::Ok) {
+                (true, _) => "ok    ",
+                (false, true) => "?     ",
+                (false, false) => "FAILED",
+            };
             writeln!(f, "{mark}  {:16}  {}", finding.what, finding.detail)?;
         }
         Ok(())

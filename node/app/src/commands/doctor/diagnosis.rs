@@ -59,7 +59,10 @@ impl Display for Diagnosis {
         let mut failed = self.report.checks.iter().filter(|found| found.grade == Grade::Failed).peekable();
         let is_port =
             |found: &Finding| found.detail.starts_with("cannot listen on") && found.detail.contains("in use");
-        let is_unseen = |found: &Finding| found.what == "shares" && found.grade == Grade::Skipped;
+        // A node that is replaced has a registered key: another one would sign nothing.
+        let is_unseen = |found: &Finding| {
+            matches!((found.what, found.grade), ("shares", Grade::Skipped) | ("registration", Grade::Warning))
+        };
         if failed.peek().is_some() && failed.all(is_port) && !self.report.checks.iter().any(is_unseen) {
             return writeln!(
                 f,
@@ -118,13 +121,15 @@ mod tests {
 
     #[test]
     fn taken_ports_are_called_all_that_fails_only_if_the_shares_were_counted() {
-        let says_so = |shares: Grade| {
+        let says_so = |what, grade: Grade| {
             let port =
                 Grade::Failed.of("api port", "cannot listen on 127.0.0.1:1: Address already in use", "");
-            let diagnosis = Diagnosis::new(vec![shares.of("shares", "", ""), port], None, Role::Operator);
+            let diagnosis = Diagnosis::new(vec![grade.of(what, "", ""), port], None, Role::Operator);
             diagnosis.to_string().contains("only ports are taken")
         };
-        assert_eq!([Grade::Ok, Grade::Skipped, Grade::Failed].map(says_so), [true, false, false]);
+        let of_shares = [Grade::Ok, Grade::Skipped, Grade::Failed].map(|grade| says_so("shares", grade));
+        assert_eq!(of_shares, [true, false, false]);
+        assert!(!says_so("registration", Grade::Warning), "the key is not registered");
     }
 
     #[test]

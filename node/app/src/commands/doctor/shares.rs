@@ -16,6 +16,7 @@ const WHAT: &str = "shares";
 const ADVICE: &str = "if another node signs for this operator now, keep it running until this is fixed: see CHECKPOINTS.md in the manual";
 const AFTER_READING: &str =
     "from the epoch after the contract is read, which takes minutes on a public network";
+const BRAKED: &str = "the slashing brake holds until `capstan release-brake`";
 const DOPPELGANGER: &str = "; safety.doppelganger adds two epochs unless their committees are heard";
 
 pub(crate) fn not_known(why: &str) -> Finding {
@@ -23,7 +24,7 @@ pub(crate) fn not_known(why: &str) -> Finding {
 }
 
 /// "3 of 4 shares would sign, `when`", and how many would not for each reason.
-fn counted(signing: usize, when: &str, others: &[Option<ShareFault>], config: &NodeConfig) -> String {
+fn counted(signing: usize, when: &str, others: &[String], config: &NodeConfig) -> String {
     let all = signing.saturating_add(others.len());
     let mut text = format!("{signing} of {} would sign", plural(all, "share"));
     if all == 0 {
@@ -33,9 +34,7 @@ fn counted(signing: usize, when: &str, others: &[Option<ShareFault>], config: &N
         text += &format!(", {when}{}", if config.safety.doppelganger { DOPPELGANGER } else { "" });
     }
     let mut reasons = BTreeMap::<_, usize>::new();
-    for fault in others {
-        let why = fault
-            .map_or_else(|| "the remote signer has refused the share".to_owned(), |fault| fault.to_string());
+    for why in others {
         *reasons.entry(why).or_default() += 1;
     }
     text.extend(reasons.iter().map(|(why, count)| format!("; {count} would not: {why}")));
@@ -63,7 +62,7 @@ pub(crate) fn of_checkpoint(rehearsal: &Rehearsal, config: &NodeConfig) -> Findi
     }
     let minutes = rehearsal.wait.as_secs().div_ceil(60);
     let when = format!("within {} after the checkpoint is loaded", plural(minutes, "minute"));
-    let faults: Vec<_> = not_signing.iter().map(|(_, fault)| Some(*fault)).collect();
+    let faults: Vec<_> = not_signing.iter().map(|(_, fault)| fault.to_string()).collect();
     let mut detail = counted(signing.len(), &when, &faults, config);
     let trusted = signing.len().saturating_sub(*proven);
     let mut add = |applies: bool, words: &dyn Display| detail.extend(applies.then(|| format!("; {words}")));
@@ -103,9 +102,15 @@ pub(super) fn of_registry(stored: &Stored, config: &NodeConfig) -> Finding {
     let faults = stored.not_signing.iter().map(|(_, fault)| *fault);
     let (trusted, others): (Vec<_>, Vec<_>) =
         faults.partition(|fault| trusts && fault.is_some_and(ShareFault::awaits_proof));
+    let why = |fault: Option<ShareFault>| {
+        fault.map_or_else(|| "the remote signer has refused the share".to_owned(), |fault| fault.to_string())
+    };
+    let braked = std::iter::repeat_n(BRAKED.to_owned(), stored.braked);
+    let others: Vec<_> = others.into_iter().map(why).chain(braked).collect();
+    let signing = stored.signing.len().saturating_sub(stored.braked).saturating_add(trusted.len());
     let when =
         format!("as soon as the node has caught up from block {}, or in the epoch after", stored.block);
-    let mut detail = counted(stored.signing.len().saturating_add(trusted.len()), &when, &others, config);
+    let mut detail = counted(signing, &when, &others, config);
     let ends_trust = !trusts && stored.checkpoint.is_some_and(|basis| basis.signs_unproven);
     if ends_trust {
         detail += "; but checkpoint.trust_shares is off now, so those without a proof would wait";

@@ -12,6 +12,7 @@ use daemon::rehearsal::{NotTaken, Operator, rehearse};
 use futures::future::join_all;
 use health::Reason;
 use registry::{Probe, Timing};
+use store::StoreError;
 use types::NetworkRules;
 use url::Url;
 
@@ -92,11 +93,11 @@ async fn inspect(
         return Ok(None);
     }
     let refusal = |error: &anyhow::Error, text: String| match Exit::of(error) {
-        Exit::Ok | Exit::Failed => {
+        Exit::Ok | Exit::Failed if !is_of_the_content(error) => {
             let advice = "run this as the node's user, with room for a copy of the databases in TMPDIR";
             (Grade::Skipped.of("databases", text, advice), Exit::Failed)
         }
-        exit @ (Exit::Usage | Exit::Decide) => {
+        exit @ (Exit::Ok | Exit::Failed | Exit::Usage | Exit::Decide) => {
             (Grade::Failed.of("databases", text, "the node will not start"), exit)
         }
     };
@@ -112,6 +113,11 @@ async fn inspect(
         let [copy, original] = [scratch.path(), folder].map(|path| path.display().to_string());
         refusal(&error, if Exit::of(&error) == Exit::Failed { text } else { text.replace(&copy, &original) })
     })
+}
+
+/// The engine refuses the copy for what is in it, and so the original too.
+fn is_of_the_content(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(error @ StoreError::Engine { .. }) if !error.may_pass())
 }
 
 /// Asks the execution clients, and the history clients if none of those has block `next`.
@@ -230,20 +236,16 @@ impl Start<'_> {
     }
 }
 
-/// A checkpoint that a start would not take.
+/// A checkpoint that a start would not take. One that cannot be confirmed may be true, and is of no use either.
 pub(crate) fn not_taken(why: &NotTaken) -> Finding {
-    match why {
-        NotTaken::Unconfirmed(_) => {
-            Grade::Skipped.of("checkpoint", why, "fix the execution client, and try again")
+    let advice = match why {
+        NotTaken::Unconfirmed(_) => "fix the execution client, or use a newer checkpoint",
+        NotTaken::Unavailable(_) | NotTaken::Refused(_) => {
+            "use another checkpoint, or correct its digest: see CHECKPOINTS.md in the manual"
         }
-        NotTaken::Unavailable(_) | NotTaken::Refused(_) => Grade::Failed
-            .of(
-                "checkpoint",
-                why,
-                "use another checkpoint, or correct its digest: see CHECKPOINTS.md in the manual",
-            )
-            .failed_because(|detail| Reason::CheckpointMissing { detail: detail.to_owned() }),
-    }
+    };
+    let reason = |detail: &str| Reason::CheckpointMissing { detail: detail.to_owned() };
+    Grade::Failed.of("checkpoint", why, advice).failed_because(reason)
 }
 
 /// What reading the whole history in the background will take. No duty waits for it, but only it shows a false checkpoint.

@@ -87,12 +87,17 @@ fn a_first_start_is_told_its_shares_and_refused_what_it_would_refuse() {
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     std::fs::write(place.path("altered"), &bytes).unwrap();
+    let (without_state, faults) = proxy::before(mover.world.chain.rpc, |method, asked| {
+        (method == "eth_call" && asked[1] != "latest").then(|| json!("0x"))
+    });
+    *faults.pruned_below.lock().unwrap() = *mover.world.faults.pruned_below.lock().unwrap();
     let doctors = mover.told(&[
         (pruned, String::new(), NO_LOGS),
         (pruned, mover.section("proven"), ["shares", "ok", "1 of 1 share would sign, within"]),
         (pruned, mover.section("bare"), ["shares", "failed", "0 of 1 share would sign"]),
         (pruned, mover.section("altered"), ["checkpoint", "failed", ""]),
         (mover.world.whole.as_str(), String::new(), ["shares", "ok", "1 of 1 share would sign"]),
+        (without_state.as_str(), mover.section("proven"), ["checkpoint", "failed", "be confirmed"]),
     ]);
     assert!(!finding(&doctors[0], "registration").to_string().contains("--"), "{:#}", doctors[0]);
     has(&finding(&doctors[1], "registration")["detail"], "operator 6, owned by");
