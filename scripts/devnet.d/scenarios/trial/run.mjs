@@ -105,7 +105,7 @@ async function withCheckpoint(net) {
   const written = await capture(program, ["checkpoint", "write", "--config", layout.configFile(BESIDE), "--out", file, "--json"]);
   if (written.code !== 0) throw new Error(written.stderr);
   const { digest, block, bytes } = JSON.parse(written.stdout);
-  const { server, url } = await startPruned(layout.executionUrl, block + 1, { keepsBlocks: true });
+  const { server, url } = await startPruned(layout.executionUrl, block, { keepsBlocks: true });
   const flags = ["--execution-url", withPassword(url), "--beacon-url", layout.beaconUrl, "--checkpoint", file, "--checkpoint-digest", digest, "--no-block"];
   const tried = async (/** @type {string} */ name) => {
     const trial = new Trial(net, { name, place: FAULTY, epochs: 1, flags });
