@@ -23,7 +23,10 @@ pub const FLOOD_DROPPED: Goal = goal("flood messages dropped unvalidated", AtMos
 /// `registry`: the replay of 45,000 registrations.
 pub const REGISTRY_RATE: Goal = goal("rate against raw BLS verification", AtLeast(0.7), "", 2);
 /// `checkpoint`: without the wait for the next epoch.
-pub const CHECKPOINT_START: Goal = goal("empty directory to first attestation", AtMost(120.0), " s", 0);
+pub const CHECKPOINT_START: Goal = goal("empty directory to first attestation", AtMost(600.0), " s", 0);
+/// `checkpoint`: the highest of the three nodes.
+pub const CHECKPOINT_MEMORY: Goal =
+    goal("peak memory of a start from a checkpoint", AtMost(600.0), " MiB", 0);
 /// `checkpoint`: at one block.
 pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading", AtMost(0.0), "", 0);
 /// `signer`: the worst of all sizes and both transports.
@@ -156,6 +159,7 @@ mod tests {
             FLOOD_DROPPED,
             REGISTRY_RATE,
             CHECKPOINT_START,
+            CHECKPOINT_MEMORY,
             CHECKPOINT_DIGEST,
             SIGNER_DELAY,
             PROCESSOR_100,

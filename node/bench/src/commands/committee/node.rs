@@ -77,7 +77,7 @@ impl Site {
     }
 
     /// What a command answers.
-    fn ask(&self, arguments: &[&str]) -> Result<Value> {
+    pub fn ask(&self, arguments: &[&str]) -> Result<Value> {
         let output = Command::new(&self.program).args(arguments).arg("--json").output()?;
         let text = String::from_utf8_lossy(&output.stdout);
         ensure!(output.status.success(), "capstan {}: {text}", arguments.join(" "));

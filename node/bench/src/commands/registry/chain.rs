@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{PoisonError, RwLock};
 use test_support::execution::abi;
+use types::receipts::{self, Receipt};
 use types::{Address, PublicKeyBytes, Root};
 
 use super::corpus::Registration;
@@ -153,12 +154,44 @@ impl Chain {
         logs.join(",")
     }
 
+    /// Those of them whose topics are wanted.
+    pub fn logs_with(&self, numbers: RangeInclusive<u64>, is_wanted: impl Fn(&[Root]) -> bool) -> String {
+        let (events, head) = (self.events.read().unwrap_or_else(PoisonError::into_inner), self.head());
+        let mut found = Vec::new();
+        for (number, logs) in events.iter().filter(|(number, _)| numbers.contains(number) && **number <= head)
+        {
+            if logs.iter().any(|log| is_wanted(&log.topics)) {
+                let texts = logs.iter().zip(self.logs_json(*number, logs.iter()));
+                found.extend(texts.filter(|(log, _)| is_wanted(&log.topics)).map(|(_, text)| text));
+            }
+        }
+        found.join(",")
+    }
+
     /// Every log of a block.
     pub fn all_logs(&self, number: u64) -> String {
         let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
         let own = events.get(&number).into_iter().flatten();
         let others = self.foreign_logs.iter().filter(|_| self.is_full(number));
         self.logs_json(number, own.chain(others)).join(",")
+    }
+
+    /// The same as receipts: the contract's logs are of the first transaction, and each other transaction has three.
+    pub fn receipts(&self, number: u64) -> Vec<Receipt> {
+        let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
+        let others = self.foreign_logs.chunks(3).filter(|_| self.is_full(number));
+        let log = |log: &Log| receipts::Log {
+            address: log.address,
+            topics: log.topics.clone(),
+            data: hex::decode(&log.data).unwrap_or_default(),
+        };
+        let receipt = |(count, logs): (u64, &[Log])| Receipt {
+            kind: 2,
+            succeeded: true,
+            cumulative_gas: count * 200_000,
+            logs: logs.iter().map(log).collect(),
+        };
+        (1..).zip(events.get(&number).map(Vec::as_slice).into_iter().chain(others)).map(receipt).collect()
     }
 
     fn logs_json<'a>(&self, number: u64, logs: impl Iterator<Item = &'a Log>) -> Vec<String> {
