@@ -18,7 +18,7 @@ use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use types::{ChainRules, NetworkRules, OperatorId, PublicKeyBytes};
-use vault::{HistoryError, Vault, interchange};
+use vault::{Brake, HistoryError, Vault, interchange};
 
 use crate::config::NodeConfig;
 use crate::control::client::Control;
@@ -64,6 +64,8 @@ pub struct Stored {
     pub signing: BTreeSet<PublicKeyBytes>,
     /// The other validators of ours that are not liquidated; without a fault where only the remote signer can tell it.
     pub not_signing: Vec<(PublicKeyBytes, Option<ShareFault>)>,
+    /// How many of `signing` the slashing brake stops.
+    pub braked: usize,
     /// The checkpoint that it rests on.
     pub checkpoint: Option<registry::Basis>,
 }
@@ -92,9 +94,10 @@ pub async fn inspect(
     let mark = history
         .as_ref()
         .map_or_else(|| Nobody.mark(), |db| HistoryMark { id: db.id(), generation: db.generation() });
-    if let Some(history) = history {
-        check_history(history, config, &rules, patience).await?;
-    }
+    let brakes = match history {
+        Some(history) => check_history(history, config, &rules, patience).await?,
+        None => Vec::new(),
+    };
     if !has_registry {
         return Ok(None);
     }
@@ -106,7 +109,8 @@ pub async fn inspect(
         rules,
     };
     let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(Unopened));
-    spawn_blocking(move || Ok(stored(&Registry::open(config, opener, Arc::new(Unarmed(mark)))?.0))).await?
+    let armer = Arc::new(Unarmed(mark));
+    spawn_blocking(move || Ok(stored(&Registry::open(config, opener, armer)?.0, &brakes))).await?
 }
 
 /// Whether there is a registry, and the history if there is one.
@@ -127,28 +131,31 @@ fn copy(from: &Path, to: &Path, signs: bool) -> anyhow::Result<(bool, Option<His
     }
 }
 
+/// Returns its brakes, if it can be opened.
 async fn check_history(
     history: HistoryDb,
     config: &NodeConfig,
     rules: &Arc<NetworkRules>,
     patience: Duration,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Vec<Brake>> {
     let is_in_group = vault::group::position(&history)?.is_some();
     if is_in_group && !config.standby.is_on() {
         return Err(HistoryError::InGroup.into());
     }
     let expected = Expectations::of(rules, interchange::chain(&history)?);
     let nodes = BeaconNodes::start(&beacon_settings(config, rules), expected)?;
-    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(()) };
+    let Ok(spec) = timeout(patience, nodes.chain()).await else { return Ok(Vec::new()) };
     let chain = Arc::new(ChainRules::new(Arc::clone(rules), spec?)?);
     // That of a group opens only with the group's lease.
-    if !is_in_group {
-        takeover::prepare(&Arc::new(spawn_blocking(move || Vault::open(history, chain)).await??)).await?;
+    if is_in_group {
+        return Ok(Vec::new());
     }
-    Ok(())
+    let vault = Arc::new(spawn_blocking(move || Vault::open(history, chain)).await??);
+    takeover::prepare(&vault).await?;
+    Ok(vault.brakes())
 }
 
-fn stored(registry: &Registry) -> Option<Stored> {
+fn stored(registry: &Registry, brakes: &[Brake]) -> Option<Stored> {
     let (set, known) = (registry.set(), *registry.completeness().borrow());
     let checkpoint = known.checkpoint.filter(|basis| basis.finding == Finding::Unread);
     // Nothing is signed by a snapshot: the history is read as at a first start.
@@ -160,11 +167,13 @@ fn stored(registry: &Registry) -> Option<Stored> {
             && set.validator(key).is_some_and(|row| !row.liquidated)
     };
     let held = set.validators().keys().filter(|key| is_held(key));
+    let is_braked = |owner| brakes.iter().any(|brake| brake.owner == owner && !brake.is_released);
     Some(Stored {
         block: registry.status().block?.number,
         operator: set.own_operator,
         signing: set.own_active().map(|(row, _)| row.key).collect(),
         not_signing: held.map(|key| (*key, set.share_fault(key))).collect(),
+        braked: set.own_active().filter(|(row, _)| is_braked(row.owner)).count(),
         checkpoint,
     })
 }

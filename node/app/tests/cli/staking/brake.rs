@@ -119,6 +119,11 @@ fn a_slashing_stops_one_owner_through_a_kill_until_a_person_releases_it() {
     has(&metrics, &format!("capstan_validator_slashed{{validator=\"{}\"}} 1", key(0)));
     node.until("/v1/events?after=oldest&type=validator.slashed,brake", |page| page["events"][1].is_object());
 
+    node.process = None;
+    let check = command(&node, &["run", "--check"]).stdout;
+    has(&check, "1 of 3 shares would sign");
+    has(&check, "2 would not: the slashing brake");
+
     assert_eq!(stopped(&restart(&mut node, false)), engaged, "the setting releases nothing");
     assert_eq!(command(&node, &["release-brake", &NEIGHBOUR.to_string()]).code, 1);
     let released = command(&node, &["release-brake", &owner]);

@@ -61,6 +61,12 @@ fn a_registry_of_another_network_or_operator() {
     std::fs::remove_file(place.path("operator.json")).unwrap();
     place.operator_key();
     all_refuse(&place, "belongs to another operator key");
+    place.write(
+        "data/registry/conf",
+        "segment_size: 1024\nuse_compression: false\nversion: 0.34\nsum.",
+        0o600,
+    );
+    all_refuse(&place, "opening failed");
 }
 
 #[test]
