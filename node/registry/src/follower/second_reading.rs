@@ -234,7 +234,7 @@ impl SecondReading {
         let client = Self::connect(clients, place, &rules).await?;
         let left = rules.follow_distance.max(LEFT_FOR_THE_END);
         if let Some(block) = self.confirmed().map(|confirmed| (confirmed.block, confirmed.block_hash))
-            && client.header(block.0).await?.is_some_and(|header| header.hash != block.1)
+            && client.kept_header(block.0).await?.is_some_and(|header| header.hash != block.1)
         {
             // The contract was asked on another branch.
             self.begin_anew(None).await?;

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
 use execution::IsBusy;
+use test_support::execution::pruning::Pruning;
 use tokio::sync::watch;
 use url::Url;
 
@@ -119,6 +120,25 @@ async fn nothing_is_asked_near_a_proposal_and_a_change_of_pace_loses_nothing() {
     setting.send_replace(QUICK);
     is_near.store(false, SeqCst);
     repaired(&node).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_proof_goes_on_when_the_block_at_which_the_views_were_asked_is_pruned() {
+    for pruning in [Pruning::Geth, Pruning::Headless] {
+        let ((own, server, folder), (_, history, _)) = (served(chain()).await, served(chain()).await);
+        (own.script().keeps, own.script().pruning, own.script().receipts) = (Some(100), pruning, true);
+        let setting = Setting::new(Some(0));
+        let node = start(folder.path(), vec![server.http()], &[history.http()], &setting, never());
+        audit(&node, AuditState::Off).await;
+        let (check, hash) = (folder.path().join("registry.check"), own.chain().hash(120));
+        let confirmed =
+            format!(r#"{{"block":120,"block_hash":"{hash}","narrow_until":40,"events":[[1,4],[2,1]]}}"#);
+        std::fs::create_dir(&check).unwrap();
+        std::fs::write(check.join("plan.json"), format!(r#"{{"confirmed":{confirmed},"has_hole":false}}"#))
+            .unwrap();
+        setting.send_replace(QUICK);
+        node.proven().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
