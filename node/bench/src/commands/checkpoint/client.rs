@@ -62,10 +62,8 @@ fn one(history: &History, kept: u64, method: &str, parameter: &Value) -> Result<
 fn fits(filter: &Value, topics: &[Root]) -> bool {
     topics.iter().enumerate().all(|(place, topic)| {
         let is_it = |wanted: &Value| wanted.as_str().and_then(|text| text.parse().ok()) == Some(*topic);
-        match &filter[place] {
-            Value::Array(any) => any.is_empty() || any.iter().any(is_it),
-            one => one.is_null() || is_it(one),
-        }
+        let wanted = &filter[place];
+        wanted.is_null() || is_it(wanted) || wanted.as_array().is_some_and(|any| any.iter().any(is_it))
     })
 }
 
