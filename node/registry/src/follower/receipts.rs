@@ -5,10 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::BufReader;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
 use checkpoint::{ProofReader, ProofStore};
@@ -17,6 +16,7 @@ use execution::reading::{self, ReadError};
 use execution::{BlockRef, CallError, Client, Header, Query};
 use tokio::sync::mpsc;
 use tokio::task::{JoinSet, spawn_blocking};
+use tokio::time::timeout;
 use types::receipts::ReceiptProof;
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, Root};
@@ -32,6 +32,10 @@ use crate::state::set::ShareProofs;
 const STREAM: &str = "checkpoint.proofs";
 /// The pause between two searches grows to so many times the longest of a connection, which is an hour: each may be a large download.
 const LONGEST_PAUSE: u32 = 360;
+/// The time that a source has in each round, in the same unit: a minute, eight, and an hour, in which a whole file's proofs come at the slowest pace.
+const TURNS: [u32; 3] = [6, 48, 360];
+/// The clients are left after so many calls in a row that failed: each may take its whole time limit.
+const FAILURES_MOST: u32 = 8;
 /// A source is left after so many proofs that prove nothing, beyond one for each that is missing.
 const USELESS_MOST: usize = 1024;
 /// Where that field begins in a header's RLP: after the list's length, four hashes and an address.
@@ -79,6 +83,7 @@ pub(super) struct Seeker {
     rules: Arc<NetworkRules>,
     folder: PathBuf,
     source: Option<Arc<dyn CheckpointSource>>,
+    turns: [Duration; 3],
     /// The execution clients are asked for what the sources lack.
     pub asks_clients: bool,
     /// Receipts roots by block; none where the client lacks the header. **Bound**: the proofs that are missing, and [`USELESS_MOST`] a source.
@@ -132,18 +137,18 @@ impl Seeker {
         registrations.and(self.ask_clients(client, blocks, &head).await)
     }
 
-    /// What proved an earlier checkpoint proves the same registrations in this one.
+    /// What came with this checkpoint or an earlier one. It also has the fee recipients of owners that have come to us since.
     async fn ask_store(&mut self, client: &Client) -> Result<(), CallError> {
-        let store = ProofStore::open(&self.folder, &self.rules);
-        for block in self.missing_blocks() {
-            let store = store.clone();
-            for proof in spawn_blocking(move || store.of_block(block)).await.unwrap_or_default() {
-                if self.search.wants(&proof) {
-                    self.take(client, proof).await?;
-                }
-            }
+        if self.search.is_done() {
+            return Ok(());
         }
-        Ok(())
+        let store = ProofStore::open(&self.folder, &self.rules);
+        let kept = move || {
+            let (blocks, unchecked) = (store.blocks(), store.unchecked());
+            let checked = blocks.into_iter().rev().flat_map(move |block| store.of_block(block));
+            checked.chain(unchecked.into_iter().flatten())
+        };
+        self.read(client, kept).await.map(drop)
     }
 
     /// Where the checkpoint says that the registrations without a proof are.
@@ -151,37 +156,53 @@ impl Seeker {
         self.search.receipts.unproven().map(|entry| entry.block).collect()
     }
 
+    /// In rounds: a slow source is left for the next, and has more time when the others have lacked proofs too.
     async fn ask_sources(&mut self, client: &Client) -> Result<(), CallError> {
         let (Some(source), file) = (self.source.clone(), self.folder.join(STREAM)) else { return Ok(()) };
-        for (number, name) in source.names().into_iter().enumerate() {
-            if self.search.is_done() {
-                break;
+        let (mut left, [.., longest]): (Vec<_>, _) =
+            (source.names().into_iter().enumerate().collect(), self.turns);
+        for turn in self.turns {
+            let turn = if left.len() == 1 { longest } else { turn };
+            for (number, name) in std::mem::take(&mut left) {
+                if self.search.is_done() {
+                    return Ok(());
+                }
+                match timeout(turn, source.proofs(number, self.search.block(), self.operator, &file)).await {
+                    Err(_) if turn < longest => left.push((number, name)),
+                    Ok(Err(why)) => self.troubles.push(format!("{name}: {why}")),
+                    // What has come of the last attempt counts.
+                    Ok(Ok(())) | Err(_) => self.read_source(client, &name, file.clone()).await?,
+                }
             }
-            if let Err(why) = source.proofs(number, self.search.block(), self.operator, &file).await {
-                self.troubles.push(format!("{name}: {why}"));
-                continue;
-            }
-            let refused = self.read(client, file.clone()).await?;
-            if refused > 0 {
-                tracing::warn!(source = %name, refused, "checkpoint source gave proofs that do not match the chain");
-                self.troubles.push(format!("{name}: {refused} of its proofs do not match the chain"));
-                continue;
-            }
-            if !self.search.is_done() {
-                self.troubles.push(format!("{name}: lacks some proofs"));
-            }
-            let (store, file) = (ProofStore::open(&self.folder, &self.rules), file.clone());
-            keep(move || store.adopt(&file)).await;
         }
         Ok(())
     }
 
-    /// Takes the proofs in a file that are of use, and returns how many of them were false.
-    async fn read(&mut self, client: &Client, file: PathBuf) -> Result<usize, CallError> {
+    async fn read_source(&mut self, client: &Client, name: &str, file: PathBuf) -> Result<(), CallError> {
+        let path = file.clone();
+        let refused = self.read(client, || File::open(path).into_iter().flat_map(ProofReader::new)).await?;
+        if refused > 0 {
+            tracing::warn!(source = %name, refused, "checkpoint source gave proofs that do not match the chain");
+            self.troubles.push(format!("{name}: {refused} of its proofs do not match the chain"));
+            return Ok(());
+        }
+        if !self.search.is_done() {
+            self.troubles.push(format!("{name}: lacks some proofs"));
+        }
+        let store = ProofStore::open(&self.folder, &self.rules);
+        keep(move || store.adopt(&file)).await;
+        Ok(())
+    }
+
+    /// Takes those of some proofs on disk that are of use, and returns how many of them were false.
+    async fn read<I: Iterator<Item = ReceiptProof>>(
+        &mut self,
+        client: &Client,
+        open: impl FnOnce() -> I + Send + 'static,
+    ) -> Result<usize, CallError> {
         let (wanted, (sender, mut proofs)) = (self.search.clone(), mpsc::channel(1));
         spawn_blocking(move || {
-            let all = File::open(file).into_iter().flat_map(|file| ProofReader::new(BufReader::new(file)));
-            let mut of_use = all.take_while(|_| !sender.is_closed()).filter(|proof| wanted.wants(proof));
+            let mut of_use = open().take_while(|_| !sender.is_closed()).filter(|proof| wanted.wants(proof));
             of_use.all(|proof| sender.blocking_send(proof).is_ok())
         });
         let mut patience = USELESS_MOST.saturating_add(self.search.receipts.unproven().count());
@@ -221,25 +242,32 @@ impl Seeker {
         Ok(Some(is_true))
     }
 
-    /// From the newest block down: a client that lacks one lacks the older ones too.
+    /// From the newest block down. One that cannot be had says nothing of the others: anybody can make its receipts too large for a provider.
     async fn ask_clients(
         &mut self,
         client: &Client,
         blocks: BTreeSet<u64>,
         head: &Header,
     ) -> Result<(), ReadError> {
-        let query = Query::all(self.rules.contract);
+        let (query, mut outcome, mut failures) = (Query::all(self.rules.contract), Ok(()), 0_u32);
         for block in blocks.into_iter().rev() {
-            if self.root(client, block).await?.is_none() {
+            if failures >= FAILURES_MOST || self.root(client, block).await?.is_none() {
                 break;
             }
-            for proof in Box::pin(reading::prove(client, &query, block, head)).await?.1 {
-                if self.search.wants(&proof) {
-                    self.take(client, proof).await?;
+            let answer = Box::pin(reading::prove(client, &query, block, head)).await;
+            failures = if matches!(answer, Err(ReadError::Call(_))) { failures.saturating_add(1) } else { 0 };
+            match answer {
+                Ok((_, proofs)) => {
+                    for proof in proofs {
+                        if self.search.wants(&proof) {
+                            self.take(client, proof).await?;
+                        }
+                    }
                 }
+                Err(error) => outcome = outcome.and(Err(error)),
             }
         }
-        Ok(())
+        outcome
     }
 
     /// The blocks in which the owners last chose a recipient. A checkpoint does not name them, so the clients' index is asked.
@@ -300,6 +328,7 @@ impl Follower {
             rules: Arc::clone(&self.setup.rules),
             folder: self.setup.folder.clone(),
             source: self.checkpoints.source(),
+            turns: TURNS.map(|turn| self.timing.backoff_most.saturating_mul(turn)),
             asks_clients: true,
             roots: BTreeMap::new(),
             troubles: Vec::new(),

@@ -133,12 +133,16 @@ impl Keeper {
         Some(Change::Share(Changed { key: place.validator, before, after }))
     }
 
-    /// Notes a fee recipient that an owner chooses after the checkpoint.
+    /// Notes a fee recipient that an owner chooses after the checkpoint. Of its earlier ones the last stays, which a reorg may bring back.
     pub(super) fn notice_recipient(&self, event: &RegistryEvent, work: &mut Work) {
         if let (RegistryEvent::FeeRecipientAddressUpdated { owner, recipient }, Some(taken)) =
             (event, self.resting_on())
         {
-            work.taken.get_or_insert_with(|| taken.clone()).word.recipients.insert((*owner, *recipient));
+            let chosen = &mut work.taken.get_or_insert_with(|| taken.clone()).word.recipients;
+            let last = self.state.owners.get(owner).map(|row| row.fee_recipient);
+            let all = (*owner, Address::ZERO)..=(*owner, Address::repeat_byte(0xff));
+            chosen.extract_if(all, |(_, earlier)| Some(*earlier) != last).for_each(drop);
+            chosen.insert((*owner, *recipient));
         }
     }
 

@@ -13,6 +13,7 @@ use registry::{Finding, NotTaken, ShareFault, ShareProofs};
 use serde_json::{Value, json};
 use store::{Batch, RegistryDb, RegistryTable};
 use test_support::execution::events::key;
+use test_support::execution::proxy;
 use test_support::execution::pruning::Pruning;
 use types::receipts::{Log, Receipt, ReceiptProof, ReceiptTrie};
 use types::{Address, PublicKeyBytes};
@@ -150,7 +151,7 @@ async fn a_false_proof_arms_nothing_and_costs_nothing_but_itself() {
     let log = logs.iter().find(|log| log.data.len() > lie.len()).unwrap();
     let data = Bytes::from([log.topics[0].as_slice(), log.topics[1].as_slice(), &log.data].concat());
     rpc.call("eth_sendTransaction", &json!([{ "from": account(4).address(), "to": other, "data": data }]));
-    until(|| !rpc.logs(other).is_empty()).await;
+    world.mine(1);
     let foreign = proofs_of(&world, other).await.pop().unwrap();
     assert!(
         matches!(&claimed_events(&foreign, other)[..], [RegistryEvent::ValidatorAdded { shares, .. }] if *shares == lie)
@@ -413,4 +414,66 @@ async fn a_rehearsal_tells_what_a_start_does_and_leaves_nothing() {
     assert!(matches!(refused, NotTaken::Refused(_)));
     assert_eq!(refused.to_string(), Node::start(&world, 1, Some((&false_one, Hold))).refusal().await);
     assert_eq!(below.path().read_dir().unwrap().count(), 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_source_that_never_ends_does_not_hold_up_the_next() {
+    let world = World::new();
+    let file = world.checkpoint().await.proven_by(&[&[], &proofs(&world).await]);
+    world.prune_before(&file);
+    let node = Node::from(&world, 1, &File { endless: Some(0), ..file }, Hold).await;
+    assert_eq!(node.armed(), [10, 11]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_owners_fee_recipient_is_proven_after_the_source_is_gone() {
+    let world = World::new();
+    world.chain.send(&account(3), validator::set_fee_recipient(Address::repeat_byte(3)));
+    let file = world.checkpoint().await.proven_by(&[&proofs(&world).await]);
+    world.prune_before(&file);
+    let node = Node::from(&world, 1, &file, Hold).await.restart(&world, None).await;
+    world.register(3, 30, LOW);
+    signs(&node, &[10, 11, 30]).await;
+}
+
+/// A stranger can make a block's receipts larger than a provider gives.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_block_that_no_client_gives_costs_only_its_own_proofs() {
+    let world = World::new();
+    world.register(3, 30, LOW);
+    let huge = format!("{:#x}", head(&world.chain).0);
+    let file = world.checkpoint().await;
+    world.prune_before(&file);
+    let (history, _) = proxy::before(world.chain.rpc, move |method, params| {
+        (method == "eth_getBlockReceipts" && params[0] == huge).then_some(Value::Null)
+    });
+    let (_pace, off) = tokio::sync::watch::channel(Some(0));
+    let (folder, vault) = Node::from(&world, 1, &file, Hold).await.kill().await;
+    let node = Node::open_with(&world, 1, folder, vault, |follower| {
+        let follower = follower.with_history_urls(&[history.parse().unwrap()]);
+        follower.with_audit_pace(off, std::sync::Arc::new(|| false))
+    });
+    signs(&node, &[10, 11]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn of_an_owners_choices_after_the_checkpoint_the_last_two_are_kept() {
+    let world = World::new();
+    let file = world.checkpoint().await.proven_by(&[&proofs(&world).await]);
+    world.prune_before(&file);
+    let node = Node::from(&world, 1, &file, Hold).await;
+    for recipient in 1..=4 {
+        world.chain.send(&account(3), validator::set_fee_recipient(Address::repeat_byte(recipient)));
+    }
+    node.digest(&world).await;
+    let (folder, _) = node.kill().await;
+    let row = RegistryDb::open(folder.path()).unwrap().get(RegistryTable::Binding, b"checkpoint");
+    let mut row: Value = serde_json::from_slice(&row.unwrap().unwrap()).unwrap();
+    let mut kept: Vec<(Address, Address)> = serde_json::from_value(row["word"]["recipients"].take()).unwrap();
+    kept.sort_by_key(|(_, recipient)| *recipient);
+    let expected = [(3, 3), (3, 4), (1, 0xfe)];
+    assert_eq!(
+        kept,
+        expected.map(|(by, recipient)| (account(by).address(), Address::repeat_byte(recipient)))
+    );
 }

@@ -144,6 +144,8 @@ pub struct File {
     pub time: u64,
     /// What each of its sources has at the moment.
     pub proofs: Arc<Mutex<Vec<Vec<ReceiptProof>>>>,
+    /// The source whose download of proofs never ends.
+    pub endless: Option<usize>,
 }
 
 impl File {
@@ -188,6 +190,9 @@ impl CheckpointSource for Source {
         let (sources, mut bytes) = (self.0.proofs.lock().unwrap(), Vec::new());
         sources[number].iter().for_each(|proof| checkpoint::write_proof(proof, &mut bytes).unwrap());
         std::fs::write(to, bytes).unwrap();
+        if self.0.endless == Some(number) {
+            return Box::pin(std::future::pending());
+        }
         Box::pin(std::future::ready(Ok(())))
     }
 }
@@ -307,7 +312,13 @@ impl World {
         self.chain.rpc.call("evm_setNextBlockTimestamp", &json!([time + 10]));
         self.full.digest(self).await;
         let bytes = self.full.checkpoint();
-        File { head: checkpoint::verify(bytes.as_slice()).unwrap(), bytes, time, proofs: Arc::default() }
+        File {
+            head: checkpoint::verify(bytes.as_slice()).unwrap(),
+            bytes,
+            time,
+            proofs: Arc::default(),
+            endless: None,
+        }
     }
 
     /// Time passes, and the client drops all that is older than a checkpoint.
