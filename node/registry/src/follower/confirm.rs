@@ -30,6 +30,8 @@ const AT_ONCE: usize = 8;
 const KEYS_AT_ONCE: usize = 500;
 /// Clusters whose tuples may differ. Each costs further calls, and so many are no history but a forgery, or a contract that we do not know.
 const MOST_ODD: usize = 256;
+/// Operators in a row, after the last that is listed, that have no validators. Anybody can register as many as he likes with keys that nodes ignore.
+const MOST_IDLE: u32 = 1024;
 /// Asks where it does not matter who does.
 const ANYBODY: Address = Address::repeat_byte(0xca);
 
@@ -107,9 +109,9 @@ impl Contract<'_> {
                 return Err(untrue(format!("more than {MOST_ODD} of its clusters differ from the contract")));
             }
         }
-        let (counted, revived) = self.operators(book).await?;
+        let (counted, unconfirmed) = self.operators(book).await?;
         let counts = Counts::of(book, &odd, counted);
-        let oddities = counts.judge(&revived)?;
+        let oddities = counts.judge(unconfirmed)?;
         for owner in counts.owners_that_may_have_more() {
             self.has_no_further_key(owner, book).await?;
         }
@@ -203,10 +205,10 @@ impl Contract<'_> {
         Ok((found.owner, found.is_registered(legacy.as_ref()), count))
     }
 
-    /// Returns the validators of each registered operator, and the removed operators that the contract has revived.
+    /// Returns the validators of each registered operator, and in words the operators that are not confirmed.
     ///
-    /// Ids are given out in order, and nodes ignore some operators: all are asked for, up to the first that does not exist.
-    async fn operators(self, book: &Book) -> Result<(BTreeMap<u64, u64>, Vec<u64>), Unconfirmed> {
+    /// Ids are given out in order, and nodes ignore some operators: all are asked for, up to the first that does not exist, or to [`MOST_IDLE`].
+    async fn operators(self, book: &Book) -> Result<(BTreeMap<u64, u64>, Vec<String>), Unconfirmed> {
         let version = self.view(view::version_call(), view::read_version).await?;
         let unknown = || CallError::Unreadable(format!("unknown contract version {version}"));
         let generation = Generation::from_version(&version).ok_or_else(unknown)?;
@@ -216,7 +218,7 @@ impl Contract<'_> {
         let ask =
             move |id| Box::pin(async move { self.operator(id, generation).await.map(|found| (id, found)) });
         let mut operators = stream::iter(1..).map(ask).buffered(AT_ONCE);
-        let (mut counts, mut revived) = (BTreeMap::new(), Vec::new());
+        let (mut counts, mut unconfirmed, mut idle) = (BTreeMap::new(), Vec::new(), 0_u32);
         while let Some((id, (owner, is_registered, count))) = operators.try_next().await? {
             if owner.is_zero() {
                 if let Some((id, _)) = book.operators.range(id..).chain(book.operators.range(..1)).next() {
@@ -226,7 +228,9 @@ impl Contract<'_> {
             }
             match book.operators.get(&id) {
                 // Early builds of v2 let a registration bring a removed operator back, without an event.
-                Some(None) if is_registered && !fellows.contains(&id) => revived.push(id),
+                Some(None) if is_registered && !fellows.contains(&id) => {
+                    unconfirmed.push(format!("operator {id} (removed, but active in the contract)"));
+                }
                 Some(listed) if *listed != is_registered.then_some(owner) => {
                     return Err(untrue(format!("operator {id} differs from the contract")));
                 }
@@ -234,7 +238,13 @@ impl Contract<'_> {
             }
             // Also of the revived: a forger could call any operator removed.
             counts.extend(is_registered.then_some((id, count)));
+            let is_idle = count == 0 && book.operators.range(id..).next().is_none();
+            idle = if is_idle { idle.saturating_add(1) } else { 0 };
+            if idle >= MOST_IDLE {
+                unconfirmed.push(format!("operators after {id} (not checked: too many are unlisted)"));
+                break;
+            }
         }
-        Ok((counts, revived))
+        Ok((counts, unconfirmed))
     }
 }

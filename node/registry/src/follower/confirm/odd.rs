@@ -74,8 +74,8 @@ impl<'b> Counts<'b> {
         ids.iter().filter_map(|id| Some((*id, self.operators.get(id)?))).collect()
     }
 
-    /// Refuses what could hide a signer, or make us one. Returns the rest that differs, with the operators that are `revived`.
-    pub(super) fn judge(&self, revived: &[u64]) -> Result<Oddities, Untrue> {
+    /// Refuses what could hide a signer, or make us one. Returns the rest that differs, with the operators that are `unconfirmed`.
+    pub(super) fn judge(&self, unconfirmed: Vec<String>) -> Result<Oddities, Untrue> {
         let surplus: Vec<_> = self
             .operators
             .iter()
@@ -106,11 +106,10 @@ impl<'b> Counts<'b> {
         clusters.sort_by_key(|(_, ids, _)| !self.book.is_own(ids));
         let clusters =
             clusters.into_iter().map(|(owner, ids, what)| format!("{} ({what})", name(owner, ids)));
-        let revived = revived.iter().map(|id| format!("operator {id} (removed, but active in the contract)"));
         let surplus = surplus.iter().map(|(id, Count { counted, listed, .. })| {
             format!("operator {id} ({counted} validators in the contract, not {listed})")
         });
-        Ok(clusters.chain(revived).chain(surplus).collect())
+        Ok(clusters.chain(unconfirmed).chain(surplus).collect())
     }
 
     /// The owners of odd clusters whose number of validators nothing has confirmed.

@@ -1,11 +1,12 @@
 //! Histories that the real contracts have had, in which events and state differ; and what a forger might hide behind one.
 
-use alloy_primitives::{U256, keccak256};
+use alloy_primitives::{Bytes, U256, keccak256};
 use checkpoint::{ClusterRow, Registration, Row, Standing};
 use contracts_abi::call::{cluster, operator};
-use contracts_abi::{Call, Cluster, Generation};
+use contracts_abi::{Call, Cluster, Generation, view};
 use registry::UnprovenShares::Sign;
 use registry::{Action, Finding, ValidatorRow};
+use serde_json::{Value, json};
 use ssz::Encode;
 use store::{Batch, RegistryDb, RegistryTable};
 use test_support::anvil::without_event;
@@ -13,7 +14,7 @@ use test_support::execution::events::key;
 use types::Address;
 
 use super::world::{HIGH, LOW, Node, World};
-use crate::support::account;
+use crate::support::{account, key_text};
 
 /// Calls a function of the local registry with these words.
 fn administer(world: &World, signature: &str, words: &[U256]) {
@@ -252,6 +253,27 @@ async fn nothing_of_ours_hides_behind_a_cluster_that_is_made_to_look_odd() {
     let node = Node::from(&world, 1, &file.with(|_, rows| say_active(rows, 2, true)), Sign).await;
     assert!(!node.armed().contains(&20) && !node.active().contains(&20));
     assert_eq!(unconfirmed(&node), [name(2, LOW, "liquidated or reactivated without an event")]);
+}
+
+/// As if a stranger had registered more operators than anybody can ask for, with keys that nodes ignore.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_long_run_of_unlisted_operators_is_not_read_to_its_end() {
+    let world = World::new();
+    world.chain.send(&account(0), operator::register(&key_text(8), U256::ZERO, false));
+    let file = world.checkpoint().await;
+    world.prune_before(&file);
+    let as_the_eighth: fn(&mut Value) = |params| {
+        let data: Bytes = serde_json::from_value(params[0]["data"].clone()).unwrap();
+        let id = data.last_chunk().map_or(0, |id| u64::from_be_bytes(*id));
+        for call in [view::operator_call, view::legacy_operator_call] {
+            if id > 8 && data == call(id) {
+                params[0]["data"] = json!(Bytes::from(call(8)));
+            }
+        }
+    };
+    world.calls.set(as_the_eighth).unwrap();
+    let node = Node::from(&world, 1, &file, Sign).await;
+    assert_eq!(unconfirmed(&node), ["operators after 1032 (not checked: too many are unlisted)"]);
 }
 
 /// Empty clusters that the contract does not have.
