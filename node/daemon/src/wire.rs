@@ -210,8 +210,10 @@ async fn start_tasks(
     // At 12 s, until a second after votes are due.
     let busy = Duration::from_millis(setup.rules.slot_millis()).saturating_mul(5) / 12;
     let follower = follower.with_changing_urls(execution_urls.clone()).giving_way_for(busy);
-    let follower = follower
-        .with_audit_pace(audit_pace, crate::audit::near_proposals(clock.clone(), Arc::clone(&overview)));
+    let follower = follower.with_audit_pace(
+        audit_pace.clone(),
+        crate::audit::near_proposals(clock.clone(), Arc::clone(&overview)),
+    );
     let (checkpoints, follower) = Checkpoints::equip(&setup.config, &setup.rules, &registry, follower)?;
     let (log, dropped_traces) = (events::duty_log(&view, &registry), traces::Dropped::default());
     let (log, exporter) = match receivers {
@@ -223,7 +225,8 @@ async fn start_tasks(
     };
     if let Some(supply) = checkpoints.supply.clone() {
         let is_busy = crate::audit::near_proposals(clock.clone(), Arc::clone(&overview));
-        let collect = Box::pin(supply.collect(registry.checkpoints(), execution_urls.clone(), is_busy));
+        let collect =
+            Box::pin(supply.collect(registry.checkpoints(), execution_urls.clone(), audit_pace, is_busy));
         tasks.open("receipt proofs", STOP_TIMEOUT, |stop| async move {
             stop.run_until_cancelled(collect).await;
             Ok(())

@@ -39,9 +39,8 @@ fn parsed(setting: &str, urls: &[String]) -> anyhow::Result<Vec<Url>> {
     urls.map_err(|error| usage(format!("{setting}: {error}")))
 }
 
-fn guests(urls: &[Url], history: &[Url], rules: &NetworkRules, pacer: Pacer) -> Clients {
-    // Whoever serves or writes has asked for this, also of a hosted client.
-    Clients::new(urls, Timing::of(rules).request).with_history(history).for_guest(pacer, true)
+fn guests(urls: &[Url], history: &[Url], rules: &NetworkRules, pacer: Pacer, is_asked: bool) -> Clients {
+    Clients::new(urls, Timing::of(rules).request).with_history(history).for_guest(pacer, is_asked)
 }
 
 /// Makes the proofs that clients can make, and gets older ones from the checkpoint files of the configuration.
@@ -112,13 +111,35 @@ impl Supply {
         })))
     }
 
-    /// Collects the proofs of each new checkpoint, for ever. No duty depends on them.
+    /// Collects the proofs of each new checkpoint, for ever. No duty depends on them, so the audit's setting says whom that may ask.
     pub(crate) async fn collect(
         self: Arc<Self>,
         archive: Archive,
-        urls: watch::Receiver<Vec<Url>>,
+        mut urls: watch::Receiver<Vec<Url>>,
+        mut audit_pace: watch::Receiver<Option<u32>>,
         is_busy: IsBusy,
     ) {
+        loop {
+            let (setting, pacer) =
+                (*audit_pace.borrow_and_update(), Pacer::new(NODE_PACE, Arc::clone(&is_busy)));
+            let clients =
+                guests(&urls.borrow_and_update(), &self.history, &self.rules, pacer, setting.is_some());
+            let may_ask = setting != Some(0) && clients.count() > 0;
+            if !may_ask {
+                tracing::warn!(
+                    "receipt proofs are not collected for the served checkpoints: the audit is off, or all execution clients are hosted; set execution.audit_requests_per_s"
+                );
+            }
+            tokio::select! {
+                () = self.collect_with(&archive, &clients), if may_ask => {}
+                Ok(()) = audit_pace.changed() => {}
+                Ok(()) = urls.changed() => {}
+                else => std::future::pending().await,
+            }
+        }
+    }
+
+    async fn collect_with(&self, archive: &Archive, clients: &Clients) {
         // The newest checkpoint whose blocks were all tried, and when they are due again.
         let (mut tried, mut pauses) = (None::<(Head, Instant)>, PAUSES);
         loop {
@@ -128,10 +149,8 @@ impl Supply {
             if tried.is_some_and(|(head, _)| head.block == block) {
                 continue;
             }
-            let pacer = Pacer::new(NODE_PACE, Arc::clone(&is_busy));
-            let clients = guests(&urls.borrow(), &self.history, &self.rules, pacer);
             let before = tried.map(|(head, _)| head);
-            match self.collect_for(archive.clone(), block, before, &clients).await {
+            match self.collect_for(archive.clone(), block, before, clients).await {
                 Ok(head) => {
                     pauses.reset();
                     tried = Some((head, tried.map_or_else(|| Instant::now() + ASK_AGAIN, |(_, due)| due)));
@@ -253,7 +272,8 @@ pub async fn write(
         .with_context(|| format!("this node only serves checkpoints for blocks {offered:?}"))?;
     let urls = parsed("execution.urls", &config.execution.urls)?;
     let history = parsed("execution.history_urls", &config.execution.history_urls)?;
-    let clients = guests(&urls, &history, &rules, Pacer::new(COMMAND_PACE, Arc::new(|| false)));
+    // Whoever runs the command has asked for this, also of a hosted client.
+    let clients = guests(&urls, &history, &rules, Pacer::new(COMMAND_PACE, Arc::new(|| false)), true);
     let (gatherer, draft) = (Gatherer::of(config, &rules), path.with_added_extension("part"));
     let write = async {
         // The rows first: collecting can take longer than a running node keeps this block.

@@ -5,7 +5,7 @@ use checkpoint::ProofReader;
 use serde_json::{Value, json};
 use test_support::http::background;
 
-use super::{Node, Pruned, has};
+use super::{Node, Pruned, SERVE, has};
 
 fn counts(proven: u64) -> Value {
     json!({ "registrations": 2, "proven_registrations": proven, "fee_recipients": 0, "proven_fee_recipients": 0 })
@@ -54,4 +54,18 @@ fn proofs_are_read_for_a_file_and_passed_on_by_an_observer_that_began_from_it() 
             world.chain.rpc.call("eth_getBlockByNumber", &json!([format!("{:#x}", proof.block), false]));
         proof.verify(header["receiptsRoot"].as_str().unwrap().parse().unwrap()).unwrap();
     }
+}
+
+#[test]
+fn a_serving_node_collects_on_the_terms_of_the_audit() {
+    let (world, mut node) = (Pruned::start(), Node::new());
+    let hosted = format!("{}?key=1", world.whole);
+    for (url, pace) in [(&hosted, ""), (&world.whole, "audit_requests_per_s = 0\n")] {
+        node.start(url, &format!("{pace}{SERVE}"));
+        let is_told = || node.log().contains("receipt proofs are not collected");
+        node.until("/v1/checkpoints", |offers| is_told() || offers["checkpoints"][0]["proofs"].is_object());
+        assert!(!node.place.path("data/proofs").exists(), "{url} {pace}");
+    }
+    node.start(&hosted, &format!("audit_requests_per_s = 100\n{SERVE}"));
+    assert_eq!(world.wait_for_offer(&node)["proofs"], counts(2));
 }
