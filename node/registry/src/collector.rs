@@ -236,6 +236,7 @@ impl Collector {
     /// Rows do not say when a fee recipient was chosen, so the client's index is searched backwards. A hole in it costs a proof, no more.
     async fn prove_recipients(&self, chain: &Chain) -> Result<(), MissingProofs> {
         let (mut end, mut width) = (Some(self.checkpoint.block), *SEARCH.end());
+        let (mut outcome, mut misses) = (Ok(()), 0);
         while let Some(last) = end.filter(|last| *last >= self.first && lock(&self.wanted).lacks_recipients())
         {
             let first = last.saturating_sub(width.saturating_sub(1)).max(self.first);
@@ -244,17 +245,29 @@ impl Collector {
                     width = width.min(last.saturating_sub(first)) / 2 + 1;
                     continue;
                 }
-                found => found?,
+                Err(error) => return outcome.and(Err(error.into())),
+                Ok(found) => found,
             };
             blocks.sort_unstable();
             blocks.dedup();
             // The newest first, or an owner's earlier choice of the same address in another's block would stand for its last.
             for block in blocks.into_iter().rev() {
-                self.keep(self.prove(chain, block).await?).await?;
+                match self.prove(chain, block).await {
+                    Ok(proofs) => {
+                        misses = 0;
+                        self.keep(proofs).await?;
+                    }
+                    Err(error) => {
+                        outcome = outcome.and(Err(error.into()));
+                        if has_missed_enough(&mut misses) {
+                            return outcome;
+                        }
+                    }
+                }
             }
             end = first.checked_sub(1);
         }
-        Ok(())
+        outcome
     }
 
     /// For each owner, the last of these blocks in which it has chosen the fee recipient that is wanted.

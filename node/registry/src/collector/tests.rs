@@ -33,6 +33,11 @@ fn row((validator, block): (u8, u64)) -> Registration {
     Registration { key, block, position: 0, owner: OWNER, nonce: 0, standing, operators, shares }
 }
 
+/// The owner that chooses its fee recipient in this block.
+fn other(block: u64) -> Address {
+    Address::left_padding_from(&block.to_be_bytes())
+}
+
 /// Mines up to block 400. The owner chooses its fee recipient twice, and another one in between.
 fn mine(chain: &mut Blocks) {
     let chooses = |recipient| RegistryEvent::FeeRecipientAddressUpdated { owner: OWNER, recipient };
@@ -47,6 +52,9 @@ fn mine(chain: &mut Blocks) {
         });
         let event = match block {
             5 | CHOSEN => Some(chooses(RECIPIENT)),
+            45 | 50 => {
+                Some(RegistryEvent::FeeRecipientAddressUpdated { owner: other(block), recipient: RECIPIENT })
+            }
             100 => Some(chooses(Address::repeat_byte(1))),
             _ => added,
         };
@@ -59,6 +67,8 @@ struct World {
     server: Running,
     data: tempfile::TempDir,
     store: ProofStore,
+    /// Those that the checkpoint has.
+    owners: Vec<Address>,
 }
 
 impl World {
@@ -70,13 +80,14 @@ impl World {
         let mut rules = NetworkRules::from_toml(include_str!("../../../types/samples/local.toml")).unwrap();
         rules.contract = contract();
         let (server, data) = (Running::start(&backend).await, tempfile::tempdir().unwrap());
-        Self { backend, server, store: ProofStore::open(data.path(), &rules), data }
+        Self { backend, server, store: ProofStore::open(data.path(), &rules), data, owners: vec![OWNER] }
     }
 
     /// Proven registrations and fee recipients, why not more, and how often receipts were asked for.
     async fn run(&self, history: &[&Self]) -> ((usize, usize), Option<MissingProofs>, u64) {
         let mut rows: Vec<Row> = (1..).zip(REGISTERED).map(row).map(Row::Registration).collect();
-        rows.push(Row::Owner(Owner { owner: OWNER, fee_recipient: RECIPIENT, next_nonce: 5 }));
+        let owner = |&owner: &Address| Row::Owner(Owner { owner, fee_recipient: RECIPIENT, next_nonce: 5 });
+        rows.extend(self.owners.iter().map(owner));
         let (block_hash, mut file) = (self.backend.chain().hash(LAST), Vec::new());
         let head = Head {
             chain_id: 31337,
@@ -168,4 +179,13 @@ async fn of_the_proofs_that_came_with_a_checkpoint_the_true_ones_are_kept() {
 
     assert_eq!((world.run(&[]).await.0, world.stored()), ((4, 1), vec![10, 20, 30, CHOSEN, 250]));
     assert!(!file.exists() && world.store.unchecked().is_none());
+}
+
+#[tokio::test]
+async fn a_fee_recipient_whose_block_cannot_be_had_costs_no_other() {
+    let world = World { owners: vec![OWNER, other(45), other(50)], ..World::new().await };
+    world.backend.script().cut_receipts = Some(50);
+    let (proven, missing, _) = world.run(&[]).await;
+    assert_eq!((proven, world.stored()), ((5, 2), vec![10, 20, 30, 40, 45, CHOSEN, 250]));
+    assert!(missing.unwrap().to_string().contains("receipts of block 50"));
 }
