@@ -449,7 +449,7 @@ impl Follower {
         // What becomes of the proof, the state in use is published first: it would grow too old to sign by.
         let proven = self.prove(client, head).await;
         self.follow_tuples(time).await?;
-        let proven = proven.and(self.seek_proofs(client).await);
+        let proven = proven.and(self.seek_proofs(client, time).await);
         let publish = self.unpublished || !self.live;
         let left_over = (!self.live && !self.needs_second_reading()).then(|| self.setup.folder.clone());
         let (set, moves, block, digest) = self

@@ -343,7 +343,7 @@ impl Follower {
     }
 
     /// At the head: takes what the last search has found, and begins the next when it is due.
-    pub(super) async fn seek_proofs(&mut self, client: &Client) -> Result<(), Trouble> {
+    pub(super) async fn seek_proofs(&mut self, client: &Client, time: u64) -> Result<(), Trouble> {
         if !self.checkpoints.seeking.has_listed && self.keeper.as_ref().is_some_and(Keeper::lacks_listing) {
             let report = self.with_keeper(Keeper::list_from_archive).await?;
             self.checkpoints.seeking.has_listed = true;
@@ -353,7 +353,7 @@ impl Follower {
         if let Some(done) = seeking.task.try_join_next() {
             seeking.due = Instant::now() + seeking.pauses.failed();
             if let Ok((digest, sought)) = done {
-                self.take_proofs(digest, sought).await?;
+                self.take_proofs(digest, sought, time).await?;
             }
         }
         let Some(recipients) = self.keeper.as_ref().and_then(Keeper::lacks_proofs) else {
@@ -383,10 +383,15 @@ impl Follower {
         Ok(())
     }
 
-    /// Arms what a search has proven.
-    pub(super) async fn take_proofs(&mut self, digest: Root, sought: Sought) -> Result<(), Trouble> {
+    /// Arms what a search has proven. `time` is that of the cursor.
+    pub(super) async fn take_proofs(
+        &mut self,
+        digest: Root,
+        sought: Sought,
+        time: u64,
+    ) -> Result<(), Trouble> {
         let Sought { search, missing } = sought;
-        let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search)).await?;
+        let report = self.with_keeper(move |keeper| keeper.take_proofs(digest, search, time)).await?;
         self.note(&report);
         if report.changed || missing != self.senders.status.borrow().proofs_missing {
             self.tell_proofs(missing);

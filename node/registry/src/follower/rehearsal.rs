@@ -180,7 +180,7 @@ impl Follower {
             Some(now) if now.keys().any(|owner| !asked.contains_key(owner)) => {
                 if let Some((digest, seeker)) = self.next_seeker() {
                     let sought = seeker.run(&client).await;
-                    self.take_proofs(digest, sought).await.map_err(not_taken)?;
+                    self.take_proofs(digest, sought, head.timestamp()).await.map_err(not_taken)?;
                 }
             }
             Some(_) => {}

@@ -60,14 +60,20 @@ impl Keeper {
         Some((Search::new(receipts.unwrap_or_default(), contract, last, recipients), self.own_operator()?))
     }
 
-    /// Takes over what was proven of the checkpoint with this digest, and arms the shares that may sign now. No block gives them to us, so
-    /// they get the floor of a registration of this moment.
-    pub(crate) fn take_proofs(&mut self, digest: Root, found: Search) -> Result<Report, KeeperError> {
+    /// Takes over what was proven of the checkpoint with this digest, and arms the shares that may sign now. They get the floor of a
+    /// registration at `time`, that of the cursor: unlike one by the clock, it can be stored while no beacon node answers.
+    pub(crate) fn take_proofs(
+        &mut self,
+        digest: Root,
+        found: Search,
+        time: u64,
+    ) -> Result<Report, KeeperError> {
         let Some(mut taken) = self.resting_on().filter(|taken| taken.digest == digest).cloned() else {
             return Ok(Report::default());
         };
         taken.add_proofs(found);
-        self.commit_taken(taken, Work::default())
+        let returned = self.state.shares.keys().map(|validator| (*validator, time)).collect();
+        self.commit_taken(taken, Work { returned, ..Work::default() })
     }
 
     /// Commits what is new of the checkpoint, at the cursor.

@@ -237,7 +237,7 @@ async fn a_copy_of_a_share_is_later_by_its_receipt_whatever_the_checkpoint_says(
     assert_eq!((node.armed(), bound(&node, &first_sharing(10))), (vec![11], None));
     withheld.proofs.lock().unwrap()[1] = all;
     signs(&node, &[10, 11]).await;
-    assert_eq!(node.since(10), None, "its floor is that of a registration of this moment");
+    assert_eq!(node.since(10), Some(world.time()), "its floor is that of a registration in the newest block");
     until(|| missing(&node).is_empty()).await;
 }
 
