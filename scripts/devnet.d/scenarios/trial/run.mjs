@@ -1,6 +1,6 @@
 // A trial beside a working operator ends good, and leaves it alone. Meanwhile others, in turn, have one thing wrong each.
 import { existsSync, rmSync, truncateSync } from "node:fs";
-import path from "node:path";
+import { join } from "node:path";
 import { claimVotes } from "../../judge/claims.mjs";
 import { firstSlotOf } from "../../lib/beacon-api.mjs";
 import { capture } from "../../lib/command.mjs";
@@ -99,7 +99,7 @@ async function reachDuties(net, trial) {
  */
 async function withCheckpoint(net) {
   const { layout, program, report } = net;
-  if (existsSync(path.join(layout.operatorDir(BESIDE), "config.yaml"))) return report.note("not tried: a checkpoint, since no Capstan runs that could write one");
+  if (existsSync(join(layout.operatorDir(BESIDE), "config.yaml"))) return report.note("not tried: a checkpoint, since no Capstan runs that could write one");
   const file = layout.path("trial.checkpoint");
   rmSync(file, { force: true });
   const written = await capture(program, ["checkpoint", "write", "--config", layout.configFile(BESIDE), "--out", file, "--json"]);
