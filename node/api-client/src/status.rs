@@ -209,7 +209,10 @@ impl std::fmt::Display for Basis {
         let Self { block, digest, audited_percent, .. } = self;
         let checkpoint = format!("the checkpoint of block {block} ({digest})");
         if self.is_in_use() {
-            write!(f, "based on {checkpoint}; the audit has read {audited_percent} % of the earlier history")?;
+            write!(
+                f,
+                "based on {checkpoint}; the audit has read {audited_percent} % of the earlier history"
+            )?;
             match (self.proven_shares, self.waiting_shares) {
                 (0, 0) => Ok(()),
                 (proven, waiting) => write!(f, "; shares: {proven} proven, {waiting} waiting for a proof"),

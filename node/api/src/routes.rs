@@ -31,7 +31,11 @@ pub(crate) fn all<V: NodeView>() -> RouteTable<V> {
         .get("/v1/stakes", "Balances, credentials and queued deposits of up to 64 keys", stakes::answer)
         .get("/v1/operators", "Operators with fee, privacy and participation", operators::answer)
         .get("/v1/checkpoints", "Registry checkpoints that this node serves", checkpoints::list)
-        .get("/v1/checkpoint", "Download a checkpoint file, or an operator's receipt proofs", checkpoints::download)
+        .get(
+            "/v1/checkpoint",
+            "Download a checkpoint file, or an operator's receipt proofs",
+            checkpoints::download,
+        )
         .get(
             "/v1/committees",
             "The health of each committee, and its operators' participation",

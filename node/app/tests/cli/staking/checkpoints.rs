@@ -294,13 +294,17 @@ fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
         status["not_ready_because"].to_string().contains("all shares are waiting for the checkpoint audit")
     });
     let counts = |status: &Value| {
-        ["proven_shares", "waiting_shares"].map(|name| status["registry"]["completeness"]["checkpoint"][name].as_u64())
+        ["proven_shares", "waiting_shares"]
+            .map(|name| status["registry"]["completeness"]["checkpoint"][name].as_u64())
     };
     let waiting = node.until("/v1/status", |status| counts(status) == [Some(0), Some(1)]);
     has(&waiting["notes"], "1 share waiting for a proof, 0 proven: ");
     has(node.log(), "checkpoint proofs are missing");
 
-    node.start(&pruned, &format!("[checkpoint]\nsources = [\"file\", \"{}\"]\ndigest = {digest}\n", serving.url()));
+    node.start(
+        &pruned,
+        &format!("[checkpoint]\nsources = [\"file\", \"{}\"]\ndigest = {digest}\n", serving.url()),
+    );
     let proven = node.until("/v1/status", |status| counts(status) == [Some(1), Some(0)]);
     assert!(!proven["causes"].to_string().contains("proof"), "{proven}");
     has(node.place.run(&["status", "--api-url", &node.url()]).stdout, "shares: 1 proven, 0 waiting");
