@@ -23,6 +23,7 @@ mod socket;
 mod syncing;
 #[cfg(test)]
 mod tests;
+mod transfers;
 mod wire;
 
 pub use client::{Client, Counter, Heads};
@@ -34,4 +35,5 @@ pub use limits::{Has, Limits};
 pub use pacer::{IsBusy, Pacer};
 pub use query::Query;
 pub use syncing::Syncing;
+pub use transfers::{Transfer, Transfers, Withdrawal};
 pub use wire::{BlockRef, Header, RawLog, Receipt};
