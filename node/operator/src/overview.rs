@@ -266,6 +266,14 @@ impl Overview {
             .then(|| self.duty_cache.proposers(epoch, slot).iter().any(is_own))
     }
 
+    /// Who proposes in a slot, be it a validator of this node or not; `None` unless the proposers of its epoch are known.
+    #[must_use]
+    pub fn proposer(&self, slot: Slot) -> Option<types::ValidatorIndex> {
+        let epoch = self.clock.rules().network.epoch_of(slot);
+        let duty = self.duty_cache.proposers(epoch, slot).pop();
+        duty.filter(|_| self.duty_cache.has_proposers(epoch)).map(|duty| duty.validator_index)
+    }
+
     fn stopped(&self) -> HashSet<PublicKeyBytes> {
         self.signing.as_ref().map(|context| context.signer.stopped()).unwrap_or_default()
     }
