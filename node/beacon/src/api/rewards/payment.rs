@@ -15,6 +15,10 @@ pub struct Payment {
     pub fee_recipient: Option<Address>,
     /// Who built the payload.
     pub builder: Builder,
+    /// The hash of the payload, which is that of its execution block.
+    pub block_hash: Option<Root>,
+    /// The execution block that the payload builds on.
+    pub parent_hash: Option<Root>,
 }
 
 /// Who built a payload, as far as its block tells.
@@ -26,6 +30,8 @@ pub enum Builder {
     Own,
     /// A builder, by its bid.
     Bidder {
+        /// The builder's index.
+        index: u64,
         /// What the protocol takes from the builder's stake, in gwei.
         value: u64,
         /// What the builder only promises beyond that, in gwei.
@@ -53,14 +59,27 @@ impl RewardSource {
         }
         match (message.body.signed_execution_payload_bid, message.body.execution_payload_header) {
             (Some(Signed { message: bid }), _) => {
-                let bidder = Builder::Bidder { value: bid.value.0, promised: bid.execution_payment.0 };
+                let bidder = Builder::Bidder {
+                    index: bid.builder_index.0,
+                    value: bid.value.0,
+                    promised: bid.execution_payment.0,
+                };
                 let builder = if bid.builder_index.0 == SELF_BUILT { Builder::Own } else { bidder };
                 let is_named = builder != Builder::Own || bid.fee_recipient != Address::ZERO;
-                Ok(Payment { fee_recipient: is_named.then_some(bid.fee_recipient), builder })
+                let (block_hash, parent_hash) = (bid.block_hash, bid.parent_block_hash);
+                Ok(Payment {
+                    fee_recipient: is_named.then_some(bid.fee_recipient),
+                    builder,
+                    block_hash,
+                    parent_hash,
+                })
             }
-            (None, Some(PayloadJson { fee_recipient })) => {
-                Ok(Payment { fee_recipient: Some(fee_recipient), builder: Builder::Untold })
-            }
+            (None, Some(PayloadJson { fee_recipient, block_hash, parent_hash })) => Ok(Payment {
+                fee_recipient: Some(fee_recipient),
+                builder: Builder::Untold,
+                block_hash,
+                parent_hash,
+            }),
             (None, None) => Err(CallError::malformed("a block without payload or bid")),
         }
     }
@@ -86,11 +105,15 @@ struct BodyJson {
 
 #[derive(Deserialize)]
 struct PayloadJson {
+    block_hash: Option<Root>,
+    parent_hash: Option<Root>,
     fee_recipient: Address,
 }
 
 #[derive(Deserialize)]
 struct BidJson {
+    block_hash: Option<Root>,
+    parent_block_hash: Option<Root>,
     fee_recipient: Address,
     builder_index: Quoted,
     value: Quoted,
