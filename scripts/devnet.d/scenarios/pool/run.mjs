@@ -1,4 +1,4 @@
-// A pool of three owners takes 500 validators from the choice of operators to their removal, on a registry that charges fees.
+// A pool of three Safes takes 500 validators from the choice of operators to their removal, on a registry that charges fees.
 import { writeFileSync } from "node:fs";
 import { post } from "../../lib/http.mjs";
 import { SLOTS_PER_EPOCH } from "../../lib/layout.mjs";
@@ -10,10 +10,11 @@ import { FORK_VERSION } from "../../network/setup/ceremony.mjs";
 import { depositOf } from "../../network/setup/deposits.mjs";
 import { writeKeystores } from "../../network/setup/validators.mjs";
 import { Pool } from "./owners.mjs";
+import { Safe } from "./safe.mjs";
 /** @import { Status } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 
-/** No cluster has more validators than one transaction takes. Operator 6 has had no validators before. */
+/** No cluster has more validators than one transaction takes. Operator 6 has had no validators before. The account pays its Safe's gas. */
 const OWNERS = [
   { account: 7, indices: range({ first: 64, last: 303 }), committees: ["1,2,3,4", "1,2,3,5", "2,3,4,5"] },
   { account: 8, indices: range({ first: 304, last: 433 }), committees: ["1,2,3,4", "2,4,5,6"] },
@@ -120,10 +121,23 @@ async function topUp(pool) {
   await claimRunway(365);
 }
 
+/**
+ * A Safe takes ether only from a call that gives it enough gas.
+ * @param {Pool} pool
+ */
+async function withdraw(pool) {
+  const [owner] = pool.owners;
+  const balance = async () => (await pool.clusters()).reduce((sum, cluster) => sum + BigInt(cluster.balance), 0n);
+  const [held, paid] = [await owner.safe.balance(), await balance()];
+  await pool.execute(owner, [await pool.run(`cluster withdraw --operators ${owner.committees[0]} --all --from ${owner.address} --safe-batch withdraw.json`)]);
+  const [arrived, left] = [(await owner.safe.balance()) - held, paid - (await balance())];
+  pool.net.report.check("what leaves an empty cluster arrives in its Safe", arrived > 0n && arrived === left, `${arrived} of ${left} wei`);
+}
+
 /** @param {Network} net */
 export async function runPool(net) {
   const { report, plan } = net;
-  const pool = new Pool(net, OWNERS);
+  const pool = new Pool(net, OWNERS, await Safe.deploy(net, OWNERS.map(({ account }) => account)));
   /** @param {(status: Status, id: number) => boolean} fits */
   const allOperators = (fits) => () => Promise.all(plan.operators.map((id) => net.status(id).then((status) => Boolean(status && fits(status, id)))));
   // The other owner's validators show the operators at work before the pool has any.
@@ -137,7 +151,7 @@ export async function runPool(net) {
   await choose(pool);
   await split(pool);
   await claimReady(pool, "nothing is ready before the registration", { ready: "no", causes: /not registered/ });
-  await pool.round("register", "--days 60");
+  await pool.round("register", { options: "--days 60", isOrdered: true });
   await within(net, "every operator knows the validators", 4, allOperators(({ ready, validators }) => ready && validators.known === clusterValidators(plan).length + VALIDATORS.length));
   await within(net, "the observer has looked for earlier deposits", 3, async () => {
     /** @type {{ validators: { on_beacon_chain: boolean | null }[] }} */
@@ -172,4 +186,5 @@ export async function runPool(net) {
   await within(net, "every operator has dropped its shares", 3, allOperators(({ validators }, id) => validators.mine === validatorsOf(plan, id).length));
   const left = (await pool.clusters()).map(({ validators }) => validators);
   report.check("the clusters are empty", left.every((count) => count === 0), left.join(" "));
+  await withdraw(pool);
 }
