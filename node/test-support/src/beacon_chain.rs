@@ -1,4 +1,4 @@
-//! A beacon chain that a test writes, served by a [`FakeNode`]: validators, the three queues of Electra, liveness, and a head that
+//! A beacon chain that a test writes, served by a [`FakeNode`]: validators, the three queues of Electra, liveness, duties, and a head that
 //! follows the clock. Nothing leaves a queue until the test says so. Amounts are in gwei; the preset is the minimal one.
 
 #![allow(missing_docs, reason = "fields are named as in the Beacon API")]
@@ -19,6 +19,7 @@ pub const ETHER: u64 = 1_000_000_000;
 /// The epoch of what is not scheduled.
 pub const FAR_FUTURE: u64 = u64::MAX;
 pub const SLOTS_PER_EPOCH: u64 = 8;
+pub const EPOCHS_PER_SYNC_PERIOD: u64 = 8;
 /// The genesis fork version, for which deposits are signed.
 pub const FORK_VERSION: ForkVersion = ForkVersion([0, 0, 0, 1]);
 
@@ -26,6 +27,8 @@ pub const PATH_DEPOSITS: &str = "/eth/v1/beacon/states/head/pending_deposits";
 pub const PATH_CONSOLIDATIONS: &str = "/eth/v1/beacon/states/head/pending_consolidations";
 pub const PATH_WITHDRAWALS: &str = "/eth/v1/beacon/states/head/pending_partial_withdrawals";
 pub const PATH_LIVENESS: &str = "/eth/v1/validator/liveness/";
+pub const PATH_PROPOSERS: &str = "/eth/v1/validator/duties/proposer/";
+pub const PATH_SYNC_DUTIES: &str = "/eth/v1/validator/duties/sync/";
 
 /// Withdrawal credentials of this kind: 1, or 2 for a compounding validator.
 pub fn credentials(kind: u8, address: Address) -> Root {

@@ -4,9 +4,11 @@ use std::sync::{Arc, Mutex};
 
 use axum::http::Method;
 use serde_json::{Value, json};
+use types::{PublicKeyBytes, Root};
 
 use super::{
-    Config, FAR_FUTURE, PATH_CONSOLIDATIONS, PATH_DEPOSITS, PATH_LIVENESS, PATH_WITHDRAWALS, State, Validator,
+    Config, EPOCHS_PER_SYNC_PERIOD, FAR_FUTURE, PATH_CONSOLIDATIONS, PATH_DEPOSITS, PATH_LIVENESS,
+    PATH_PROPOSERS, PATH_SYNC_DUTIES, PATH_WITHDRAWALS, SLOTS_PER_EPOCH, State, Validator,
 };
 use crate::beacon_node::{
     Answer, FakeNode, GENESIS, PATH_GENESIS, PATH_SPEC, PATH_SYNCING, PATH_VALIDATORS, SPEC, Seen, changed,
@@ -30,13 +32,15 @@ pub(super) fn serve(node: &FakeNode, config: Config, state: &Arc<Mutex<State>>) 
     }
     node.on(PATH_SPEC, Answer::ok(&spec.to_string()));
     node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &config.genesis_time.to_string()));
-    let routes: [(&str, Route); 6] = [
+    let routes: [(&str, Route); 8] = [
         (PATH_SYNCING, |_, config, _| report(config.slot(), 0, &[])),
         (PATH_VALIDATORS, validators),
         (PATH_DEPOSITS, deposits),
         (PATH_CONSOLIDATIONS, consolidations),
         (PATH_WITHDRAWALS, withdrawals),
         (PATH_LIVENESS, liveness),
+        (PATH_PROPOSERS, proposers),
+        (PATH_SYNC_DUTIES, sync_duties),
     ];
     for (path, route) in routes {
         let state = Arc::clone(state);
@@ -135,6 +139,44 @@ fn withdrawals(state: &State, config: Config, seen: &Seen) -> Answer {
     let due = config.epoch() + WITHDRAWAL_EPOCHS;
     let entries = state.withdrawals.iter().map(|&(index, amount)| [index, amount, due].map(Field::Number));
     queue(seen, ["validator_index", "amount", "withdrawable_epoch"], entries)
+}
+
+/// Like real nodes, it knows them one epoch ahead.
+fn proposers(state: &State, config: Config, seen: &Seen) -> Answer {
+    let epoch: u64 = seen.path[PATH_PROPOSERS.len()..].parse().unwrap();
+    if epoch > config.epoch() + 1 {
+        return refusal("the epoch is more than one ahead");
+    }
+    let duty = |slot: u64| {
+        let index = state.proposers.get(&slot).copied().unwrap_or(1 << 20);
+        let validator = state.validators.get(usize::try_from(index).unwrap());
+        let key = validator.map_or(PublicKeyBytes([0xaa; 48]), |one| one.key);
+        json!({ "pubkey": key, "validator_index": index.to_string(), "slot": slot.to_string() })
+    };
+    let data: Value = (epoch * SLOTS_PER_EPOCH..(epoch + 1) * SLOTS_PER_EPOCH).map(duty).collect();
+    Answer::ok(
+        &json!({ "dependent_root": Root::ZERO, "execution_optimistic": false, "data": data }).to_string(),
+    )
+}
+
+/// Like real nodes, it knows them one period ahead.
+fn sync_duties(state: &State, config: Config, seen: &Seen) -> Answer {
+    let period = seen.path[PATH_SYNC_DUTIES.len()..].parse::<u64>().unwrap() / EPOCHS_PER_SYNC_PERIOD;
+    if period > config.epoch() / EPOCHS_PER_SYNC_PERIOD + 1 {
+        return refusal("the period is more than one ahead");
+    }
+    let indices: Vec<String> = serde_json::from_slice(&seen.body).unwrap();
+    data(indices.into_iter().filter_map(|index| {
+        let members = state.sync_committees.get(&period)?.iter().enumerate();
+        let seats: Vec<_> = members
+            .filter(|(_, member)| member.to_string() == index)
+            .map(|(seat, _)| seat.to_string())
+            .collect();
+        let key = state.validators.get(index.parse::<usize>().unwrap())?.key;
+        (!seats.is_empty()).then(
+            || json!({ "pubkey": key, "validator_index": index, "validator_sync_committee_indices": seats }),
+        )
+    }))
 }
 
 /// Like real nodes, it tells of the current epoch and its neighbours only.

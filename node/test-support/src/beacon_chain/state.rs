@@ -1,5 +1,6 @@
 //! Validators and queues, and what Electra's rules make of them.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use crypto::bls::{self, PublicKey, SecretKey, Signature};
@@ -110,6 +111,10 @@ pub struct State {
     pub consolidations: Vec<(u64, u64)>,
     /// Index and amount.
     pub withdrawals: Vec<(u64, u64)>,
+    /// Indices by slot. The other slots are those of a validator that is not in the list.
+    pub proposers: BTreeMap<u64, u64>,
+    /// The index in each seat, by period.
+    pub sync_committees: BTreeMap<u64, Vec<u64>>,
 }
 
 impl State {
