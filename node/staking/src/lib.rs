@@ -56,14 +56,14 @@ pub use keyshares::{Item, Keyshares};
 #[doc(hidden)]
 pub use leave::Leaving;
 pub use leave::ValidatorsLeft;
-pub use moving::{Move, Moved};
+pub use moving::{Move, MoveCost, Moved, Proposal, SyncMember};
 pub use register::{Funding, Register, ValidatorsRegistered};
 pub use requests::*;
 pub use signing::{Signing, Wallet};
 pub use split::{Shares, Split, ValidatorKey};
 pub use status::{ExitRequest, ValidatorStatus};
 pub use top_up::{TopUp, ToppedUp};
-pub use types::{ForkVersion, NetworkRules, OperatorId, PublicKeyBytes, Root};
+pub use types::{Epoch, ForkVersion, NetworkRules, OperatorId, PublicKeyBytes, Root, Slot, ValidatorIndex};
 pub use url::Url;
 
 use chain::Registry;

@@ -1,8 +1,12 @@
 //! Moves running validators: into SSV, to other operators, to another owner, and out.
 //!
-//! The order is always the same: check that the new registration will work, remove the old one, wait until the beacon chain shows that the old
-//! signer has stopped, register. Each step is read from the chains and nothing is stored, so a move that was interrupted is simply run again.
+//! The order is always the same: check that the new registration will work, let known proposals pass, remove the old registration, wait until
+//! the beacon chain shows that the old signer has stopped, register.
+//! Each step is read from the chains and nothing is stored, so a move that was interrupted is simply run again.
 
+mod cost;
+mod duties;
+mod hold;
 mod rehearsal;
 mod silence;
 mod wait;
@@ -10,12 +14,15 @@ mod wait;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use alloy_primitives::Address;
+use alloy_primitives::{Address, U256};
 use keyshares::{Item, Keyshares};
 use serde::Serialize;
 use types::PublicKeyBytes;
 
-use self::wait::Wait;
+pub use self::cost::{MoveCost, Proposal, SyncMember};
+use self::hold::{Held, Hold};
+use self::rehearsal::removal_gas;
+use self::wait::{HANDOVER_EPOCHS, Wait};
 use crate::chain::beacon::Beacon;
 use crate::chain::bulk::Work;
 use crate::chain::history::History;
@@ -29,6 +36,8 @@ use crate::{
 /// A registration fails for as little as a stranger's deposit between two batches, and the validators are offline meanwhile.
 const ATTEMPTS: u32 = 3;
 const EXECUTE: &str = "execute the calls, then run the same command again";
+/// How long validators are off duty after a removal, with the wait of their new operators.
+const EPOCHS_OFF_DUTY: u64 = 4;
 
 /// How to move.
 #[derive(Debug, Clone, Copy)]
@@ -38,6 +47,8 @@ pub struct Move {
     pub register: Register,
     /// How many epochs to wait for another owner's removal and for silence.
     pub max_epochs: u32,
+    /// For how many epochs to hold the move back while one of the validators has a known proposal. Then it goes ahead.
+    pub proposal_epochs: u32,
     /// Move validators into SSV that are not active yet. No other validator client may have their keys: that cannot be seen.
     pub allow_pending: bool,
     /// End a move out of SSV even while the chain does not finalise.
@@ -47,11 +58,12 @@ pub struct Move {
 }
 
 impl Move {
-    /// With every check, waiting for up to ten epochs.
+    /// With every check, waiting for up to four epochs for proposals and ten for silence.
     pub const fn new(funding: Funding) -> Self {
         Self {
             register: Register::new(funding),
             max_epochs: 10,
+            proposal_epochs: 4,
             allow_pending: false,
             allow_unfinalized: false,
             trust_removal: false,
@@ -69,11 +81,23 @@ pub struct Moved {
     pub removed: Option<ValidatorsLeft>,
     /// The registration, if this run came so far.
     pub registered: Option<ValidatorsRegistered>,
+    /// The last estimate of this run; `None` if no validator was left to move.
+    pub cost: Option<MoveCost>,
 }
 
 impl Moved {
     fn unfinished(self, next: impl Into<String>) -> Self {
         Self { next: Some(next.into()), ..self }
+    }
+
+    /// After a removal that somebody else will send.
+    fn unsent(self) -> Self {
+        match self.cost.as_ref().and_then(|cost| cost.proposals.last()).map(|last| last.slot) {
+            Some(slot) => self.unfinished(format!(
+                "execute the calls after the proposal of slot {slot}, then run the same command again"
+            )),
+            None => self.unfinished(EXECUTE),
+        }
     }
 }
 
@@ -107,11 +131,22 @@ struct Mover<'a> {
     how: Move,
 }
 
+/// What is left of a move.
+struct Rest<'a> {
+    keys: &'a [PublicKeyBytes],
+    /// Those whose signer this run stops, or tells the user to stop.
+    stopping: Vec<PublicKeyBytes>,
+    /// How long they are off duty.
+    epochs: u64,
+    gas: U256,
+}
+
 impl Staking {
     /// Moves validators to the owner and the operators of these shares, from wherever they run. Needs [`Self::with_beacon_node`].
     ///
-    /// A validator client outside SSV is the caller's to stop; this waits for that. For another owner, call it with the old owner's `signing`,
-    /// which removes, and with the new owner's, which waits and registers. Call it again until [`Moved::next`] is `None`.
+    /// A validator client outside SSV is the caller's to stop, after the note `step: waiting`; this waits for that.
+    /// For another owner, call it with the old owner's `signing`, which removes, and with the new owner's, which waits and registers.
+    /// Call it again until [`Moved::next`] is `None`.
     ///
     /// # Errors
     /// As [`Self::register`] and [`Self::remove`]. Nothing is removed if the registration is seen to fail.
@@ -158,9 +193,26 @@ impl<'a> Mover<'a> {
     }
 
     async fn to(&self, keyshares: &Keyshares) -> Result<Moved> {
-        let (history, mut moved) = (self.rehearse(&keyshares.shares).await?, Moved::default());
-        let left = &self.keys[count_done(&keyshares.shares, &history)..];
-        let held = holders(left, &history);
+        let (mut hold, mut moved) = (None, Moved::default());
+        let (history, left, held) = loop {
+            let (history, gas) = self.rehearse(&keyshares.shares).await?;
+            let left = &self.keys[count_done(&keyshares.shares, &history)..];
+            let held = holders(left, &history);
+            let is_party = self.account == self.owner || held.contains_key(&self.account);
+            if let Some(holder) = held.keys().next().filter(|_| !is_party) {
+                return Err(Error::WrongAccount {
+                    owner: *holder,
+                    account: self.account,
+                    is_signer: self.sends(),
+                });
+            }
+            let rest = self.rest(left, &held, &history, gas);
+            match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
+                Held::No => break (history, left, held),
+                Held::Waited => {}
+                Held::Stopped(why) => return Ok(moved.unfinished(why)),
+            }
+        };
         if let Some(own) = held.get(&self.account) {
             // A warning must not fail the move.
             let _untold = Box::pin(self.registry.warn_of_empty_slots(self.beacon, history.last_block)).await;
@@ -169,14 +221,8 @@ impl<'a> Mover<'a> {
             let named: Vec<_> =
                 own.iter().map(|key| Selected { key: *key, owner: Some(self.account), item: None }).collect();
             if !self.remove(&named, &mut moved).await? {
-                return Ok(moved.unfinished(EXECUTE));
+                return Ok(moved.unsent());
             }
-        } else if let Some(holder) = held.keys().next().filter(|_| self.account != self.owner) {
-            return Err(Error::WrongAccount {
-                owner: *holder,
-                account: self.account,
-                is_signer: self.sends(),
-            });
         } else if !left.is_empty() {
             // Before the user is told to stop the old client.
             self.registry.lately_live(self.beacon, left).await?;
@@ -217,11 +263,60 @@ impl<'a> Mover<'a> {
                 return Err(Error::NotRegistered { validator, owner: self.owner });
             }
         }
+        let mut hold = None;
+        loop {
+            let (stopping, gas) =
+                (if self.sends() { own.clone() } else { Vec::new() }, removal_gas(&own, &history));
+            let rest = Rest { keys: &self.keys, stopping, epochs: EPOCHS_OFF_DUTY, gas };
+            match Box::pin(self.look_ahead(rest, &mut hold, &mut moved)).await? {
+                Held::No => break,
+                Held::Waited => {}
+                Held::Stopped(why) => return Ok(moved.unfinished(why)),
+            }
+        }
         if !own.is_empty() && !self.remove(named, &mut moved).await? {
-            return Ok(moved.unfinished(EXECUTE));
+            return Ok(moved.unsent());
         }
         let held = Holders::from([(self.owner, self.keys.clone())]);
         Ok(Moved { next: Wait::new(self, &self.keys, &held, true).run().await?, ..moved })
+    }
+
+    /// Of a move to SSV, whose registration takes so much gas.
+    fn rest<'k>(&self, keys: &'k [PublicKeyBytes], held: &Holders, history: &History, gas: U256) -> Rest<'k> {
+        let since =
+            history.last_block.saturating_sub(HANDOVER_EPOCHS * self.registry.rules.slots_per_epoch());
+        let is_outside = |key: &&PublicKeyBytes| {
+            let claim = history.claim(key);
+            claim.holder.is_none() && claim.released.is_none_or(|block| block < since)
+        };
+        let outside: BTreeSet<_> = keys.iter().filter(is_outside).copied().collect();
+        // A client outside SSV may stop early in an epoch, which then does not count as silent.
+        let epochs = EPOCHS_OFF_DUTY + u64::from(!outside.is_empty());
+        let mut stopping = if self.account == self.owner { outside } else { BTreeSet::new() };
+        match held.get(&self.account) {
+            Some(own) if self.sends() => stopping.extend(own),
+            // This run ends with the calls of the removal.
+            Some(_) => stopping.clear(),
+            None => {}
+        }
+        let gas = held.values().map(|keys| removal_gas(keys, history)).fold(gas, U256::saturating_add);
+        Rest { keys, stopping: stopping.into_iter().collect(), epochs, gas }
+    }
+
+    /// Tells what the move costs, and lets known proposals pass.
+    async fn look_ahead(&self, rest: Rest<'_>, hold: &mut Option<Hold>, moved: &mut Moved) -> Result<Held> {
+        if rest.keys.is_empty() {
+            return Ok(Held::No);
+        }
+        let (cost, schedule) = self.cost(rest.keys, rest.epochs, rest.gas).await;
+        cost.to_string().lines().for_each(|line| self.registry.out.note(format_args!("{line}")));
+        moved.cost = Some(cost);
+        if rest.stopping.is_empty() {
+            return Ok(Held::No);
+        }
+        let slots_per_epoch = self.registry.rules.slots_per_epoch();
+        let hold = hold.get_or_insert_with(|| Hold::new(schedule.from, slots_per_epoch, &self.how));
+        hold.wait(self, &rest.stopping, schedule).await
     }
 
     const fn sends(&self) -> bool {
@@ -242,13 +337,19 @@ impl<'a> Mover<'a> {
         // A beacon node that cannot show silence must be found out while the validators still run.
         self.registry.lately_live(self.beacon, &self.keys).await?;
         self.registry.out.note(format_args!("step: removing"));
-        let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true };
+        let leaving = Leaving { work: Work::Remove, operators: None, allow_live: true, allow_ignored: false };
         moved.removed = Some(
             Box::pin(self.staking.leave_for(leaving, Some(self.how), named, self.signing.clone())).await?,
         );
         self.registry.out.note(format_args!(
             "an empty cluster keeps its balance until you run `capstan cluster withdraw --all`"
         ));
+        if !self.sends() {
+            self.registry.out.note(format_args!(
+                "warning: nothing holds these calls back for a proposal: just before they are executed, run this command with --calldata to \
+                 see the duties known by then"
+            ));
+        }
         Ok(self.sends())
     }
 

@@ -27,6 +27,9 @@ pub struct ValidatorMoveArgs {
     /// How many epochs to wait for the old signer to stop
     #[arg(long, value_name = "N", default_value_t = 10)]
     max_epochs: u32,
+    /// For how many epochs at most to hold the move back for known block proposals; 0 moves at once
+    #[arg(long, value_name = "N", default_value_t = 4)]
+    proposal_epochs: u32,
     #[command(flatten)]
     risks: Risks,
     /// Trust the execution client's logs for nonces and owners, without verifying them against the blocks
@@ -67,7 +70,7 @@ pub async fn run(args: &ValidatorMoveArgs, out: Output) -> anyhow::Result<()> {
     let mut how = Move::new(args.funding.funding());
     (how.register.trust_logs, how.max_epochs) = (args.trust_logs, args.max_epochs);
     (how.allow_pending, how.allow_unfinalized) = (args.risks.allow_pending, args.risks.allow_unfinalized);
-    how.trust_removal = args.risks.trust_removal;
+    (how.trust_removal, how.proposal_epochs) = (args.risks.trust_removal, args.proposal_epochs);
     let staking = Staking::from(args.stake.apply(args.chain.registry(out).await?).await?);
     let signing = args.send.signing(out)?;
     let moved = match &target {

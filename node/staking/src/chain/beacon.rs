@@ -124,6 +124,11 @@ impl Beacon {
         }
     }
 
+    /// The nodes themselves.
+    pub(crate) const fn nodes(&self) -> &BeaconNodes {
+        &self.nodes
+    }
+
     /// The slot by this machine's clock.
     #[must_use]
     pub fn slot(&self) -> Slot {
@@ -227,6 +232,13 @@ impl Beacon {
         key: PublicKeyBytes,
     ) -> Result<Option<types::Root>, BeaconFailure> {
         Ok(self.nodes.balances(&[key]).await?.first().map(|balance| balance.withdrawal_credentials))
+    }
+
+    /// The time of its head, in Unix seconds.
+    pub(crate) async fn head_time(&self) -> Result<u64, BeaconFailure> {
+        let spec = self.spec().await?;
+        let head = self.nodes.status().nodes.first().and_then(|node| node.head_slot).unwrap_or_default();
+        Ok(spec.genesis.genesis_time.saturating_add(head.get().saturating_mul(spec.seconds_per_slot)))
     }
 
     /// Waits until the head has taken the requests of the execution block of this time. The queues are read anew afterwards.

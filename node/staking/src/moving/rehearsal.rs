@@ -6,11 +6,12 @@ use std::path::PathBuf;
 use alloy_primitives::U256;
 use common::words::{by_count, plural};
 use keyshares::Item;
-use types::OperatorId;
+use types::{OperatorId, PublicKeyBytes};
 
 use super::{Mover, count_done};
 use crate::chain::history::History;
 use crate::chain::{Asset, Caller};
+use crate::leave::{GAS_PER_VALIDATOR, MAX_VALIDATORS};
 use crate::register::{self, Plan};
 use crate::{Error, Result, Signing, Wallet};
 
@@ -19,8 +20,8 @@ const GAS_PER_BATCH: u64 = 1_000_000;
 const GAS_PER_BYTE: usize = 130;
 
 impl Mover<'_> {
-    /// Returns the new owner's history.
-    pub(super) async fn rehearse(&self, all: &[Item]) -> Result<History> {
+    /// Returns the new owner's history, and the most gas that the registration takes.
+    pub(super) async fn rehearse(&self, all: &[Item]) -> Result<(History, U256)> {
         let registry = self.registry;
         // It never writes its file, and unlike a caller that shows calldata it stops at every objection.
         let caller =
@@ -37,6 +38,9 @@ impl Mover<'_> {
         let plan =
             Plan::of(registry, &caller, &history, self.how.register.funding, (done, items), &freed).await?;
         caller.must_hold(&plan.deposits).await?;
+        let bytes: usize = items.iter().map(|item| item.payload.shares_data.len()).sum();
+        let gas =
+            U256::from(bytes * GAS_PER_BYTE) + U256::from(plan.batches.len()) * U256::from(GAS_PER_BATCH);
         if !items.is_empty() {
             let sends = if self.account == self.owner {
                 self.sends()
@@ -44,19 +48,16 @@ impl Mover<'_> {
                 !registry.is_contract(self.owner).await?
             };
             if sends {
-                self.must_afford_gas(&plan, items).await?;
+                self.must_afford_gas(&plan, gas).await?;
             } else if done.is_empty() {
                 must_take_one_round(&plan)?;
             }
             self.must_be_observable(&history, done.len()).await?;
         }
-        Ok(history)
+        Ok((history, gas))
     }
 
-    async fn must_afford_gas(&self, plan: &Plan<'_>, items: &[Item]) -> Result<()> {
-        let bytes: usize = items.iter().map(|item| item.payload.shares_data.len()).sum();
-        let gas =
-            U256::from(bytes * GAS_PER_BYTE) + U256::from(plan.batches.len()) * U256::from(GAS_PER_BATCH);
+    async fn must_afford_gas(&self, plan: &Plan<'_>, gas: U256) -> Result<()> {
         let (held, price) = self.registry.balance_and_gas_price(self.owner).await?;
         let deposits = plan.deposits.iter().filter(|_| self.registry.asset() == Asset::Eth);
         let needed = deposits.copied().fold(gas.saturating_mul(price), U256::saturating_add);
@@ -84,6 +85,13 @@ impl Mover<'_> {
             )))
         })
     }
+}
+
+/// The most gas that the removal of these validators takes.
+pub(super) fn removal_gas(keys: &[PublicKeyBytes], history: &History) -> U256 {
+    let clusters: BTreeSet<_> = keys.iter().map(|key| history.claim(key).operators).collect();
+    let batches = clusters.len() + keys.len() / MAX_VALIDATORS;
+    U256::from(batches) * U256::from(GAS_PER_BATCH) + U256::from(keys.len()) * U256::from(GAS_PER_VALIDATOR)
 }
 
 /// Calls that are not sent take a round of signatures for each batch of a cluster, and the validators would be offline for all of them.

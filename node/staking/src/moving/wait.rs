@@ -13,7 +13,7 @@ use crate::live::attested;
 /// stops the old signer, and the silence only confirms it.
 const SILENT_EPOCHS: usize = 2;
 /// For so long after a removal, the old signer is taken to be its operators, and no client that was started since.
-const HANDOVER_EPOCHS: u64 = 4;
+pub const HANDOVER_EPOCHS: u64 = 4;
 /// A chain that works finalises after two epochs.
 const FINALITY_EPOCHS: u64 = 4;
 
@@ -111,12 +111,15 @@ impl<'a> Wait<'a> {
             let silent = self.silence.epochs();
             if silent < needed {
                 let live = attested(&current.live).or_else(|| attested(&previous.live));
-                let why = live.map(|live| {
-                    format!("{live}; if they run outside SSV, stop that validator client and delete its keys")
-                });
-                return Ok(Some(why.unwrap_or_else(|| {
-                    format!("the validators have been silent for {silent} of {needed} full epochs")
-                })));
+                let Some(live) = live else {
+                    return Ok(Some(format!(
+                        "the validators have been silent for {silent} of {needed} full epochs"
+                    )));
+                };
+                let ahead = if release.is_handover { String::new() } else { self.block_ahead(slot).await };
+                return Ok(Some(format!(
+                    "{live}; if they run outside SSV, stop that validator client and delete its keys{ahead}"
+                )));
             }
         }
         // Operators that were down are silent too, and come back with the registry that they had.
@@ -141,6 +144,18 @@ impl<'a> Wait<'a> {
                  --allow-unfinalized accepts that risk".to_owned()));
         }
         Ok(None)
+    }
+
+    /// The user may take epochs to stop the old client, and new proposals become known meanwhile.
+    async fn block_ahead(&self, now: Slot) -> String {
+        let schedule = self.mover.schedule(self.keys, now).await;
+        match (schedule.proposals.first(), schedule.known_until) {
+            (Some(duty), _) => {
+                format!(", best after validator {} has proposed in slot {}", duty.validator_index, duty.slot)
+            }
+            (None, None) => " (whether one of them is about to propose is not known)".to_owned(),
+            (None, Some(_)) => String::new(),
+        }
     }
 
     fn silent_before(&self) -> Option<&String> {

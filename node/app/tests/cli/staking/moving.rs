@@ -1,5 +1,6 @@
 //! Validators that are at work get neither a second signer nor none. The scenario `moves` of the local network does it with real operators.
 
+mod duties;
 mod from_checkpoint;
 
 use contracts_abi::call::validator::{Assignment, register};

@@ -1,0 +1,168 @@
+//! The wait before the old signer is stopped, for a time at which no block is known to be lost.
+
+use common::words::plural;
+use types::{PublicKeyBytes, Slot};
+
+use super::duties::Schedule;
+use super::{Move, Mover};
+use crate::Result;
+
+/// For so many slots a beacon node that does not name the proposers is asked again.
+const RETRY_SLOTS: u64 = 2;
+const NOT_YET: &str = "if an old validator client still runs, do not stop it yet";
+
+/// What to do in one slot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    Go,
+    Wait,
+    /// End this run, with the validators still at work.
+    Stop,
+}
+
+/// How a wait has ended.
+pub enum Held {
+    /// The move goes on at once.
+    No,
+    /// Time has passed, so what was checked before must be checked again.
+    Waited,
+    /// What the user must do.
+    Stopped(String),
+}
+
+/// The limits of all such waits of one run.
+pub struct Hold {
+    /// From this slot on the move goes ahead anyway: among many validators one nearly always has a block ahead.
+    go_at: Slot,
+    /// When this run's time is over.
+    stop_at: Slot,
+    unknown_since: Option<Slot>,
+}
+
+impl Hold {
+    /// For waits that begin in this slot.
+    pub fn new(now: Slot, slots_per_epoch: u64, how: &Move) -> Self {
+        let after = |epochs: u32| now.saturating_add(slots_per_epoch.saturating_mul(epochs.into()));
+        Self { go_at: after(how.proposal_epochs), stop_at: after(how.max_epochs), unknown_since: None }
+    }
+
+    fn verdict(&mut self, schedule: &Schedule) -> Verdict {
+        let now = schedule.from;
+        self.unknown_since = schedule.unknown.is_some().then(|| self.unknown_since.unwrap_or(now));
+        let is_fresh = self.unknown_since.is_some_and(|since| now < since.saturating_add(RETRY_SLOTS));
+        let (has_time, proposes) = (now < self.stop_at, !schedule.proposals.is_empty());
+        if now >= self.go_at {
+            Verdict::Go
+        } else if has_time && (proposes || is_fresh) {
+            Verdict::Wait
+        } else if proposes || schedule.known_until.is_none() {
+            Verdict::Stop
+        } else {
+            // Not every beacon node names the proposers of the next epoch.
+            Verdict::Go
+        }
+    }
+
+    /// Waits while one of the validators that are about to be stopped has a block ahead. `schedule` is the first look, and may be of others too.
+    pub async fn wait(
+        &mut self,
+        mover: &Mover<'_>,
+        stopping: &[PublicKeyBytes],
+        mut schedule: Schedule,
+    ) -> Result<Held> {
+        let Mover { registry, beacon, .. } = mover;
+        schedule.proposals.retain(|duty| stopping.contains(&duty.public_key));
+        let mut told = None;
+        loop {
+            let verdict = self.verdict(&schedule);
+            let Some(why) = obstacle(&schedule) else { break };
+            if verdict == Verdict::Go {
+                if told.is_none() && !schedule.proposals.is_empty() {
+                    registry.out.note(format_args!(
+                        "warning: moving in spite of {}: --proposal-epochs sets how long to wait",
+                        plural(schedule.proposals.len(), "known proposal")
+                    ));
+                }
+                break;
+            }
+            // A signer that has stopped already misses the block anyway, and more with every slot of waiting.
+            if registry.lately_live(beacon, stopping).await?.is_empty() {
+                break;
+            }
+            if verdict == Verdict::Stop {
+                return Ok(Held::Stopped(format!(
+                    "{why}; {NOT_YET}. Run the same command again, or pass --proposal-epochs 0 to accept the loss of a block"
+                )));
+            }
+            if told.as_ref() != Some(&why) {
+                registry
+                    .out
+                    .note(format_args!("holding back, until slot {} at most: {why}; {NOT_YET}", self.go_at));
+                told = Some(why);
+            }
+            let spec = beacon.spec().await?;
+            schedule = mover.schedule(stopping, beacon.late_in_a_slot(&spec).await).await;
+        }
+        Ok(if told.is_some() { Held::Waited } else { Held::No })
+    }
+}
+
+/// What speaks against a stop, in words.
+fn obstacle(schedule: &Schedule) -> Option<String> {
+    let first = schedule.proposals.first();
+    first
+        .map(|duty| format!("validator {} proposes in slot {}", duty.validator_index, duty.slot))
+        .or_else(|| schedule.unknown.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use types::ValidatorIndex;
+
+    use super::Verdict::{Go, Stop, Wait};
+    use super::*;
+    use crate::Funding;
+
+    /// Begins in slot 80, with epochs of 8 slots.
+    fn hold(proposal_epochs: u32, max_epochs: u32) -> Hold {
+        Hold::new(Slot(80), 8, &Move { proposal_epochs, max_epochs, ..Move::new(Funding::Days(1)) })
+    }
+
+    /// In this slot, so many epochs are known.
+    fn known(now: u64, epochs: u64) -> Schedule {
+        Schedule {
+            from: Slot(now),
+            proposals: Vec::new(),
+            known_until: (epochs > 0).then(|| Slot((now / 8 + epochs) * 8 - 1)),
+            unknown: (epochs < 2).then(String::new),
+        }
+    }
+
+    fn proposing(now: u64) -> Schedule {
+        let (public_key, validator_index) = (PublicKeyBytes([1; 48]), ValidatorIndex(1));
+        let duty = beacon::ProposerDuty { public_key, validator_index, slot: Slot(now + 1) };
+        Schedule { proposals: vec![duty], ..known(now, 2) }
+    }
+
+    #[test]
+    fn validators_that_always_have_a_block_ahead_move_in_the_end() {
+        let verdicts = |mut hold: Hold| [80, 95, 96, 111, 112].map(|now| hold.verdict(&proposing(now)));
+        assert_eq!(verdicts(hold(4, 10)), [Wait, Wait, Wait, Wait, Go]);
+        assert_eq!(verdicts(hold(4, 2)), [Wait, Wait, Stop, Stop, Go]);
+        assert_eq!(verdicts(hold(2, 2)), [Wait, Wait, Go, Go, Go]);
+        assert_eq!(verdicts(hold(0, 10)), [Go; 5]);
+        assert_eq!(hold(4, 10).verdict(&known(80, 2)), Go);
+    }
+
+    #[test]
+    fn unknown_proposers_are_asked_for_again_and_those_of_this_epoch_end_the_run() {
+        let verdicts = |epochs: [u64; 4]| {
+            let mut hold = hold(4, 10);
+            Vec::from_iter((80..).zip(epochs).map(|(now, epochs)| hold.verdict(&known(now, epochs))))
+        };
+        assert_eq!(verdicts([0, 0, 0, 0]), [Wait, Wait, Stop, Stop]);
+        assert_eq!(verdicts([1, 1, 1, 1]), [Wait, Wait, Go, Go]);
+        assert_eq!(verdicts([0, 2, 0, 0]), [Wait, Go, Wait, Wait]);
+        assert_eq!([hold(4, 0), hold(0, 0)].map(|mut hold| hold.verdict(&known(80, 0))), [Stop, Go]);
+    }
+}
