@@ -67,11 +67,11 @@ export class Network {
 
   /**
    * Starts everything in an empty folder and waits for genesis, unless the caller `isEarly` and has work to do before it.
-   * @param {{ secondsPerSlot: number, step: (text: string) => void, beaconOptions?: BeaconOptions, isEarly?: boolean }} input
+   * @param {{ secondsPerSlot: number, step: (text: string) => void, beaconOptions?: BeaconOptions, isEarly?: boolean, whenRegistered?: () => Promise<void> }} input
    */
-  async start({ secondsPerSlot, step, beaconOptions, isEarly = false }) {
+  async start({ secondsPerSlot, step, beaconOptions, isEarly = false, whenRegistered }) {
     const { layout, processes, program, plan } = this;
-    const genesisTime = await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step, beaconOptions });
+    const genesisTime = await startChain({ layout, processes, program, secondsPerSlot, genesisDelaySeconds: GENESIS_DELAY_SECONDS, step, beaconOptions, whenRegistered });
     await startProxies(layout, processes);
     for (const operator of plan.operators) this.startOperator(operator);
     await awaitOperators(layout);

@@ -11,7 +11,8 @@ import { addressOf, secretOf } from "./accounts.mjs";
 /** @import { ProvenBlob } from "./blobs.mjs" */
 
 const GWEI = 10n ** 9n;
-const FEES = { tip: GWEI, gas: 10n * GWEI, blobGas: GWEI };
+/** The tip is odd, so that what a block pays is no whole number of gwei. */
+const FEES = { tip: GWEI + 7n, gas: 10n * GWEI, blobGas: GWEI };
 const TYPES = { plain: 2, withBlobs: 3 };
 /** The form of blobs with a proof for each cell (EIP-7594). */
 const WITH_CELL_PROOFS = 1;

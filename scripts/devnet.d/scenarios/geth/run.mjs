@@ -55,7 +55,7 @@ const relayLog = (layout) => layout.path("logs", "relay.jsonl");
  * @param {Network} net
  */
 export async function beforeGeth({ layout, processes }) {
-  startScript(processes, "relay", ["scenarios/geth/relay.mjs", "--beacon", layout.beaconUrl, "--execution", layout.executionUrl, "--port", String(layout.relayPort), "--out", relayLog(layout)]);
+  startScript(processes, "relay", ["network/geth/relay.mjs", "--beacon", layout.beaconUrl, "--execution", layout.executionUrl, "--port", String(layout.relayPort), "--out", relayLog(layout)]);
 }
 
 /**
@@ -132,7 +132,7 @@ function watchSync(net) {
 /** @param {Network} net */
 export async function runGeth(net) {
   const { layout, report } = net;
-  startScript(net.processes, "load", ["scenarios/geth/load.mjs", "--execution", layout.executionUrl]);
+  startScript(net.processes, "load", ["network/geth/load.mjs", "--execution", layout.executionUrl]);
   report.section("on geth, from Fulu and Osaka to Gloas and Amsterdam");
   await net.reach(BEFORE.from - 1);
   const sync = watchSync(net);

@@ -1,5 +1,5 @@
 // The network of the scenario `prysm`, and what happens when.
-import { givenCount, givenProgram } from "../../lib/given.mjs";
+import { givenCount } from "../../lib/given.mjs";
 import { PUBLIC_FOLLOW_DISTANCE, PUBLIC_LIMITS, PUBLIC_TIMEOUTS } from "../../lib/plans.mjs";
 /** @import { Plan } from "../../lib/types.mjs" */
 
@@ -26,8 +26,6 @@ export const PRYSM = {
   shardCommitteePeriod: 64,
   asksBuilder: true,
 };
-
-export const prysmProgram = () => givenProgram("CAPSTAN_PRYSM", "Prysm's beacon-chain");
 
 /** Without votes in epoch 0, the first checkpoint is final when this epoch ends. */
 export const FIRST_FINALITY = 3;

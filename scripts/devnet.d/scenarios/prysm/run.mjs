@@ -17,12 +17,12 @@ import { windowOf } from "../../lib/window.mjs";
 import { needsGeth } from "../../network/geth/client.mjs";
 import { startObserverNode } from "../../network/observer-node.mjs";
 import { Prometheus } from "../../network/prometheus.mjs";
+import { prysmProgram, startNode, startNodes } from "../../network/prysm.mjs";
 import { awaitOperators, startChain } from "../../network/setup/chain.mjs";
 import { startProxies } from "../../network/setup/consensus.mjs";
 import { operatorName } from "../../network/setup/operators.mjs";
 import { badDuties, countRequests } from "./judge.mjs";
-import { startNode, startNodes } from "./nodes.mjs";
-import { FIRST_FINALITY, epochsOf, prysmProgram } from "./plan.mjs";
+import { FIRST_FINALITY, epochsOf } from "./plan.mjs";
 /** @import { Window } from "../../lib/types.mjs" */
 /** @import { Network } from "../../network/network.mjs" */
 

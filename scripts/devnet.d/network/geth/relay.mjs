@@ -1,7 +1,8 @@
 // A relay whose bids win, before Gloas. It bids for validators that have registered, in every other slot so that local payloads have
 // their turn, and publishes the block when it gets the proposer's signature.
-//   node scenarios/geth/relay.mjs --beacon URL --execution URL --port N --out FILE
-// Registrations and bids go to FILE, a line of JSON each.
+//   node network/geth/relay.mjs --beacon URL --execution URL --port N --out FILE [--light] [--withhold-from SLOT]
+// Registrations and bids go to FILE, a line of JSON each. With --light its payloads have no blob. The first block that it is given from SLOT on, it
+// takes and never publishes.
 import http from "node:http";
 import { parseArgs } from "node:util";
 import { routes } from "@lodestar/api";
@@ -12,16 +13,27 @@ import { given } from "../../lib/given.mjs";
 import { prefixedHex } from "../../lib/hex.mjs";
 import { bodyOf } from "../../lib/http.mjs";
 import { waitFor } from "../../lib/wait.mjs";
-import { Bids } from "../../network/bids.mjs";
-import { connect, valueOf } from "../../network/helper/client.mjs";
-import { Journal } from "../../network/proxy/journal.mjs";
-import { readRegistrations } from "../../network/registrations.mjs";
+import { Bids } from "../bids.mjs";
+import { connect, valueOf } from "../helper/client.mjs";
+import { Journal } from "../proxy/journal.mjs";
+import { readRegistrations } from "../registrations.mjs";
+import { randomBlobs } from "./blobs.mjs";
 import { BID_WEI, buildPayload } from "./builder.mjs";
 /** @import { IncomingMessage } from "node:http" */
 /** @import { electra } from "@lodestar/types" */
-/** @import { Answer, Built } from "../../network/bids.mjs" */
+/** @import { Answer, Built } from "../bids.mjs" */
 
-const { values: args } = parseArgs({ options: { beacon: { type: "string" }, execution: { type: "string" }, port: { type: "string" }, out: { type: "string" } } });
+const { values: args } = parseArgs({
+  options: {
+    beacon: { type: "string" },
+    execution: { type: "string" },
+    port: { type: "string" },
+    out: { type: "string" },
+    light: { type: "boolean", default: false },
+    "withhold-from": { type: "string", default: "Infinity" },
+  },
+});
+const blobs = args.light ? undefined : randomBlobs(1);
 const journal = new Journal(given(args.out, "out"));
 exitOnSignal(() => journal.close());
 // It is started before the set-up, and ended with the network.
@@ -38,12 +50,14 @@ const recipients = new Map();
  */
 const building = new Map();
 const bids = new Bids();
+/** @type {number | undefined} */
+let withheld;
 
 /** @param {electra.SSEPayloadAttributes} event */
 async function buildFor(event) {
   const { validator } = valueOf(await api.beacon.getStateValidator({ stateId: "head", validatorId: event.proposerIndex }));
   const recipient = recipients.get(prefixedHex(validator.pubkey));
-  return recipient === undefined ? null : buildPayload(given(args.execution, "execution"), event, recipient);
+  return recipient === undefined ? null : buildPayload(given(args.execution, "execution"), event, { recipient, blobs });
 }
 
 /** @param {routes.events.BeaconEvent} event */
@@ -83,6 +97,17 @@ function register(body, contentType) {
 }
 
 /**
+ * @param {Buffer} body a signed blinded block
+ * @returns {Promise<Answer>}
+ */
+async function publish(body) {
+  /** @type {{ message: { slot: string } }} */
+  const { message } = JSON.parse(body.toString("utf8"));
+  if (Number(message.slot) >= Number(args["withhold-from"])) withheld ??= Number(message.slot);
+  return Number(message.slot) === withheld ? { status: 202 } : bids.publish(body, api);
+}
+
+/**
  * @param {IncomingMessage} request
  * @returns {Promise<Answer>}
  */
@@ -91,7 +116,7 @@ async function serve(request) {
   const body = await bodyOf(request);
   const header = /^\/eth\/v1\/builder\/header\/(\d+)\/(0x[0-9a-f]+)\//.exec(path);
   if (header) return bid(header[1], header[2]);
-  if (path === "/eth/v2/builder/blinded_blocks") return bids.publish(body, api);
+  if (path === "/eth/v2/builder/blinded_blocks") return publish(body);
   if (path === "/eth/v1/builder/validators") return register(body, request.headers["content-type"]);
   return { status: path === "/eth/v1/builder/status" ? 200 : 404 };
 }

@@ -1,5 +1,6 @@
 // Keeps a transfer, a transaction with calldata and one with blobs in geth's pool, so that every payload has something to carry.
-//   node scenarios/geth/load.mjs --execution URL
+//   node network/geth/load.mjs --execution URL [--light]
+// With --light there is the transfer alone.
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../lib/errors.mjs";
@@ -7,13 +8,13 @@ import { exitOnSignal } from "../../lib/exit.mjs";
 import { given } from "../../lib/given.mjs";
 import { rpc } from "../../lib/http.mjs";
 import { sleep } from "../../lib/wait.mjs";
-import { ACCOUNTS, addressOf } from "../../network/geth/accounts.mjs";
-import { randomBlobs } from "../../network/geth/blobs.mjs";
-import { nonceOf, signTransaction } from "../../network/geth/transactions.mjs";
-/** @import { Call } from "../../network/geth/transactions.mjs" */
+import { ACCOUNTS, addressOf } from "./accounts.mjs";
+import { randomBlobs } from "./blobs.mjs";
+import { nonceOf, signTransaction } from "./transactions.mjs";
+/** @import { Call } from "./transactions.mjs" */
 
 const LOOK_MILLIS = 500;
-const { values: args } = parseArgs({ options: { execution: { type: "string" } } });
+const { values: args } = parseArgs({ options: { execution: { type: "string" }, light: { type: "boolean", default: false } } });
 const url = given(args.execution, "execution");
 const to = addressOf(ACCOUNTS.receiver);
 
@@ -37,8 +38,5 @@ async function keepSending(account, call) {
 
 exitOnSignal();
 // The gas is enough at the prices of Amsterdam too.
-await Promise.all([
-  keepSending(ACCOUNTS.blobs, { to, gas: 100_000, blobs: randomBlobs(2) }),
-  keepSending(ACCOUNTS.transfers, { to, gas: 100_000, value: 1n }),
-  keepSending(ACCOUNTS.calldata, { to, gas: 4_000_000, data: randomBytes(50_000) }),
-]);
+const heavy = () => [keepSending(ACCOUNTS.blobs, { to, gas: 100_000, blobs: randomBlobs(2) }), keepSending(ACCOUNTS.calldata, { to, gas: 4_000_000, data: randomBytes(50_000) })];
+await Promise.all([...(args.light ? [] : heavy()), keepSending(ACCOUNTS.transfers, { to, gas: 100_000, value: 1n })]);

@@ -1,14 +1,16 @@
 // Prysm's beacon nodes: their genesis and keys, and how each is started.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { BeaconApi } from "../../lib/beacon-api.mjs";
-import { bytesOf } from "../../lib/hex.mjs";
-import { CHAIN_ID } from "../../lib/layout.mjs";
-import { waitFor } from "../../lib/wait.mjs";
-import { slotsOf, windowOf } from "../../lib/window.mjs";
-import { prysmProgram } from "./plan.mjs";
+import { BeaconApi } from "../lib/beacon-api.mjs";
+import { givenProgram } from "../lib/given.mjs";
+import { bytesOf } from "../lib/hex.mjs";
+import { CHAIN_ID } from "../lib/layout.mjs";
+import { waitFor } from "../lib/wait.mjs";
+import { slotsOf, windowOf } from "../lib/window.mjs";
+/** @import { BeaconConfig } from "@lodestar/config" */
 /** @import { BeaconStateFulu } from "@lodestar/state-transition" */
-/** @import { Network } from "../../network/network.mjs" */
-/** @import { BeaconOptions } from "../../network/setup/consensus.mjs" */
+/** @import { Plan } from "../lib/types.mjs" */
+/** @import { Network } from "./network.mjs" */
+/** @import { BeaconOptions } from "./setup/consensus.mjs" */
 
 const HOST = "127.0.0.1";
 /** From the base port, and one more for the second node. */
@@ -17,6 +19,8 @@ const PORTS = { grpc: 81, p2p: 83 };
 const FORK_VERSIONS = Object.fromEntries(["GENESIS", "ALTAIR", "BELLATRIX", "CAPELLA", "DENEB", "ELECTRA", "FULU", "GLOAS"].map((fork, at) => [`${fork}_FORK_VERSION`, `0x${at + 1}0000038`]));
 /** In all else the chain is as the main network, in Prysm as in the library that makes the genesis. */
 const OWN_KEYS = ["PRESET_BASE", "CONFIG_NAME", "SECONDS_PER_SLOT", "SLOT_DURATION_MS", "MIN_GENESIS_TIME", "SHARD_COMMITTEE_PERIOD", "DEPOSIT_CHAIN_ID", "DEPOSIT_NETWORK_ID"];
+
+export const prysmProgram = () => givenProgram("CAPSTAN_PRYSM", "Prysm's beacon-chain");
 
 /**
  * The configuration file of a chain, from its values as the Beacon API has them.
@@ -27,12 +31,16 @@ function chainFile(values) {
   return `${keys.map((key) => `${key}: ${values[key]}\n`).join("")}BLOB_SCHEDULE: []\n`;
 }
 
+/** @typedef {{ config: BeaconConfig, state: BeaconStateFulu }} Genesis */
+
 /**
- * @param {Network} net
+ * The beginning of a chain that Prysm takes.
+ * @param {Plan} plan
  * @param {{ genesisTime: number, secondsPerSlot: number, executionHead: string }} chain
+ * @returns {Promise<Genesis>}
  */
-async function writeChain({ layout, plan: { validators, shardCommitteePeriod, forks, helper } }, chain) {
-  const [{ createGenesis }, { chainConfigToJson }] = await Promise.all([import("../../network/beacon/genesis.mjs"), import("@lodestar/config")]);
+export async function genesisOf({ validators, shardCommitteePeriod, forks, helper }, chain) {
+  const { createGenesis } = await import("./beacon/genesis.mjs");
   const overrides = Object.fromEntries(Object.entries(FORK_VERSIONS).map(([key, version]) => [key, bytesOf(version)]));
   const genesis = createGenesis({ ...chain, validators, shardCommitteePeriod, fuluEpoch: forks.fulu, gloasEpoch: Infinity, overrides });
   const state = /** @type {BeaconStateFulu} */ (genesis.state);
@@ -40,8 +48,17 @@ async function writeChain({ layout, plan: { validators, shardCommitteePeriod, fo
   state.depositRequestsStartIndex = BigInt(state.eth1DepositIndex);
   // A share without a history signs no block in the first slots after its start: those of epoch 0 are the helper's.
   if (helper) for (const slot of slotsOf(windowOf(0))) state.proposerLookahead.set(slot, helper.first);
+  return { config: genesis.config, state };
+}
+
+/**
+ * @param {Network} net
+ * @param {Genesis} genesis
+ */
+async function writeChain({ layout }, { config, state }) {
+  const { chainConfigToJson } = await import("@lodestar/config");
   const files = { config: layout.path("execution", "chain.yaml"), state: layout.path("execution", "genesis.ssz") };
-  writeFileSync(files.config, chainFile(chainConfigToJson(genesis.config)));
+  writeFileSync(files.config, chainFile(chainConfigToJson(config)));
   writeFileSync(files.state, state.serialize());
   return files;
 }
@@ -70,18 +87,19 @@ async function createIdentity({ layout, capstan }, name, p2pPort) {
 export async function startNode({ layout, processes }, { name, url }) {
   // Its defaults put files into the home folder.
   processes.start(name, { command: prysmProgram(), args: ["--config-file", "prysm.yaml"], cwd: layout.path(name), env: { HOME: layout.path(name) } });
-  await waitFor(`answer of Prysm (${layout.log(name)})`, () => new BeaconApi(url).clock(), { deadlineMillis: 120_000 });
+  await waitFor(`answer of Prysm (${layout.log(name)})`, () => new BeaconApi(url).clock(), { deadlineMillis: 300_000 });
 }
 
 /**
  * Starts all of the plan, in empty folders.
  * @param {Network} net
  * @param {{ genesisTime: number, secondsPerSlot: number } & BeaconOptions} chain
+ * @param {Genesis} [genesis] in the place of the plan's
  */
-export async function startNodes(net, { genesisTime, secondsPerSlot, engine }) {
+export async function startNodes(net, { genesisTime, secondsPerSlot, engine }, genesis) {
   if (!engine) throw new Error("Prysm needs a real execution client");
   const { layout } = net;
-  const files = await writeChain(net, { genesisTime, secondsPerSlot, executionHead: engine.head });
+  const files = await writeChain(net, genesis ?? (await genesisOf(net.plan, { genesisTime, secondsPerSlot, executionHead: engine.head })));
   const nodes = await Promise.all(layout.beacons.map(async (node, at) => ({ ...node, ...(await createIdentity(net, node.name, layout.basePort + PORTS.p2p + at)) })));
   for (const [at, { name, port, key, p2pPort }] of nodes.entries()) {
     const flags = {
@@ -92,7 +110,7 @@ export async function startNodes(net, { genesisTime, secondsPerSlot, engine }) {
       ...{ "no-discovery": true, "bootstrap-node": [""], "disable-quic": true, "p2p-local-ip": HOST, "p2p-tcp-port": p2pPort, "p2p-priv-key": key },
       peer: nodes.filter((other) => other.name !== name).map(({ address }) => address),
       // The first syncs from the second after its restart. Meanwhile the second has no peer, and with any other number it would publish no block.
-      "min-sync-peers": at === 0 ? 1 : 0,
+      "min-sync-peers": at === 0 && nodes.length > 1 ? 1 : 0,
     };
     writeFileSync(layout.path(name, "prysm.yaml"), JSON.stringify(flags, null, 2));
   }
