@@ -41,6 +41,7 @@ pub use api::preferences::BuilderPreferences;
 pub use api::queues::{PendingConsolidation, PendingDeposit, PendingWithdrawal};
 pub use api::registrations::ITEMS_PER_CALL;
 pub use api::rewards::payment::{Builder, Payment};
+pub use api::rewards::states::Stake;
 pub use api::rewards::{AttestationRewards, BlockHeader, RewardSource, VoteRewards};
 pub use api::submissions::{Attestations, CommitteeSubscription, SyncSubscription};
 pub use api::validators::{Balance, Validator, ValidatorStatus};

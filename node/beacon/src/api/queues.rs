@@ -11,7 +11,7 @@ use serde::{Deserialize, Deserializer};
 use types::{PublicKeyBytes, Root, SignatureBytes};
 
 /// 280,000 deposits in JSON. The main network's queue has held a third of that.
-const MAX_QUEUE_BYTES: usize = 128 * 1024 * 1024;
+pub(super) const MAX_QUEUE_BYTES: usize = 128 * 1024 * 1024;
 
 /// A deposit that the chain has yet to apply.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
@@ -94,7 +94,7 @@ fn read_list<T: DeserializeOwned>(reply: &Reply) -> Result<Vec<T>, CallError> {
     Ok(read_json::<Data<Vec<T>>>(reply)?.data)
 }
 
-fn read_deposits(reply: &Reply) -> Result<Vec<PendingDeposit>, CallError> {
+pub(super) fn read_deposits(reply: &Reply) -> Result<Vec<PendingDeposit>, CallError> {
     if reply.encoding == Encoding::Json {
         return read_list(reply);
     }

@@ -1,10 +1,12 @@
 //! What validators earned: `/eth/v1/beacon/rewards`, and the headers that say on which branch.
 //!
 //! The answers about one epoch fit together only if they are of one branch, and a node that is behind takes the votes that it has not seen for
-//! missed. So there is no failover between questions: a [`RewardSource`] is one node.
+//! missed. So there is no failover here: a [`RewardSource`] is one node, and who asks several sees to it that they are on one branch.
 
+mod bodies;
 pub(crate) mod payment;
 mod rounding;
+pub(crate) mod states;
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError, NodeName};
@@ -15,7 +17,7 @@ use crate::node::Node;
 use crate::nodes::BeaconNodes;
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -38,7 +40,7 @@ pub struct VoteRewards {
     #[serde(deserialize_with = "gwei")]
     pub head: i64,
     /// The inactivity penalty.
-    #[serde(deserialize_with = "gwei")]
+    #[serde(default, deserialize_with = "gwei")]
     pub inactivity: i64,
 }
 
@@ -53,9 +55,9 @@ impl VoteRewards {
 /// The attestation rewards of one epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct AttestationRewards {
-    /// What a perfect attestation earned, by effective balance in gwei. Prysm leaves out those above 32 ETH.
+    /// What a perfect attestation earned, by effective balance in gwei. Prysm and Teku leave out those above 32 ETH.
     pub ideal: BTreeMap<u64, VoteRewards>,
-    /// What the validators earned.
+    /// What the validators earned, without those of which the node told two different things.
     pub earned: BTreeMap<ValidatorIndex, VoteRewards>,
 }
 
@@ -70,6 +72,8 @@ pub struct BlockHeader {
     pub parent: Root,
     /// Who proposed it.
     pub proposer: ValidatorIndex,
+    /// The root of the state after it; zero if that is not to be used.
+    pub state: Root,
 }
 
 /// One beacon node, to be asked for rewards. No failure here counts against the node: duties do not need these answers.
@@ -126,6 +130,7 @@ impl RewardSource {
                 slot: Slot(message.slot.0),
                 parent: message.parent_root,
                 proposer: ValidatorIndex(message.proposer_index.0),
+                state: message.state_root,
             })),
             Err(error) if error.is_not_found() => Ok(None),
             Err(error) => Err(error),
@@ -141,31 +146,55 @@ impl RewardSource {
         epoch: Epoch,
         validators: &[ValidatorIndex],
     ) -> Result<AttestationRewards, CallError> {
-        // An empty list would ask for every validator of the chain.
-        if validators.is_empty() {
-            return Ok(AttestationRewards::default());
+        let path = format!("/eth/v1/beacon/rewards/attestations/{epoch}");
+        let parts: Vec<AttestationsJson> =
+            self.in_parts(validators, usize::MAX, |some| post(path.clone(), some)).await?;
+        let (mut rewards, mut ambiguous) = (AttestationRewards::default(), BTreeSet::new());
+        for part in parts {
+            let ideal = part.ideal_rewards.into_iter().flatten();
+            rewards.ideal.extend(ideal.map(|one| (one.effective_balance.0, one.rewards)));
+            for one in part.total_rewards {
+                let index = ValidatorIndex(one.validator_index.0);
+                if rewards.earned.insert(index, one.rewards).is_some_and(|other| other != one.rewards) {
+                    ambiguous.insert(index);
+                }
+            }
         }
-        let answer: AttestationsJson =
-            self.ask(post(format!("/eth/v1/beacon/rewards/attestations/{epoch}"), validators)?).await?;
-        let ideal = answer.ideal_rewards.into_iter().map(|one| (one.effective_balance.0, one.rewards));
-        let earned =
-            answer.total_rewards.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.rewards));
-        let mut rewards = AttestationRewards { ideal: ideal.collect(), earned: earned.collect() };
+        rewards.earned.retain(|index, _| !ambiguous.contains(index));
         rounding::round_down(&mut rewards);
         Ok(rewards)
     }
 
-    /// What a block paid to each member of the sync committee, or took from it, in gwei.
+    /// What a block paid to these members of the sync committee, or took from them, in gwei. No members means all, for which Prysm compares every
+    /// validator of the chain with every seat.
     ///
     /// # Errors
     /// See [`CallError`].
-    pub async fn sync_rewards(&self, block: Root) -> Result<BTreeMap<ValidatorIndex, i64>, CallError> {
-        let members: Vec<MemberJson> =
-            self.ask(post(format!("/eth/v1/beacon/rewards/sync_committee/{block}"), &[])?).await?;
-        if members.is_empty() {
-            return Err(CallError::malformed("a sync committee without members"));
+    pub async fn sync_rewards(
+        &self,
+        block: Root,
+        members: &[ValidatorIndex],
+    ) -> Result<BTreeMap<ValidatorIndex, i64>, CallError> {
+        let path = format!("/eth/v1/beacon/rewards/sync_committee/{block}");
+        let parts: Vec<Vec<MemberJson>> = if members.is_empty() {
+            vec![self.ask(post(path, &[])?).await?]
+        } else {
+            self.in_parts(members, usize::MAX, |some| post(path.clone(), some)).await?
+        };
+        let mut paid = BTreeMap::new();
+        for part in parts {
+            // Nimbus has a row for each seat. A node that ignores the list has all members in each part.
+            let mut sums = BTreeMap::<_, i64>::new();
+            for one in part {
+                let sum = sums.entry(ValidatorIndex(one.validator_index.0)).or_default();
+                *sum = sum.saturating_add(one.reward);
+            }
+            paid.append(&mut sums);
         }
-        Ok(members.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.reward)).collect())
+        if paid.is_empty() || paid.values().any(|gwei| gwei.unsigned_abs() >= MAX_GWEI) {
+            return Err(CallError::malformed("not the rewards of a sync committee"));
+        }
+        Ok(paid)
     }
 
     /// What the beacon chain paid for a block, in gwei.
@@ -191,20 +220,30 @@ impl RewardSource {
         Ok(duties.into_iter().map(|one| (Slot(one.slot.0), ValidatorIndex(one.validator_index.0))).collect())
     }
 
-    /// The effective balances at the node's head, in gwei.
-    ///
-    /// # Errors
-    /// See [`CallError`].
-    pub async fn effective_balances(
+    /// The answers about so many validators at a time, or fewer if the node finds the list too long. No validators, no call: an empty list would ask
+    /// for every validator of the chain.
+    async fn in_parts<T: DeserializeOwned>(
         &self,
-        validators: &[ValidatorIndex],
-    ) -> Result<BTreeMap<ValidatorIndex, u64>, CallError> {
-        let deadline = Instant::now() + self.nodes.budget(CALL).total;
-        let all: Vec<StakeJson> = self.nodes.look_up(&self.node, CALL, validators, deadline).await?;
-        Ok(all
-            .into_iter()
-            .map(|one| (ValidatorIndex(one.index.0), one.validator.effective_balance.0))
-            .collect())
+        mut validators: &[ValidatorIndex],
+        mut at_once: usize,
+        request: impl Fn(&[ValidatorIndex]) -> Result<Request, CallError>,
+    ) -> Result<Vec<T>, CallError> {
+        let (mut parts, deadline) = (Vec::new(), Instant::now() + self.nodes.budget(CALL).total);
+        while !validators.is_empty() {
+            let (some, rest) = validators.split_at(at_once.min(validators.len()));
+            let (request, left) = (request(some)?, deadline.saturating_duration_since(Instant::now()));
+            match self.ask_within(left, request).await {
+                Ok(part) => {
+                    parts.push(part);
+                    validators = rest;
+                }
+                Err(CallError::Status { status: 400 | 413 | 414 | 422 | 431, .. }) if some.len() > 1 => {
+                    at_once = some.len().div_ceil(4);
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(parts)
     }
 
     async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, CallError> {
@@ -231,8 +270,11 @@ impl RewardSource {
 }
 
 fn post(path: String, validators: &[ValidatorIndex]) -> Result<Request, CallError> {
-    let indices: Vec<Quoted> = validators.iter().map(|index| Quoted(index.0)).collect();
-    Ok(Request::post(path, encode(CALL, &indices).map_err(CallError::malformed)?))
+    Ok(Request::post(path, encode(CALL, &indices(validators)).map_err(CallError::malformed)?))
+}
+
+fn indices(validators: &[ValidatorIndex]) -> Vec<Quoted> {
+    validators.iter().map(|index| Quoted(index.0)).collect()
 }
 
 fn gwei<'de, D: Deserializer<'de>>(deserializer: D) -> Result<i64, D::Error> {
@@ -273,11 +315,13 @@ struct MessageJson {
     slot: Quoted,
     proposer_index: Quoted,
     parent_root: Root,
+    #[serde(default)]
+    state_root: Root,
 }
 
 #[derive(Deserialize)]
 struct AttestationsJson {
-    ideal_rewards: Vec<IdealJson>,
+    ideal_rewards: Option<Vec<IdealJson>>,
     total_rewards: Vec<EarnedJson>,
 }
 
@@ -307,17 +351,6 @@ struct BlockJson {
     proposer_index: Quoted,
     #[serde(deserialize_with = "gwei")]
     total: i64,
-}
-
-#[derive(Deserialize)]
-struct StakeJson {
-    index: Quoted,
-    validator: EffectiveJson,
-}
-
-#[derive(Deserialize)]
-struct EffectiveJson {
-    effective_balance: Quoted,
 }
 
 #[derive(Deserialize)]

@@ -69,15 +69,31 @@ async fn what_cannot_be_trusted_is_an_error_and_costs_the_node_nothing() {
     source.attestation_rewards(Epoch(5), &[]).await.unwrap();
     assert_eq!(node.seen(ATTESTATIONS).len(), 4, "nobody is not everybody");
 
-    let block =
-        BlockHeader { root: Root::repeat_byte(1), slot: Slot(9), parent: Root::ZERO, proposer: SEVEN };
+    let block = BlockHeader {
+        root: Root::repeat_byte(1),
+        slot: Slot(9),
+        parent: Root::ZERO,
+        proposer: SEVEN,
+        state: Root::ZERO,
+    };
     let path = format!("/eth/v1/beacon/rewards/blocks/{}", block.root);
     node.on(&path, answer(&json!({ "proposer_index": "7", "total": "41" })));
     assert_eq!(source.block_reward(&block).await, Ok(41));
     node.on(&path, answer(&json!({ "proposer_index": "8", "total": "41" })));
     assert!(matches!(source.block_reward(&block).await, Err(CallError::Malformed(_))));
     node.on(&format!("/eth/v1/beacon/rewards/sync_committee/{}", block.root), answer(&json!([])));
-    source.sync_rewards(block.root).await.unwrap_err();
+    source.sync_rewards(block.root, &[]).await.unwrap_err();
+}
+
+#[tokio::test]
+async fn members_are_named_and_the_rows_of_their_seats_are_added_up() {
+    let node = FakeNode::start().await;
+    let (_nodes, source) = source(&node).await;
+    let path = format!("/eth/v1/beacon/rewards/sync_committee/{}", Root::ZERO);
+    let seat = |gwei: &str| json!({ "validator_index": "7", "reward": gwei });
+    node.on(&path, answer(&json!([seat("25"), seat("-25"), seat("25"), seat("25")])));
+    assert_eq!(source.sync_rewards(Root::ZERO, &[SEVEN]).await, Ok([(SEVEN, 50)].into()));
+    assert_eq!(node.seen(&path)[0].body, r#"["7"]"#);
 }
 
 #[tokio::test]
@@ -106,7 +122,7 @@ async fn a_recorded_block_tells_its_recipient_and_from_gloas_on_its_builder() {
         let json: Value = serde_json::from_str(recorded).unwrap();
         let field = |name: &str| json["data"]["message"][name].as_str().unwrap();
         let (slot, parent) = (Slot(field("slot").parse().unwrap()), field("parent_root").parse().unwrap());
-        let block = BlockHeader { root: Root::ZERO, slot, parent, proposer: SEVEN };
+        let block = BlockHeader { root: Root::ZERO, slot, parent, proposer: SEVEN, state: Root::ZERO };
         let payment = source.payment(&block).await.unwrap();
         assert_eq!(
             (payment.fee_recipient, payment.builder),

@@ -1,0 +1,149 @@
+//! What a block did to balances, as far as its body tells: who signed for the sync committee, and the withdrawals. Needs no state.
+
+use super::states::amount;
+use super::{BlockHeader, RewardSource};
+use crate::http::error::CallError;
+use crate::http::quoted::Quoted;
+use crate::http::{MAX_BODY, Request};
+use alloy_primitives::Bytes;
+use serde::Deserialize;
+use types::{Root, ValidatorIndex};
+
+/// Slots after a withheld payload in which the next one is looked for.
+const SEARCHED_SLOTS: u64 = 8;
+/// More than any preset has in a payload.
+const MAX_WITHDRAWALS: usize = 32;
+
+impl RewardSource {
+    /// For each seat of the sync committee, whether the block has its message.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn sync_bits(&self, block: &BlockHeader) -> Result<Vec<bool>, CallError> {
+        let bytes =
+            self.body_without_payload(block.root).await?.of(block)?.sync_aggregate.sync_committee_bits;
+        if bytes.len() > 64 {
+            return Err(CallError::malformed("too many sync committee bits"));
+        }
+        Ok(bytes.iter().flat_map(|byte| (0..8).map(move |bit| (byte >> bit) & 1 == 1)).collect())
+    }
+
+    /// What a block took from balances, in gwei. A validator can be there twice.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn withdrawals(&self, block: &BlockHeader) -> Result<Vec<(ValidatorIndex, i64)>, CallError> {
+        let body = self.body("v2/beacon/blocks", block.root).await?.of(block)?;
+        let withdrawals = match (body.execution_payload, body.signed_execution_payload_bid) {
+            (Some(payload), _) => payload.withdrawals,
+            (None, Some(bid)) => self.withdrawals_of_bid(block, bid.message.parent_block_hash).await?,
+            (None, None) => return Err(CallError::malformed("a block without payload or bid")),
+        };
+        if withdrawals.len() > MAX_WITHDRAWALS {
+            return Err(CallError::malformed("too many withdrawals"));
+        }
+        Ok(withdrawals.into_iter().map(|one| (ValidatorIndex(one.validator_index.0), one.amount)).collect())
+    }
+
+    /// From Gloas on a block withdraws only if it builds on its parent's payload. The list is in the first payload that comes: its own, or that of
+    /// a later block that builds on the same.
+    async fn withdrawals_of_bid(
+        &self,
+        block: &BlockHeader,
+        builds_on: Root,
+    ) -> Result<Vec<WithdrawalJson>, CallError> {
+        let parent = self.body_without_payload(block.parent).await?.body.signed_execution_payload_bid;
+        if parent.is_some_and(|bid| bid.message.block_hash != builds_on) {
+            return Ok(Vec::new());
+        }
+        let mut tip = block.root;
+        for later in 0..=SEARCHED_SLOTS {
+            if later > 0 {
+                let next = self.header(block.slot.saturating_add(later).to_string()).await?;
+                let Some(next) = next.filter(|next| next.parent == tip) else { continue };
+                tip = next.root;
+            }
+            let request = Request::get(format!("/eth/v1/beacon/execution_payload_envelopes/{tip}"));
+            match self.ask_briefly::<Signed<EnvelopeJson>>(request.up_to(2 * MAX_BODY)).await {
+                Ok(Signed { message }) if message.payload.parent_hash == builds_on => {
+                    return Ok(message.payload.withdrawals);
+                }
+                Err(error) if !error.is_not_found() => return Err(error),
+                Ok(_) | Err(_) => {}
+            }
+        }
+        Err(CallError::Malformed(format!("no payload has the withdrawals of slot {}", block.slot)))
+    }
+
+    /// A blinded block is a tenth of the size, and most nodes need their execution client for a whole one.
+    async fn body_without_payload(&self, root: Root) -> Result<BlockJson, CallError> {
+        match self.body("v1/beacon/blinded_blocks", root).await {
+            Err(CallError::Status { .. }) => {}
+            block => return block,
+        }
+        self.body("v2/beacon/blocks", root).await
+    }
+
+    async fn body(&self, form: &str, root: Root) -> Result<BlockJson, CallError> {
+        // In hexadecimal a payload is twice as long.
+        let request = Request::get(format!("/eth/{form}/{root}")).up_to(2 * MAX_BODY);
+        Ok(self.ask_briefly::<Signed<BlockJson>>(request).await?.message)
+    }
+}
+
+#[derive(Deserialize)]
+struct Signed<T> {
+    message: T,
+}
+
+#[derive(Deserialize)]
+struct BlockJson {
+    slot: Quoted,
+    parent_root: Root,
+    body: BodyJson,
+}
+
+impl BlockJson {
+    fn of(self, block: &BlockHeader) -> Result<BodyJson, CallError> {
+        let is_it = (self.slot.0, self.parent_root) == (block.slot.get(), block.parent);
+        is_it
+            .then_some(self.body)
+            .ok_or_else(|| CallError::Malformed(format!("a block other than {}", block.root)))
+    }
+}
+
+#[derive(Deserialize)]
+struct BodyJson {
+    sync_aggregate: AggregateJson,
+    execution_payload: Option<PayloadJson>,
+    signed_execution_payload_bid: Option<Signed<BidJson>>,
+}
+
+#[derive(Deserialize)]
+struct AggregateJson {
+    sync_committee_bits: Bytes,
+}
+
+#[derive(Deserialize)]
+struct BidJson {
+    parent_block_hash: Root,
+    block_hash: Root,
+}
+
+#[derive(Deserialize)]
+struct EnvelopeJson {
+    payload: PayloadJson,
+}
+
+#[derive(Deserialize)]
+struct PayloadJson {
+    parent_hash: Root,
+    withdrawals: Vec<WithdrawalJson>,
+}
+
+#[derive(Deserialize)]
+struct WithdrawalJson {
+    validator_index: Quoted,
+    #[serde(deserialize_with = "amount")]
+    amount: i64,
+}
