@@ -11,7 +11,7 @@ use types::{Root, Slot};
 const SEARCHED_SLOTS: u64 = 128;
 
 /// The branch that duties follow, up to some slot.
-pub(super) struct Branch {
+pub(crate) struct Branch {
     /// Its last block before that slot.
     pub last: Root,
     /// The nodes that have it, in the order in which they are asked for rewards.
@@ -19,7 +19,7 @@ pub(super) struct Branch {
 }
 
 /// The branch of the best node that as many agree with as must. A spare node is no judge while a better one fails to tell.
-pub(super) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<Branch> {
+pub(crate) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<Branch> {
     let all = beacon.reward_sources()?;
     let told = join_all(all.iter().map(|source| last_before(source, slot))).await;
     let roots: Vec<_> = told.iter().map(|block| block.as_ref().ok().map(|block| block.root)).collect();
@@ -35,28 +35,39 @@ pub(super) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<
 }
 
 /// Whether this block is on the node's branch.
-pub(super) async fn has(source: &RewardSource, root: Root) -> bool {
+pub(crate) async fn has(source: &RewardSource, root: Root) -> bool {
     let Ok(Some(block)) = source.header(root.to_string()).await else { return false };
     source.header(block.slot.to_string()).await.is_ok_and(|at_slot| at_slot == Some(block))
 }
 
 /// The last block before `slot`, as a later block names it.
-pub(super) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {
+pub(crate) async fn last_before(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {
+    Ok(around(source, slot).await?[0])
+}
+
+/// That block, and the later one.
+pub(crate) async fn around(source: &RewardSource, slot: Slot) -> anyhow::Result<[BlockHeader; 2]> {
+    let block = first_from(source, slot).await?;
+    let parent = parent_of(source, &block).await?;
+    ensure!(parent.slot < slot, "a reorg happened during the query");
+    Ok([parent, block])
+}
+
+/// The first block at or after `slot`.
+pub(crate) async fn first_from(source: &RewardSource, slot: Slot) -> anyhow::Result<BlockHeader> {
     let head = source.header("head".to_owned()).await?.context("no head block")?;
     ensure!(head.slot >= slot, "no block at or after slot {slot} yet");
     for later in slot.get()..=head.slot.get().min(slot.get().saturating_add(SEARCHED_SLOTS)) {
         if let Some(block) = source.header(later.to_string()).await?.filter(|block| block.slot.get() == later)
         {
-            let parent = parent_of(source, &block).await?;
-            ensure!(parent.slot < slot, "a reorg happened during the query");
-            return Ok(parent);
+            return Ok(block);
         }
     }
     anyhow::bail!("no block in the {SEARCHED_SLOTS} slots starting at slot {slot}")
 }
 
 /// The blocks from slot `first` up to `block`, oldest first.
-pub(super) async fn since(
+pub(crate) async fn since(
     source: &RewardSource,
     first: Slot,
     mut block: BlockHeader,
@@ -74,7 +85,8 @@ pub(super) async fn since(
     Ok(blocks)
 }
 
-async fn parent_of(source: &RewardSource, block: &BlockHeader) -> anyhow::Result<BlockHeader> {
+/// The block before this one.
+pub(crate) async fn parent_of(source: &RewardSource, block: &BlockHeader) -> anyhow::Result<BlockHeader> {
     let parent = source.header(block.parent.to_string()).await?;
     let parent = parent.filter(|parent| parent.root == block.parent && parent.slot < block.slot);
     parent.with_context(|| format!("missing the block before slot {}", block.slot))

@@ -1,64 +1,23 @@
-//! Asks one beacon node what the chain paid in an epoch. Each question that needs a state waits for its turn.
+//! Asks the beacon nodes what the chain paid in an epoch. Only the lack of a branch is an error: whatever else is missing is an unknown figure.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Context, ensure};
-use beacon::{AttestationRewards, BlockHeader, Payment, RewardSource, VoteRewards};
-use types::{Epoch, Root, Slot, ValidatorIndex};
+use anyhow::ensure;
+use beacon::{BeaconNodes, BlockHeader};
+use types::{Epoch, Slot, ValidatorIndex};
 
-use crate::rewards::branch;
-use crate::rewards::pace::{Pace, Question};
+use crate::REWARDS_DELAY;
+use crate::branch::{self, Branch};
+use crate::entry::Figure;
+use crate::findings::{Blocks, Findings, Proposed, reason};
+use crate::nodes::{Failures, Nodes};
+use crate::pace::{Pace, Question};
 
-/// Validators of one question. Each question has the node go over its whole state.
-const BATCH: usize = 8_192;
-/// Effective balances that are asked for in one turn.
-const BALANCES: usize = 512;
-/// Of validators with the same rewards, so many are asked for: the balance of one may have changed since.
-const SAMPLES: usize = 3;
-
-/// What a duty earned and could have, in gwei.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Paid {
-    pub earned: i64,
-    pub ideal: i64,
-}
-
-/// What the chain says of our validators in one epoch.
-#[derive(Debug)]
-pub(super) struct Findings {
-    /// The last block that the rewards depend on.
-    pub closing: Root,
-    /// Without those of which the node did not tell both amounts.
-    pub votes: BTreeMap<ValidatorIndex, Paid>,
-    pub blocks: Blocks,
-}
-
-/// What the blocks of an epoch paid to our validators.
-#[derive(Debug, Clone)]
-pub(super) struct Blocks {
-    /// The last block up to the epoch's end.
-    last: Root,
-    /// By the slot of the block that paid.
-    pub sync: BTreeMap<ValidatorIndex, BTreeMap<Slot, i64>>,
-    /// Our blocks.
-    pub proposed: Vec<Proposed>,
-    /// Our empty slots, with the reward for a block near each.
-    pub missed: Vec<(Slot, ValidatorIndex, Option<i64>)>,
-}
-
-/// A block of ours in the chain.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Proposed {
-    pub header: BlockHeader,
-    pub reward: i64,
-    /// Whether it has a bid in place of a payload.
-    pub has_bid: bool,
-    /// `None` if the node did not give the block.
-    pub payment: Option<Payment>,
-}
+/// Epochs by which a node that duties need is asked to catch up: old states cost it minutes, if it has them.
+pub(crate) const NEEDED_LOOK_BACK: u64 = 1;
 
 /// The questions about one epoch.
-pub(super) struct Inquiry<'a> {
+pub(crate) struct Inquiry<'a> {
     pub epoch: Epoch,
     pub slots_per_epoch: u64,
     /// Those that were to attest, in order.
@@ -71,208 +30,173 @@ pub(super) struct Inquiry<'a> {
 }
 
 /// The first slot of the epoch that is so many later.
-pub(super) fn first_slot(epoch: Epoch, later: u64, slots_per_epoch: u64) -> Slot {
+pub(crate) fn first_slot(epoch: Epoch, later: u64, slots_per_epoch: u64) -> Slot {
     Slot(epoch.get().saturating_add(later).saturating_mul(slots_per_epoch))
 }
 
-impl Inquiry<'_> {
-    /// Everything, if the node's last block that can hold an attestation of the epoch is `closing` before and after. What was learnt `earlier` of
-    /// the blocks is used if they are still the chain's.
-    pub(super) async fn ask(
+impl<'a> Inquiry<'a> {
+    /// What is known an epoch before the rest. By then its blocks are final, and a node may have dropped their states.
+    pub(crate) async fn blocks(&self, beacon: &BeaconNodes) -> anyhow::Result<Blocks> {
+        let (nodes, [last, _]) = self.nodes(beacon, 1, 0).await?;
+        let blocks = Box::pin(self.blocks_up_to(&nodes, last)).await?;
+        self.still(&nodes, 1, &last).await?;
+        Ok(blocks)
+    }
+
+    /// All about an epoch that is `age` epochs older than the newest that can be known. What was learnt `earlier` of its blocks is used if they are
+    /// still the chain's.
+    pub(crate) async fn findings(
         &self,
-        source: &RewardSource,
-        closing: Root,
+        beacon: &BeaconNodes,
+        age: u64,
         earlier: Option<&Blocks>,
     ) -> anyhow::Result<Findings> {
-        let closing = self.still(source, api::REWARDS_DELAY, closing).await?;
-        let last = branch::last_before(source, first_slot(self.epoch, 1, self.slots_per_epoch)).await?;
-        // First, as a node that has dropped their states would be asked for all the rest in vain.
-        let mut blocks = match earlier.filter(|blocks| blocks.last == last.root) {
-            Some(blocks) => blocks.clone(),
-            None => self.blocks(source, last.root).await?,
+        let (nodes, [closing, after]) = self.nodes(beacon, REWARDS_DELAY, age).await?;
+        let [last, _] = self.around(&nodes, 1).await?;
+        // First, while the nodes have these states at hand.
+        let votes = Box::pin(nodes.attestations(self.epoch, self.voters, [&closing, &after])).await;
+        let mut blocks = match earlier {
+            Some(it) if it.last == last.root && it.own == *self.own && !it.has_gaps() => it.clone(),
+            Some(it) => Box::pin(self.blocks_up_to(&nodes, last)).await?.or(it),
+            None => Box::pin(self.blocks_up_to(&nodes, last)).await?,
         };
-        let votes = self.votes(source).await.context("attestation rewards")?;
-        for (.., reward) in blocks.missed.iter_mut().filter(|(.., reward)| reward.is_none()) {
-            *reward = self.block_reward(source, &closing).await.ok();
+        if blocks.missed.iter().any(|(.., near)| near.is_none()) {
+            let estimate = estimate(&nodes, &closing).await;
+            blocks.missed.iter_mut().for_each(|(.., near)| *near = near.or(estimate));
         }
-        self.still(source, api::REWARDS_DELAY, closing.root).await?;
+        self.still(&nodes, REWARDS_DELAY, &closing).await?;
         Ok(Findings { closing: closing.root, votes, blocks })
     }
 
-    /// What is known an epoch before the rest, up to the epoch's `last` block. By then the first are final, and a node may have dropped their states.
-    pub(super) async fn blocks(&self, source: &RewardSource, last: Root) -> anyhow::Result<Blocks> {
-        let [first, end] = [0, 1].map(|later| first_slot(self.epoch, later, self.slots_per_epoch));
-        let mut found = Blocks { last, sync: BTreeMap::new(), proposed: Vec::new(), missed: Vec::new() };
+    /// Those that are on the trusted branch up to the epoch that is so many `later`, and the blocks around its start.
+    async fn nodes(
+        &self,
+        beacon: &BeaconNodes,
+        later: u64,
+        age: u64,
+    ) -> anyhow::Result<(Nodes<'a>, [BlockHeader; 2])> {
+        self.pace.turn().await;
+        let Branch { last, mut sources } = branch::trusted(beacon, self.start(later)).await?;
+        let mut failures = Failures::default();
+        sources.retain(|source| {
+            let is_spared = age > NEEDED_LOOK_BACK && self.pace.is_needed(source);
+            if is_spared {
+                failures.note(
+                    source,
+                    &"not queried for states this old, because duties depend on this beacon node",
+                );
+            }
+            !is_spared
+        });
+        ensure!(!sources.is_empty(), failures.error());
+        let nodes = Nodes { sources, pace: self.pace, slots_per_epoch: self.slots_per_epoch };
+        let around = self.around(&nodes, later).await?;
+        ensure!(around[0].root == last, "a reorg happened during the query");
+        Ok((nodes, around))
+    }
+
+    /// The last block before the epoch that is so many `later`, and the next.
+    async fn around(&self, nodes: &Nodes<'_>, later: u64) -> anyhow::Result<[BlockHeader; 2]> {
+        let mut failures = Failures::default();
+        for source in nodes.sources.iter().rev() {
+            self.pace.turn().await;
+            match branch::around(source, self.start(later)).await {
+                Ok(blocks) => return Ok(blocks),
+                Err(error) => failures.note(source, &error),
+            }
+        }
+        Err(failures.error())
+    }
+
+    /// Fails if a node has left the branch on which `last` is the last block before the epoch that is so many `later`, or none says that it has not.
+    async fn still(&self, nodes: &Nodes<'_>, later: u64, last: &BlockHeader) -> anyhow::Result<()> {
+        let (mut failures, mut is_confirmed) = (Failures::default(), false);
+        for source in &nodes.sources {
+            self.pace.turn().await;
+            match branch::last_before(source, self.start(later)).await {
+                Ok(now) => {
+                    ensure!(now.root == last.root, "a reorg happened during the query");
+                    is_confirmed = true;
+                }
+                Err(error) => failures.note(source, &error),
+            }
+        }
+        ensure!(is_confirmed, failures.error());
+        Ok(())
+    }
+
+    async fn blocks_up_to(&self, nodes: &Nodes<'_>, last: BlockHeader) -> anyhow::Result<Blocks> {
+        let mut found = Blocks {
+            last: last.root,
+            own: self.own.clone(),
+            sync: BTreeMap::new(),
+            not_in_sync: Figure::Known(()),
+            proposed: Vec::new(),
+            missed: Vec::new(),
+            missed_unknown: None,
+        };
         if self.own.is_empty() {
             return Ok(found);
         }
-        let blocks = branch::since(source, first, self.still(source, 1, last).await?).await?;
-        found.sync = self.sync(source, &blocks).await.context("sync committee rewards")?;
-        for block in blocks.iter().filter(|block| self.own.contains(&block.proposer)) {
-            let reward = self.block_reward(source, block).await.context("block rewards")?;
-            self.pace.turn().await;
-            let (has_bid, payment) = (source.has_bid(block.slot), source.payment(block).await.ok());
-            found.proposed.push(Proposed { header: *block, reward, has_bid, payment });
+        let blocks = self.headers(nodes, last).await?;
+        let mut pay = Box::pin(nodes.pay(&blocks, self.own, self.voters)).await;
+        (found.sync, found.not_in_sync) = (pay.sync, pay.not_in_sync);
+        for header in &blocks {
+            let Some(reward) = pay.rewards.remove(&header.slot) else { continue };
+            let has_bid = nodes.sources.first().is_some_and(|source| source.has_bid(header.slot));
+            let payment = nodes.any(Question::Body, |source| source.payment(header)).await.ok();
+            found.proposed.push(Proposed { header: *header, reward, has_bid, payment });
         }
-        found.missed = self.missed(source, &blocks, first.get().max(1)..end.get()).await?;
-        self.still(source, 1, last).await?;
+        self.note_missed(nodes, &blocks, &mut found).await;
         Ok(found)
     }
 
-    /// The node's last block before the epoch that is so many later, if it is this one.
-    async fn still(&self, source: &RewardSource, later: u64, root: Root) -> anyhow::Result<BlockHeader> {
-        self.pace.turn().await;
-        let last = branch::last_before(source, first_slot(self.epoch, later, self.slots_per_epoch)).await?;
-        ensure!(last.root == root, "a reorg happened during the query");
-        Ok(last)
-    }
-
-    async fn block_reward(&self, source: &RewardSource, block: &BlockHeader) -> anyhow::Result<i64> {
-        self.pace.ask(source, Question::Block, source.block_reward(block)).await
-    }
-
-    async fn votes(&self, source: &RewardSource) -> anyhow::Result<BTreeMap<ValidatorIndex, Paid>> {
-        let mut all = AttestationRewards::default();
-        for batch in self.voters.chunks(BATCH) {
-            let question = source.attestation_rewards(self.epoch, batch);
-            let mut answer = self.pace.ask(source, Question::Attestations, question).await?;
-            all.ideal.append(&mut answer.ideal);
-            all.earned.extend(batch.iter().filter_map(|index| answer.earned.remove_entry(index)));
-        }
-        let mut ideal = Ideal::new(all.ideal);
-        // The same rewards mean the same effective balance, so an outage of all validators takes no more questions than one of a few.
-        let alike = |earned: &VoteRewards| (earned.source, earned.target);
-        let mut samples = BTreeMap::<_, Vec<_>>::new();
-        for (index, earned) in all.earned.iter().filter(|(_, earned)| ideal.shown_by(earned).is_none()) {
-            let sample = samples.entry(alike(earned)).or_default();
-            sample.extend((sample.len() < SAMPLES).then_some(*index));
-        }
-        let mut open: Vec<_> = samples.values().flatten().copied().collect();
-        // The richest perfect attestation stands in for what the table leaves out.
-        let perfect = all.earned.iter().filter(|(_, earned)| is_perfect(earned));
-        let yardstick = perfect.max_by_key(|(_, earned)| earned.total()).filter(|_| !open.is_empty());
-        open.extend(yardstick.map(|(index, _)| *index));
-        let mut balances = BTreeMap::new();
-        for batch in open.chunks(BALANCES) {
-            balances
-                .extend(self.pace.ask(source, Question::Balances, source.effective_balances(batch)).await?);
-        }
-        if let Some((balance, earned)) =
-            yardstick.and_then(|(index, earned)| Some((balances.get(index)?, earned)))
-        {
-            ideal.by_balance.entry(*balance).or_insert(*earned);
-        }
-        let balance = |earned: &VoteRewards| {
-            let sample = samples.get(&alike(earned))?.iter().filter_map(|index| balances.get(index).copied());
-            // One that is withdrawn by now says nothing of that time.
-            let mut sample: Vec<u64> = sample.filter(|balance| *balance > 0).collect();
-            sample.sort_unstable();
-            sample.get(sample.len().checked_sub(1)? / 2).copied()
-        };
-        let paid = |(index, earned): (&ValidatorIndex, &VoteRewards)| {
-            let best = ideal.shown_by(earned).or_else(|| ideal.of_balance(balance(earned)?, earned))?;
-            Some((*index, Paid { earned: earned.total(), ideal: best }))
-        };
-        Ok(all.earned.iter().filter_map(paid).collect())
-    }
-
-    async fn sync(
-        &self,
-        source: &RewardSource,
-        blocks: &[BlockHeader],
-    ) -> anyhow::Result<BTreeMap<ValidatorIndex, BTreeMap<Slot, i64>>> {
-        let mut members = BTreeMap::<_, BTreeMap<_, _>>::new();
-        for (earlier, block) in blocks.iter().enumerate() {
-            let paid =
-                self.pace.ask(source, Question::SyncCommittee, source.sync_rewards(block.root)).await?;
-            for (index, gwei) in paid.into_iter().filter(|(index, _)| self.own.contains(index)) {
-                members.entry(index).or_default().insert(block.slot, gwei);
-            }
-            ensure!(
-                members.values().all(|paid| paid.len() > earlier),
-                "sync committee members differ between blocks"
-            );
-            // The committee is the same in all blocks of an epoch.
-            if members.is_empty() {
-                break;
+    async fn headers(&self, nodes: &Nodes<'_>, last: BlockHeader) -> anyhow::Result<Vec<BlockHeader>> {
+        let mut failures = Failures::default();
+        for source in &nodes.sources {
+            self.pace.turn().await;
+            match branch::since(source, self.start(0), last).await {
+                Ok(blocks) => return Ok(blocks),
+                Err(error) => failures.note(source, &error),
             }
         }
-        Ok(members)
+        Err(failures.error())
     }
 
-    async fn missed(
-        &self,
-        source: &RewardSource,
-        blocks: &[BlockHeader],
-        slots: std::ops::Range<u64>,
-    ) -> anyhow::Result<Vec<(Slot, ValidatorIndex, Option<i64>)>> {
-        let empty: Vec<_> =
-            slots.map(Slot).filter(|slot| blocks.iter().all(|block| block.slot != *slot)).collect();
+    async fn note_missed(&self, nodes: &Nodes<'_>, blocks: &[BlockHeader], found: &mut Blocks) {
+        // Slot 0 has the genesis block, which nobody proposed.
+        let mut empty: Vec<_> = (self.start(0).get().max(1)..self.start(1).get()).map(Slot).collect();
+        empty.retain(|slot| blocks.iter().all(|block| block.slot != *slot));
         if empty.is_empty() {
-            return Ok(Vec::new());
+            return;
         }
         // The chain's word counts before this node's, which may be of another branch, and lacks the slots in which it was down.
-        let told = self.pace.ask(source, Question::Proposers, source.proposers(self.epoch)).await;
-        let mut missed = Vec::new();
+        let told = nodes.any(Question::Proposers, |source| source.proposers(self.epoch)).await;
         for slot in empty {
             let of_chain = told.as_ref().ok().and_then(|told| told.get(&slot)).map(|index| Some(*index));
             let Some(proposer) = of_chain.or(self.proposers.get(&slot).copied()) else {
-                let why =
-                    told.err().unwrap_or_else(|| anyhow::anyhow!("slot not found in the proposer duties"));
-                return Err(why.context(format!("cannot find the proposer of missed slot {slot}")));
+                let why = told.as_ref().err().map_or("slot not found in the proposer duties".into(), reason);
+                let why = reason(&format!("cannot find the proposer of missed slot {slot}: {why}"));
+                found.missed_unknown.get_or_insert(why);
+                continue;
             };
             let Some(proposer) = proposer.filter(|index| self.own.contains(index)) else { continue };
             // Rather the block before: the one after a gap is paid for the gap's attestations too.
-            let reward = match blocks.iter().rfind(|block| block.slot < slot).or(blocks.last()) {
-                Some(near) => self.block_reward(source, near).await.ok(),
+            let near = match blocks.iter().rfind(|block| block.slot < slot).or(blocks.last()) {
+                Some(near) => estimate(nodes, near).await,
                 None => None,
             };
-            missed.push((slot, proposer, reward));
+            found.missed.push((slot, proposer, near));
         }
-        Ok(missed)
+    }
+
+    fn start(&self, later: u64) -> Slot {
+        first_slot(self.epoch, later, self.slots_per_epoch)
     }
 }
 
-const fn is_perfect(earned: &VoteRewards) -> bool {
-    earned.source > 0 && earned.target > 0 && earned.head > 0
-}
-
-/// What perfect attestations earned in an epoch.
-struct Ideal {
-    by_balance: BTreeMap<u64, VoteRewards>,
-    by_source: BTreeMap<i64, i64>,
-    /// In an inactivity leak the best that an attestation can do is to cost nothing.
-    is_leak: bool,
-}
-
-impl Ideal {
-    fn new(by_balance: BTreeMap<u64, VoteRewards>) -> Self {
-        let paying = by_balance.values().filter(|row| row.source > 0);
-        let by_source = paying.map(|row| (row.source, row.total())).collect();
-        let is_leak =
-            by_balance.last_key_value().is_some_and(|(balance, row)| *balance > 0 && row.total() == 0);
-        Self { by_balance, by_source, is_leak }
-    }
-
-    /// Each part is paid whole or not at all, so mostly the reward shows the effective balance of that time, which the head may no longer have.
-    fn shown_by(&self, earned: &VoteRewards) -> Option<i64> {
-        if is_perfect(earned) || *earned == VoteRewards::default() {
-            return Some(earned.total());
-        }
-        if self.is_leak { Some(0) } else { self.by_source.get(&earned.source).copied() }
-    }
-
-    /// From the row of this effective balance, or in proportion to the largest.
-    fn of_balance(&self, balance: u64, earned: &VoteRewards) -> Option<i64> {
-        let (of, row) = self.by_balance.get_key_value(&balance).or(self.by_balance.last_key_value())?;
-        let part = |earned: i64, ideal: i64| {
-            let scaled = (i128::from(ideal) * i128::from(balance)).checked_div((*of).into())?;
-            if earned > 0 { Some(earned) } else { i32::try_from(scaled).ok().map(i64::from) }
-        };
-        Some(
-            part(earned.source, row.source)?
-                + part(earned.target, row.target)?
-                + part(earned.head, row.head)?,
-        )
-    }
+/// The reward for a block, to stand for that of a missed one.
+async fn estimate(nodes: &Nodes<'_>, block: &BlockHeader) -> Option<i64> {
+    let told = nodes.any(Question::Block, |source| source.block_reward(block)).await.ok();
+    told.filter(|gwei| (1..=crate::blocks::MOST_PER_BLOCK).contains(gwei))
 }

@@ -1,7 +1,7 @@
 //! Keeps the questions for rewards out of the time of duties.
 //!
 //! A beacon node goes on with a question when its asker gives up. So a question begins only where its last answer would have been in time, and a
-//! node that duties need is left alone after one that took longer than any slot allows.
+//! node that duties need is spared all costly questions, and those of the same kind, after one that took longer than any slot allows.
 //!
 //! **Bound**: an entry for each kind of question and each node that was ever configured.
 
@@ -27,14 +27,26 @@ const DOUBLINGS: u32 = 8;
 /// Slots in a row that are given up for own blocks. Only a node with most of a chain's validators has more.
 const YIELDED: u32 = 8;
 
-/// The questions that make a beacon node work on a state.
+/// The kinds of questions, each of which is timed by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Question {
+pub(crate) enum Question {
     Attestations,
-    Balances,
     SyncCommittee,
     Block,
     Proposers,
+    Balances,
+    Stakes,
+    /// The sync committee, or another small part of a state.
+    Committee,
+    Queue,
+    Body,
+}
+
+impl Question {
+    /// Whether a node computes the answer from a whole state, and does not just look it up.
+    const fn is_costly(self) -> bool {
+        matches!(self, Self::Attestations | Self::SyncCommittee | Self::Block | Self::Proposers)
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -46,7 +58,7 @@ struct Timed {
 }
 
 /// What the pace depends on.
-pub(super) trait Calendar: Sync {
+pub(crate) trait Calendar: Sync {
     /// Milliseconds since the start of slot 0.
     fn now(&self) -> u64;
     /// Whether an own block is due in a slot, or that is not known.
@@ -54,7 +66,7 @@ pub(super) trait Calendar: Sync {
 }
 
 /// When beacon nodes may be asked.
-pub(super) struct Pace<'a> {
+pub(crate) struct Pace<'a> {
     calendar: &'a dyn Calendar,
     slot_millis: u64,
     slots_per_epoch: u64,
@@ -64,7 +76,7 @@ pub(super) struct Pace<'a> {
 }
 
 impl<'a> Pace<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         calendar: &'a dyn Calendar,
         slot_millis: u64,
         slots_per_epoch: u64,
@@ -74,17 +86,17 @@ impl<'a> Pace<'a> {
     }
 
     /// Whether duties would wait for this node while it is busy.
-    pub(super) const fn is_needed(&self, source: &RewardSource) -> bool {
+    pub(crate) const fn is_needed(&self, source: &RewardSource) -> bool {
         self.has_duties && !source.is_spare()
     }
 
     /// Waits until questions may begin that need no state.
-    pub(super) async fn turn(&self) {
+    pub(crate) async fn turn(&self) {
         self.turn_for(Some(0)).await;
     }
 
     /// Asks when there is time for the answer.
-    pub(super) async fn ask<T>(
+    pub(crate) async fn ask<T>(
         &self,
         source: &RewardSource,
         question: Question,
@@ -94,7 +106,7 @@ impl<'a> Pace<'a> {
         let rest = self
             .timed()
             .iter()
-            .filter(|((name, _), _)| *name == key.0)
+            .filter(|((name, kind), _)| *name == key.0 && (*kind == question || question.is_costly()))
             .map(|(_, it)| *it)
             .max_by_key(|it| it.rests_until);
         if let Some(Timed { millis, rests_until, .. }) = rest
@@ -130,7 +142,7 @@ impl<'a> Pace<'a> {
     }
 
     /// How long to wait before looking again; `None` if a question that takes so many milliseconds may begin now.
-    pub(super) fn wait(&self, expected: Option<u64>, yielded: &mut u32) -> Option<u64> {
+    pub(crate) fn wait(&self, expected: Option<u64>, yielded: &mut u32) -> Option<u64> {
         let now = self.calendar.now();
         let (next, into, first) = (now / self.slot_millis + 1, now % self.slot_millis, self.part(FIRST));
         if into < first {

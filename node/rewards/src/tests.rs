@@ -1,11 +1,14 @@
-//! Accounts of epoch 2 (slots 16 to 23) from a scripted beacon node.
+//! Accounts of epoch 2 (slots 16 to 23) from a scripted beacon node that tells no balances.
+
+mod chain;
+mod checks;
+mod client;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use api::{Amounts, Payloads, Rewards, RewardsQuery};
 use beacon::{BeaconNodes, Budgets, Expectations, Settings};
 use journal::{BlockRecord, DutyRecord, Inclusion, Offer, Origin, Outcome, Wei};
 use registry::{Member, ValidatorRow};
@@ -18,17 +21,21 @@ use types::{
     ValidatorDuty, ValidatorIndex,
 };
 
-use super::Books;
-use super::account::{Account, Ledger, Subject};
-use super::causes::Cause;
-use super::inquiry::{Blocks, Inquiry};
-use super::pace::{Calendar, Pace};
-use super::schedule::{findings, review};
+use crate::causes::Cause;
+use crate::entry::Account;
+use crate::findings::Blocks;
+use crate::inquiry::Inquiry;
+use crate::ledger::Ledger;
+use crate::pace::{Calendar, Pace};
+use crate::roster::Subject;
+use crate::schedule::review;
+use crate::{Amounts, Books, Filter, Payloads, Rewards, Times};
 
 const EPOCH: Epoch = Epoch(2);
 const ATTESTATIONS: &str = "/eth/v1/beacon/rewards/attestations/2";
 const PROPOSERS: &str = "/eth/v1/validator/duties/proposer/2";
 const SLOT_MILLIS: u64 = 12_000;
+const TIMES: Times = Times { genesis: 0, slot_millis: SLOT_MILLIS, slots_per_epoch: 8 };
 const ETHER: u64 = 1_000_000_000;
 /// Validator 2 misses its block in slot 20.
 const SLOTS: [u8; 7] = [15, 16, 19, 21, 24, 31, 33];
@@ -131,7 +138,8 @@ impl World {
         ];
         let clock = Arc::new(Clock(AtomicU64::default()));
         clock.set(33, 79);
-        let world = Self { node, beacon, books: Books::new(folder.path(), true), folder, records, clock };
+        let world =
+            Self { node, beacon, books: Books::new(folder.path(), true, TIMES), folder, records, clock };
         let duty = |slot| json!({ "slot": slot, "validator_index": if slot == 20 { 2 } else { 9 } });
         world.node.on(PROPOSERS, data((16..24).map(duty).collect::<Vec<_>>()));
         world.chain(&SLOTS);
@@ -199,10 +207,10 @@ impl World {
                 committee: committee.into(),
                 liquidated: false,
             };
-            (ValidatorIndex(index.into()), Subject { row: Arc::new(row), votes: true })
+            (ValidatorIndex(index.into()), Subject::new(Arc::new(row), true))
         };
-        let (subjects, mut ledger) = (BTreeMap::from([1, 2, 3].map(subject)), Ledger::default());
-        self.records.chunks(1).for_each(|one| ledger.take(one, one[0].slot >= Slot(16), SsvFork::Alan));
+        let (subjects, mut ledger) = (BTreeMap::from([1, 2, 3].map(subject)), Ledger::of(Slot(16)..Slot(24)));
+        ledger.take(&self.records, SsvFork::Alan);
         let (voters, own): (Vec<_>, BTreeSet<_>) = subjects.keys().map(|index| (*index, *index)).unzip();
         let inquiry = Inquiry {
             epoch: EPOCH,
@@ -212,13 +220,13 @@ impl World {
             proposers: &foreign.iter().map(|slot| (Slot(*slot), None)).chain(ledger.proposers()).collect(),
             pace,
         };
-        let findings = findings(&self.beacon, &inquiry, age, earlier).await?;
+        let findings = inquiry.findings(&self.beacon, age, earlier).await?;
         Ok((Account::of(&subjects, &findings, &ledger), findings.blocks))
     }
 
     async fn rewards(&self) -> Rewards {
         self.books.write(EPOCH, &self.account(None).await.unwrap().0).unwrap();
-        self.read(json!({ "each_validator": true }))
+        self.read(&Filter { each_validator: true, ..Filter::default() })
     }
 
     /// Whether the account is still there, and final, when the node calls this epoch and block finalized.
@@ -226,8 +234,8 @@ impl World {
         let checkpoint = json!({ "epoch": finalized.to_string(), "root": root(block) });
         let all = json!({ "previous_justified": checkpoint, "current_justified": checkpoint, "finalized": checkpoint });
         self.node.on(PATH_FINALITY, data(all));
-        review(&self.beacon, &self.books, &self.pace(), 8).await.unwrap();
-        let epoch = self.read(json!({})).epochs.remove(0);
+        review(&self.beacon, &self.books, &self.pace(), 8, &BTreeSet::new()).await.unwrap();
+        let epoch = self.read(&Filter::default()).epochs.remove(0);
         (epoch.sums.is_some(), epoch.is_final)
     }
 
@@ -240,8 +248,8 @@ impl World {
         spare
     }
 
-    fn read(&self, query: Value) -> Rewards {
-        self.books.read(EPOCH, 0, &serde_json::from_value(query).unwrap())
+    fn read(&self, filter: &Filter) -> Rewards {
+        self.books.read(EPOCH, filter)
     }
 }
 
@@ -273,39 +281,35 @@ async fn every_gwei_below_the_ideal_has_a_cause_and_the_absent_share_it() {
         all.blocks.iter().map(|one| (one.slot, one.missed_because.as_deref(), one.value_wei)).collect();
     assert_eq!(blocks, [(19, None, Some(Wei(55))), (20, Some("not_decided"), Some(Wei(77_000_000_000)))]);
 
-    assert_eq!(world.read(json!({})), Rewards { validators: Vec::new(), ..all.clone() });
-    let third = world.read(json!({ "owners": "01".repeat(20) }));
+    assert_eq!(world.read(&Filter::default()), Rewards { validators: Vec::new(), ..all.clone() });
+    let third = world.read(&Filter { owners: vec![Address::repeat_byte(1)], ..Filter::default() });
     assert_eq!((&third.total, third.blocks.len()), (&all.validators[2].sums, 0));
-    let second = world.read(json!({ "indices": "2" }));
+    let second = world.read(&Filter { indices: vec![2], ..Filter::default() });
     assert_eq!((&second.total, second.blocks.len(), second.clusters.len()), (&all.validators[1].sums, 1, 1));
 }
 
 #[tokio::test]
-async fn a_leak_a_missing_table_and_a_missing_validator() {
+async fn a_missing_table_and_a_missing_validator() {
     let world = World::new().await;
-    world.votes(&[[0; 4]], &[[0; 4], [-15, -28, 0, -7], [0, -56, 0, -9]]);
-    assert_eq!(
-        earned_and_ideal(&world.rewards().await),
-        [Some((1_000, 1_000)), Some((-55, 1_015)), Some((-65, 0))]
-    );
     world.votes(&[], &[[14, 26, 14, 0], [-15, -28, 0, 0]]);
     let all = world.rewards().await;
-    assert_eq!(earned_and_ideal(&all), [Some((1_054, 1_054)), Some((-48, 1_069)), None]);
-    assert_eq!((all.total.known, all.total.unknown, &all.clusters[1].sums.gwei), (2, 1, &None));
+    assert_eq!(earned_and_ideal(&all), [Some((1_054, 1_054)), Some((-48, 1_069)), Some((0, 0))]);
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown), (0, 2, 1));
 }
 
 #[tokio::test]
-async fn a_node_that_lacks_states_or_blocks_or_is_behind_gives_no_account() {
+async fn a_node_that_lacks_states_leaves_a_gap_and_one_that_lacks_blocks_gives_no_account() {
     let world = World::new().await;
     let (_, earlier) = world.account(None).await.unwrap();
     let refusal = async |earlier| format!("{:#}", world.account(earlier).await.err().unwrap());
     world
         .node
         .on(&format!("/eth/v1/beacon/rewards/sync_committee/{}", root(16)), Answer::Json(404, "{}".into()));
-    assert!(refusal(None).await.contains("sync committee rewards"));
-    world.account(Some(&earlier)).await.unwrap();
+    let has_gaps = async |earlier| world.account(earlier).await.unwrap().1.has_gaps();
+    assert!(has_gaps(None).await);
+    assert!(!has_gaps(Some(&earlier)).await);
     world.chain(&[15, 16, 19, 24, 31, 33]);
-    assert!(refusal(Some(&earlier)).await.contains("sync committee rewards"), "they were of another branch");
+    assert!(has_gaps(Some(&earlier)).await, "they were of another branch");
     world.node.on(&format!("/eth/v1/beacon/headers/{}", root(16)), Answer::Json(404, "{}".into()));
     assert!(refusal(None).await.contains("missing the block before slot 19"));
     world.chain(&SLOTS[..6]);
@@ -331,7 +335,7 @@ async fn an_account_of_a_lost_branch_does_not_hide_behind_a_newer_one() {
     let (mut account, _) = world.account(None).await.unwrap();
     world.books.write(EPOCH, &account).unwrap();
     world.chain(&[15, 16, 19, 21, 24, 30, 33, 40]);
-    account.summary.closing = root(33);
+    account.closing = root(33);
     world.books.write(Epoch(3), &account).unwrap();
     world.reviewed(1, 15).await;
     assert_eq!(world.books.open_epochs(), [Epoch(3)]);
@@ -346,7 +350,7 @@ async fn a_spare_node_is_asked_first_but_only_on_the_branch_of_duties() {
         assert!(world.node.seen(path).is_empty() && !spare.node.seen(path).is_empty(), "{path}");
     }
     spare.chain(&[15, 16, 19, 21, 24, 30, 33]);
-    assert_eq!(world.account(None).await.unwrap().0.summary.closing, root(31));
+    assert_eq!(world.account(None).await.unwrap().0.closing, root(31));
     assert_eq!(spare.node.seen(ATTESTATIONS).len(), 1);
     world.node.on("/eth/v1/beacon/headers/head", not_found());
     assert!(world.account(None).await.is_err(), "the spare is no judge");
@@ -366,19 +370,20 @@ async fn an_empty_slot_whose_proposer_nobody_knows_is_not_free() {
     assert_eq!(missed, [("no_record".to_owned(), Payloads { gwei: None, unknown: 1 })].into());
     for answer in [not_found(), data(json!([]))] {
         world.node.on(PROPOSERS, answer);
-        let refusal = world.account_at(&world.pace(), 0, &[17, 18, 22, 23], None).await.err().unwrap();
-        assert!(refusal.to_string().contains("cannot find the proposer of missed slot 20"), "{refusal}");
+        let (_, blocks) = world.account_at(&world.pace(), 0, &[17, 18, 22, 23], None).await.unwrap();
+        assert!(blocks.missed_unknown.unwrap().contains("cannot find the proposer of missed slot 20"));
     }
-    world.account_at(&world.pace(), 0, &[17, 18, 20, 22, 23], None).await.unwrap();
+    let (_, blocks) = world.account_at(&world.pace(), 0, &[17, 18, 20, 22, 23], None).await.unwrap();
+    assert_eq!(blocks.missed_unknown, None);
 }
 
 #[tokio::test]
-async fn a_missed_block_without_a_reward_to_compare_with_is_unknown() {
+async fn a_missed_block_without_a_reward_to_compare_with_has_no_estimate() {
     let world = World::new().await;
     let path = |slot| format!("/eth/v1/beacon/rewards/blocks/{}", root(slot));
     let own_then_none = || [data(json!({ "proposer_index": 1, "total": 1_000 })), not_found()];
     world.node.then(&path(19), own_then_none());
-    assert_eq!(earned_and_ideal(&world.rewards().await)[1], None);
+    assert_eq!(world.rewards().await.blocks[1].reward_gwei, None);
     world.node.then(&path(19), own_then_none());
     world.node.on(&path(31), data(json!({ "proposer_index": 9, "total": 2_000 })));
     assert_eq!(earned_and_ideal(&world.rewards().await)[1], Some((-48, 2_069)));
@@ -416,9 +421,9 @@ async fn an_outage_of_many_validators_takes_the_balances_of_few() {
     let voters: Vec<_> = (1..=2_000).map(ValidatorIndex).collect();
     let (own, proposers, pace) = (&BTreeSet::new(), &BTreeMap::new(), &world.pace());
     let inquiry = Inquiry { epoch: EPOCH, slots_per_epoch: 8, voters: &voters, own, proposers, pace };
-    let votes = findings(&world.beacon, &inquiry, 0, None).await.unwrap().votes;
+    let votes = inquiry.findings(&world.beacon, 0, None).await.unwrap().votes;
     assert!(
-        votes.len() == 2_000 && votes.values().all(|paid| paid.ideal == 54),
+        votes.len() == 2_000 && votes.values().all(|paid| paid.value().unwrap().ideal == Some(54)),
         "also that of 3, which has grown"
     );
     assert_eq!(world.node.seen(PATH_VALIDATORS).len(), 1);
@@ -459,12 +464,12 @@ async fn a_node_that_duties_need_rests_ever_longer_after_slow_answers_and_is_not
     let asks = async |world: &World, slot, age| {
         clock.set(slot, 79);
         let before = world.node.seen("/eth/v1/beacon/rewards/").len();
-        let is_known = world.account_at(&pace, age, &[], None).await.is_ok();
-        (is_known, world.node.seen("/eth/v1/beacon/rewards/").len() > before)
+        let has_account = world.account_at(&pace, age, &[], None).await.is_ok();
+        (has_account, world.node.seen("/eth/v1/beacon/rewards/").len() > before)
     };
     assert_eq!(asks(&world, 48, 2).await, (false, false));
     for (slot, is_asked) in [(48, true), (56, false), (57, true), (73, false), (74, true)] {
-        assert_eq!(asks(&world, slot, 0).await, (is_asked, is_asked), "{slot}");
+        assert_eq!(asks(&world, slot, 0).await, (true, is_asked), "{slot}");
     }
     let spare = world.with_spare(1).await;
     spare.node.on(ATTESTATIONS, slowly(&clock));
@@ -479,11 +484,11 @@ async fn the_oldest_files_go_also_after_a_restart_and_a_damaged_one_is_unknown()
     let (account, _) = world.account(None).await.unwrap();
     (1..=3).for_each(|epoch| world.books.write(Epoch(epoch), &account).unwrap());
     world.books.make_final(Epoch(1)).unwrap();
-    let books = Books::new(world.folder.path(), true).keeping(3 * 4_096);
+    let books = Books::new(world.folder.path(), true, TIMES).keeping(3 * 4_096);
     books.list().unwrap();
     books.write(Epoch(4), &account).unwrap();
     std::fs::write(world.folder.path().join("rewards/0000000003.open"), "{\"closing\":").unwrap();
-    let is_known = |epoch| books.read(Epoch(epoch), 0, &RewardsQuery::default()).epochs[0].sums.is_some();
+    let is_known = |epoch| books.read(Epoch(epoch), &Filter::default()).epochs[0].sums.is_some();
     assert_eq!([1, 2, 3, 4].map(is_known), [false, true, false, true]);
 }
 
@@ -491,13 +496,13 @@ async fn the_oldest_files_go_also_after_a_restart_and_a_damaged_one_is_unknown()
 async fn only_an_epoch_that_was_not_asked_for_yet_is_pending() {
     let world = World::new().await;
     let pending = |books: &Books| {
-        [1, 2, 3, 4].map(|epoch| books.read(Epoch(epoch), 0, &RewardsQuery::default()).epochs[0].is_pending)
+        [1, 2, 3, 4].map(|epoch| books.read(Epoch(epoch), &Filter::default()).epochs[0].is_pending)
     };
     world.books.write(Epoch(2), &world.account(None).await.unwrap().0).unwrap();
     assert_eq!(pending(&world.books), [false, false, true, true]);
     world.books.lacks(Epoch(3), "no state".to_owned());
     assert_eq!(pending(&world.books), [false, false, false, true]);
-    assert_eq!(pending(&Books::new(world.folder.path(), false)), [false; 4]);
+    assert_eq!(pending(&Books::new(world.folder.path(), false, TIMES)), [false; 4]);
 }
 
 fn cause(record: &DutyRecord) -> String {
