@@ -5,7 +5,6 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{Parser, Subcommand};
 use common::redact::{HIDDEN, may_hold_url};
 
-use crate::chain::bulk::Work;
 use crate::commands::account::{self, AccountCommand};
 use crate::commands::backup::restore::{self, RestoreArgs};
 use crate::commands::backup::save::{self, BackupArgs};
@@ -38,7 +37,7 @@ use crate::commands::trial::{self, TrialArgs};
 use crate::commands::validator_move::{self, ValidatorMoveArgs};
 use crate::commands::validator_ready::{self, ValidatorReadyArgs};
 use crate::commands::validator_register::{self, ValidatorRegisterArgs};
-use crate::commands::validator_remove::{self, RemoveArgs, ValidatorRemoveArgs};
+use crate::commands::validator_remove::{self, ExitArgs, RemoveArgs};
 use crate::commands::validator_request::{self, RequestCommand};
 use crate::commands::validator_split::{self, ValidatorSplitArgs};
 use crate::commands::validator_status::{self, ValidatorStatusArgs};
@@ -192,7 +191,7 @@ pub enum ValidatorCommand {
     Request(Box<RequestCommand>),
     /// Ask the operators to exit validators from the beacon chain
     #[command(after_long_help = staking_help::VALIDATOR_EXIT)]
-    Exit(Box<ValidatorRemoveArgs>),
+    Exit(Box<ExitArgs>),
     /// Remove validators from their operators on chain
     #[command(after_long_help = examples::VALIDATOR_REMOVE)]
     Remove(Box<RemoveArgs>),
@@ -239,9 +238,7 @@ impl Cli {
             Command::Validator(ValidatorCommand::Remove(args)) => {
                 block_on(validator_remove::remove(&args, out))
             }
-            Command::Validator(ValidatorCommand::Exit(args)) => {
-                block_on(validator_remove::run(Work::Exit, &args, out))
-            }
+            Command::Validator(ValidatorCommand::Exit(args)) => block_on(validator_remove::exit(&args, out)),
             Command::Validator(ValidatorCommand::Ready(args)) => block_on(validator_ready::run(&args, out)),
             Command::Validator(ValidatorCommand::Move(args)) => {
                 block_on(Box::pin(validator_move::run(&args, out)))

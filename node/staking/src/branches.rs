@@ -33,6 +33,8 @@ pub(crate) struct Removals {
     pub epoch: Epoch,
     /// Why their silence proves nothing, however long it lasts.
     pub silent_before: Option<String>,
+    /// Whether they attested until then could not be found out.
+    pub is_untold: bool,
 }
 
 impl Registry {
@@ -85,11 +87,11 @@ impl Registry {
         // Running a move again must not end a doubt, only because a newer checkpoint has passed the removal.
         let owners: BTreeMap<_, _> =
             claims.iter().filter_map(|(key, _, claim)| Some((*key, claim.released_before_by?))).collect();
-        let (earlier, has_all_logs) = Box::pin(self.removals_before(&owners, since)).await?;
-        if !has_all_logs && earlier.len() < owners.len() {
+        let (earlier, is_certain) = Box::pin(self.removals_before(&owners, since)).await?;
+        if !is_certain {
             self.out.note(format_args!(
-                "warning: the validators were removed before the checkpoint, and the execution client has pruned that event, so it is not \
-                 known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped"
+                "warning: the validators were removed before the checkpoint, and the execution client has pruned that event or \
+                 cannot show it, so it is not known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped"
             ));
         }
         let mut removed = BTreeMap::<_, Vec<_>>::new();
@@ -125,7 +127,7 @@ impl Registry {
                  their old operators follow this chain or are stopped"
             ));
         }
-        Ok(last.map(|epoch| Removals { epoch, silent_before }))
+        Ok(last.map(|epoch| Removals { epoch, silent_before, is_untold: is_untold || !is_certain }))
     }
 
     /// Before a registration, in one look: why the operators who had these validators may not have stopped. Others are only sampled
@@ -153,7 +155,11 @@ impl Registry {
                 return Ok(Some(why));
             }
         }
-        self.unjustified(beacon).await
+        let untold = || {
+            (is_active && removals.is_untold)
+                .then(|| "it is not known whether the validators attested until their removal".to_owned())
+        };
+        Ok(self.unjustified(beacon).await?.or_else(untold))
     }
 }
 

@@ -77,7 +77,7 @@ impl Staking {
             by_owner.entry(one.owner()?).or_default().push(one.clone());
         }
         let deposits = check.deposits.as_ref().map(|data| data.read(registry)).transpose()?;
-        let proof = if check.trust_logs { Proof::None } else { Proof::Whole };
+        let proof = Proof::unless_trusted(check.trust_logs);
         let (mut validators, mut clusters) = (Vec::new(), Vec::new());
         for (owner, named) in &by_owner {
             let keys: Vec<_> = named.iter().map(|one| one.key).collect();

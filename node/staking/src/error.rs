@@ -66,6 +66,11 @@ pub enum Error {
         "validator {validator} is registered by another owner, {holder}, so nodes would ignore this registration: use `capstan validator move`"
     )]
     OtherOwner { validator: PublicKeyBytes, holder: Address },
+    #[error(
+        "nodes ignore the registration of validator {validator} ({why}), so its operators would sign no exit: omit it and use `capstan \
+         validator request exit`, or pass --allow-ignored"
+    )]
+    Ignored { validator: PublicKeyBytes, why: String },
     /// Validators are at work, or may be; the message says what would happen to them.
     #[error("{0}")]
     Live(String),

@@ -17,9 +17,9 @@ use crate::chain::{Action, Caller, ChainError, Outcome, Proof, Registry};
 use crate::{Error, Move, Result, Selected, Signing, Staking};
 
 /// Validators in one transaction, as the public tools limit it.
-const MAX_VALIDATORS: usize = 500;
+pub(crate) const MAX_VALIDATORS: usize = 500;
 /// Gas for one validator of 13 operators, with room to spare.
-const GAS_PER_VALIDATOR: u64 = 30_000;
+pub(crate) const GAS_PER_VALIDATOR: u64 = 30_000;
 
 /// How validators leave.
 #[derive(Debug, Clone)]
@@ -30,6 +30,8 @@ pub struct Leaving {
     pub operators: Option<Vec<OperatorId>>,
     /// Remove them even if the beacon node shows that they have not exited.
     pub allow_live: bool,
+    /// Ask for their exit without a look at whether nodes run these registrations.
+    pub allow_ignored: bool,
 }
 
 /// What became of an exit or a removal.
@@ -63,7 +65,7 @@ impl Staking {
     /// Has the operators exit validators from the beacon chain. That cannot be undone.
     ///
     /// # Errors
-    /// The account has not registered one of them; the contract would refuse; a transaction does not get into a block.
+    /// The account has not registered one of them, or nodes ignore that registration; the contract would refuse; a transaction does not get into a block.
     pub async fn exit(&self, validators: &[Selected], signing: Signing) -> Result<ValidatorsLeft> {
         self.leave(Work::Exit, validators, None, signing).await
     }
@@ -85,7 +87,8 @@ impl Staking {
         operators: Option<Vec<OperatorId>>,
         signing: Signing,
     ) -> Result<ValidatorsLeft> {
-        self.leave_as(Leaving { work, operators, allow_live: false }, named, signing).await
+        self.leave_as(Leaving { work, operators, allow_live: false, allow_ignored: false }, named, signing)
+            .await
     }
 
     /// The same with every choice.
@@ -107,10 +110,14 @@ impl Staking {
         named: &[Selected],
         signing: Signing,
     ) -> Result<ValidatorsLeft> {
-        let (registry, Leaving { work, operators, allow_live }) = (&self.registry, leaving);
+        let (registry, Leaving { work, operators, allow_live, allow_ignored }) = (&self.registry, leaving);
         let caller = Caller::open(registry, signing, named.iter().find_map(|one| one.owner)).await?;
         named.iter().filter_map(|one| one.owner).try_for_each(|owner| caller.must_be(owner))?;
-        let history = registry.current_history(&caller, &[], Proof::None).await?;
+        let history = if work == Work::Exit && !allow_ignored {
+            Box::pin(history_of_running(registry, &caller, named)).await?
+        } else {
+            registry.current_history(&caller, &[], Proof::None).await?
+        };
         let registered = registered(work, registry, caller.account, &history, named).await?;
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
         if work == Work::Exit {
@@ -130,7 +137,7 @@ impl Staking {
                 Box::pin(must_be_heard(registry, moving, &keys, &clusters, &history)).await?;
             }
             if moving.is_none() {
-                registry.must_have_exited(&keys, allow_live).await?;
+                registry.must_have_exited(&caller, &keys, allow_live).await?;
             }
         }
         let size = usize::try_from(registry.gas_for_validators().await? / GAS_PER_VALIDATOR)
@@ -153,6 +160,36 @@ impl Staking {
             bulk,
         })
     }
+}
+
+/// The caller's history, if nodes run all that it has registered of these validators. The contract takes an exit for any registration.
+async fn history_of_running(registry: &Registry, caller: &Caller<'_>, named: &[Selected]) -> Result<History> {
+    let (owner, keys) = (caller.account, named.iter().map(|one| one.key).collect::<Vec<_>>());
+    let read = |proof| registry.current(caller, History::about(registry, owner, &keys, proof));
+    let mut history = Box::pin(read(Proof::None)).await?;
+    let doubted: Vec<_> =
+        keys.iter().copied().filter(|key| history.claim(key).holder != Some(owner)).collect();
+    let known = registry.has_validators(owner, &doubted).await?;
+    // What is not registered at all has an error of its own, which needs no proof.
+    if doubted.is_empty() || known.contains(&false) {
+        return Ok(history);
+    }
+    // One missing log makes every later nonce look wrong.
+    if history.unchecked_blocks > 0 {
+        registry.out.note(format_args!(
+            "nodes seem to ignore {}: verifying the logs against the blocks. --allow-ignored skips that",
+            plural(doubted.len(), "registration")
+        ));
+        history = Box::pin(read(Proof::Whole)).await?;
+    }
+    if let Some(validator) = keys.iter().copied().find(|key| history.claim(key).holder != Some(owner)) {
+        let why = history.claim(&validator).ignored_for.map_or_else(
+            || "`capstan validator ready` tells why".to_owned(),
+            |holder| format!("{holder} had registered it first"),
+        );
+        caller.refuse(Error::Ignored { validator, why })?;
+    }
+    Ok(history)
 }
 
 /// A move ends here, while the validators still have operators, if those may miss the removal. `--allow-live` has overridden that already.

@@ -4,9 +4,9 @@ use common::words::{by_count, plural};
 use types::PublicKeyBytes;
 
 use crate::branches::RISK;
-use crate::chain::Registry;
 use crate::chain::beacon::{Beacon, Sighting};
 use crate::chain::history::History;
+use crate::chain::{Caller, Registry};
 use crate::{Error, Result};
 
 /// For whoever splits or registers keys of which nothing is known.
@@ -60,14 +60,17 @@ impl Registry {
         Ok(Some(Sighting { active, live, seen }))
     }
 
-    /// Before a registration. It warns of what no beacon node can rule out.
+    /// Before a registration. It warns of what no beacon node can rule out, and without one it pauses at a terminal.
     pub(crate) async fn must_be_silent(
         &self,
+        caller: &Caller<'_>,
         history: &History,
         keys: &[PublicKeyBytes],
         is_allowed: bool,
     ) -> Result<()> {
         if let Some(beacon) = self.beacon().filter(|_| !is_allowed) {
+            // A node that stands still knows no validator that was activated since, and sees none at work.
+            self.await_requests(beacon).await?;
             let lately = self.lately(beacon, keys).await?;
             if let Some(why) = lately.as_ref().and_then(|lately| attested(&lately.live)) {
                 return Err(Error::Live(format!(
@@ -91,18 +94,31 @@ impl Registry {
             ));
         }
         self.out.note(format_args!("{STOP_OLD_CLIENT}"));
+        if !is_allowed && self.beacon().is_none() {
+            caller.pause().await;
+        }
         Ok(())
     }
 
-    /// Before a removal. Without a beacon node it only warns.
-    pub(crate) async fn must_have_exited(&self, keys: &[PublicKeyBytes], is_allowed: bool) -> Result<()> {
+    /// Before a removal. Without a beacon node it warns, and pauses at a terminal.
+    pub(crate) async fn must_have_exited(
+        &self,
+        caller: &Caller<'_>,
+        keys: &[PublicKeyBytes],
+        is_allowed: bool,
+    ) -> Result<()> {
         let Some(beacon) = self.beacon().filter(|_| !is_allowed) else {
             self.out.note(format_args!(
                 "warning: a removed validator that has not exited is offline and penalised, and its operators can no longer exit it. \
                  In a chain split they may not see the removal and keep signing: start its key elsewhere only through `capstan validator move`"
             ));
+            if !is_allowed {
+                caller.pause().await;
+            }
             return Ok(());
         };
+        // A validator that the node does not know counts as one without stake.
+        self.await_requests(beacon).await?;
         let staked = still_staked(beacon, keys).await?;
         staked.first().map_or(Ok(()), |first| {
             Err(Error::Live(format!(

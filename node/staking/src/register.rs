@@ -69,7 +69,7 @@ impl Register {
     }
 
     pub(crate) const fn proof(self) -> Proof {
-        if self.trust_logs { Proof::None } else { Proof::Whole }
+        Proof::unless_trusted(self.trust_logs)
     }
 }
 
@@ -133,7 +133,7 @@ impl Staking {
         let Plan { parts, batches, deposits } =
             Plan::of(registry, &caller, &history, how.funding, (done, items), &BTreeMap::new()).await?;
         if !items.is_empty() && !is_silent {
-            registry.must_be_silent(&history, &keys[done.len()..], how.allow_live).await?;
+            registry.must_be_silent(&caller, &history, &keys[done.len()..], how.allow_live).await?;
         }
         caller.must_afford(&deposits).await?;
         let mut count = Work::Register.count_in_one_run(&caller, &batches);

@@ -122,6 +122,9 @@ pub struct RequestLimits {
     pub allow_other_address: bool,
     /// Consolidate although the target's cluster is left with a runway of less than 30 days.
     pub allow_short_runway: bool,
+    /// Look for the cluster of a consolidation's target in the execution client's logs as they are. If the client is behind or leaves the
+    /// target's registration out, no runway is checked, and the oracles' report may liquidate that cluster.
+    pub trust_logs: bool,
 }
 
 impl Default for RequestLimits {
@@ -133,6 +136,7 @@ impl Default for RequestLimits {
             allow_repeat: false,
             allow_other_address: false,
             allow_short_runway: false,
+            trust_logs: false,
         }
     }
 }
@@ -217,23 +221,24 @@ impl Staking {
 
         let mut seen = BTreeSet::new();
         let keys: Vec<_> = validators.iter().copied().filter(|key| seen.insert(*key)).collect();
-        let state = look(registry, caller.account, request, &keys, limits).await?;
-        let (mut wanted, mut already_requested, mut unfit) = (Vec::new(), Vec::new(), BTreeMap::new());
-        for validator in keys {
-            match state.judge(validator, request) {
-                Ok(Fit::Wanted) => wanted.push(validator),
-                Ok(Fit::Already) => already_requested.push(validator),
-                Err(why) if limits.skip_unfit => _ = unfit.insert(validator, why),
-                Err(why) => return Err(ChainError::UnfitRequest { validator, why }.into()),
-            }
-        }
-
         let from = caller.account;
+        let mut state = look(registry, from, request, &keys, limits).await?;
+        let mut payer = None;
+        if let Request::Consolidation { target } = request
+            && !Sorted::of(&state, request, &keys)?.wanted.is_empty()
+        {
+            offer(registry, request, limits).await?;
+            payer = Some((target, Box::pin(runway::payer(registry, from, target, limits)).await?));
+            // That may have taken hours.
+            state = look(registry, from, request, &keys, limits).await?;
+        }
+        let Sorted { wanted, already_requested, unfit } = Sorted::of(&state, request, &keys)?;
+
         let mut transactions = Vec::with_capacity(wanted.len());
         if !wanted.is_empty() {
             offer(registry, request, limits).await?;
-            if let Request::Consolidation { target } = request {
-                Box::pin(runway::check(registry, &state, &wanted, target)).await?;
+            if let Some((target, history)) = &payer {
+                Box::pin(runway::check(registry, &state, &wanted, *target, history)).await?;
             }
             request.warning(wanted.len()).map_or(Ok(()), |warning| caller.confirm(&warning))?;
             caller.plan(if caller.sends() { wanted.len() } else { wanted.len().div_ceil(PER_SAFE_FILE) });
@@ -251,6 +256,29 @@ impl Staking {
     }
 }
 
+/// Validators by what is to be done about them.
+#[derive(Default)]
+struct Sorted {
+    wanted: Vec<PublicKeyBytes>,
+    already_requested: Vec<PublicKeyBytes>,
+    unfit: BTreeMap<PublicKeyBytes, String>,
+}
+
+impl Sorted {
+    fn of(state: &BeaconState, request: Request, keys: &[PublicKeyBytes]) -> Result<Self> {
+        let mut sorted = Self::default();
+        for &validator in keys {
+            match state.judge(validator, request) {
+                Ok(Fit::Wanted) => sorted.wanted.push(validator),
+                Ok(Fit::Already) => sorted.already_requested.push(validator),
+                Err(why) if state.limits.skip_unfit => _ = sorted.unfit.insert(validator, why),
+                Err(why) => return Err(ChainError::UnfitRequest { validator, why }.into()),
+            }
+        }
+        Ok(sorted)
+    }
+}
+
 /// Reads what requests are judged by.
 async fn look(
     registry: &Registry,
@@ -260,6 +288,15 @@ async fn look(
     limits: RequestLimits,
 ) -> Result<BeaconState> {
     let beacon = registry.required_beacon()?;
+    // An empty queue is no evidence on an old block. The beacon chain ignores a second exit or switch, but pays a second withdrawal.
+    let flag = match request {
+        Request::Exit | Request::Compounding => None,
+        Request::Withdrawal { .. } => (!limits.allow_repeat).then_some("--allow-repeat"),
+        Request::Consolidation { .. } => (!limits.trust_logs).then_some("--trust-logs"),
+    };
+    if let Some(flag) = flag {
+        registry.must_keep_up(beacon, flag).await?;
+    }
     // In this order, a request that moves on meanwhile is seen twice, and not never.
     let queued = registry.queued_requests(&[account].into()).await?;
     registry.await_requests(beacon).await?;

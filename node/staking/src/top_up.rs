@@ -82,7 +82,10 @@ impl Staking {
             caller.must_not_repeat()?;
         }
         let (from, owner) = (caller.account, how.owner.unwrap_or(caller.account));
-        let history = History::read(registry, owner, &[], Proof::None).await?;
+        let history = match days {
+            Some(_) => History::read_for_costs(registry, owner, &[], Some(&ids)).await?,
+            None => History::read(registry, owner, &[], Proof::None).await?,
+        };
         let cluster = history.cluster(&ids);
         let mut funds = registry.funds(owner, &cluster).await?;
         let is_liquidated = funds.is_liquidated;

@@ -50,6 +50,8 @@ contract's deployment: if the execution client omitted one of the owner's regist
 would be wrong and nodes would reject these validators. This takes minutes with a local client, and
 hours with a rate-limited provider. --trust-logs skips the verification.
 
+In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
+
 Examples:
   capstan validator register --network mainnet --execution-url http://127.0.0.1:8545 \\
       --keyshares keyshares.json --days 365 --signer-key-file owner.key
@@ -60,6 +62,8 @@ pub(crate) const VALIDATOR_REMOVE: &str = "\
 The operators stop signing for a removed validator; it stays active on the beacon chain and is
 penalised until another client signs for it or it has exited. After an interruption run the same
 command again.
+
+In a terminal, and without --beacon-url or --allow-live, it warns and pauses before it sends.
 
 Examples:
   capstan validator remove --network mainnet --execution-url http://127.0.0.1:8545 \\

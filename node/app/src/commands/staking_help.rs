@@ -137,12 +137,13 @@ Example:
       --amount 300ssv --signer-key-file owner.key";
 
 pub(crate) const VALIDATOR_MOVE: &str = "\
-Checks that the new registration will work, removes the old one, waits until the beacon node has
-seen whole epochs without an attestation, and registers. If the keys run in a validator client
-outside SSV, stop that client once the command starts waiting. To change the owner, run the command
-with each owner's signer. After an interruption, or with exit code 3, run the same command again.
-With --out, start the keys elsewhere only after exit code 0. `capstan validator split --moving`
-makes the new shares.
+Checks that the new registration will work, says what the move costs, and lets known proposals pass.
+Then it removes the old registration, waits until the beacon node has seen whole epochs without an
+attestation, and registers. If the keys run in a validator client outside SSV, stop that client once
+the command says `step: waiting`. To change the owner, run the command with each owner's signer.
+After an interruption, or with exit code 3, run the same command again. With --out, start the keys
+elsewhere only after exit code 0. `capstan validator split --moving` makes the new shares.
+To see the cost and send nothing, pass --calldata --max-epochs 0.
 
 Example:
   capstan validator move --network mainnet --execution-url http://127.0.0.1:8545 \\
@@ -152,6 +153,8 @@ pub(crate) const VALIDATOR_EXIT: &str = "\
 Asks the operators to sign voluntary exits. Keep the validators registered and funded until the
 beacon chain shows them as exited; then remove them. A request may be repeated. `capstan validator
 status` shows the request's progress, and `capstan validator request exit` needs no operators.
+
+A registration that nodes ignore is refused. To see that, the registrations of all owners are read.
 
 Asks for confirmation when run in a terminal, except with --json.
 
@@ -211,7 +214,8 @@ pub(crate) const REQUEST_CONSOLIDATION: &str = "\
 The signer must be the withdrawal address of the source validators (EIP-7251). The sources exit,
 and their stake moves to the target. The target's cluster is charged for that stake from the next
 oracle report on, and is liquidated if it cannot pay: deposit first. To find that cluster, the
-registrations of all owners are read.
+registrations of all owners are read and verified against the blocks. That takes minutes with your
+own execution client, and seconds with a checkpoint.
 
 Example:
   capstan validator request consolidation --network mainnet \\

@@ -41,46 +41,63 @@ pub struct RemoveArgs {
     rounds: RoundsArgs,
 }
 
+/// Validators to exit
+#[derive(Debug, Args)]
+pub struct ExitArgs {
+    #[command(flatten)]
+    of: ValidatorRemoveArgs,
+    /// Do not check that nodes accept the registrations. Operators sign no exit for one that they ignore
+    #[arg(long, help_heading = None)]
+    allow_ignored: bool,
+}
+
 /// Runs `validator remove`.
 ///
 /// # Errors
-/// As [`run`]; the beacon node shows a validator that has not exited.
+/// As [`leave`]; the beacon node shows a validator that has not exited.
 pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
-    let done = leave_with(Work::Remove, &args.of, args.beacon_url.as_deref(), args.allow_live, out).await?;
+    let leaving = Leaving { allow_live: args.allow_live, ..args.of.leaving(Work::Remove)? };
+    let done = leave_with(leaving, &args.of, args.beacon_url.as_deref(), out).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }
 
-/// Runs the command; `work` is [`Work::Remove`] or [`Work::Exit`].
+/// Runs `validator exit`.
+///
+/// # Errors
+/// As [`leave`]; nodes ignore a registration.
+pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
+    let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
+    let done = leave_with(leaving, &args.of, None, out).await?;
+    out.result(&done, &done)
+}
+
+/// Either command with every check, returning the result instead of printing it; `work` is [`Work::Remove`] or [`Work::Exit`].
 ///
 /// # Errors
 /// Wrong network or contract; validators that the account has not registered with these operators; the contract refuses;
 /// a transaction does not get into a block.
-pub async fn run(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow::Result<()> {
-    let done = leave(work, args, out).await?;
-    out.result(&done, &done)
+pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow::Result<ValidatorsLeft> {
+    leave_with(args.leaving(work)?, args, None, out).await
 }
 
-/// As [`run`], but returns the result instead of printing it.
-///
-/// # Errors
-/// As [`run`].
-pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow::Result<ValidatorsLeft> {
-    leave_with(work, args, None, false, out).await
+impl ValidatorRemoveArgs {
+    fn leaving(&self, work: Work) -> anyhow::Result<Leaving> {
+        let operators = (!self.operators.is_empty()).then(|| committee(&self.operators)).transpose()?;
+        Ok(Leaving { work, operators, allow_live: false, allow_ignored: false })
+    }
 }
 
 async fn leave_with(
-    work: Work,
+    leaving: Leaving,
     args: &ValidatorRemoveArgs,
     beacon_url: Option<&str>,
-    allow_live: bool,
     out: Output,
 ) -> anyhow::Result<ValidatorsLeft> {
-    let operators = (!args.operators.is_empty()).then(|| committee(&args.operators)).transpose()?;
     let named = args.selection.read()?;
     let mut staking = args.chain.staking(out).await?;
     if let Some(url) = beacon_url {
         staking = staking.with_beacon_node(url).await?;
     }
-    Ok(staking.leave_as(Leaving { work, operators, allow_live }, &named, args.send.signing(out)?).await?)
+    Ok(staking.leave_as(leaving, &named, args.send.signing(out)?).await?)
 }

@@ -46,6 +46,10 @@ pub enum RequestCommand {
         /// Continue even if the target's cluster is left with a runway of less than 30 days
         #[arg(long)]
         allow_short_runway: bool,
+        /// Do not verify the registration logs against the blocks. If the execution client omits the target's, no runway is
+        /// checked, and its cluster may be liquidated
+        #[arg(long)]
+        trust_logs: bool,
         /// Which validators, and how to ask.
         #[command(flatten)]
         args: RequestArgs,
@@ -80,7 +84,14 @@ pub async fn run(command: &RequestCommand, out: Output) -> anyhow::Result<()> {
             (Request::Withdrawal { gwei: whole_gwei(*amount)? }, args)
         }
         RequestCommand::Compounding(args) => (Request::Compounding, args),
-        RequestCommand::Consolidation { target, allow_other_address, allow_short_runway, args } => {
+        RequestCommand::Consolidation {
+            target,
+            allow_other_address,
+            allow_short_runway,
+            trust_logs,
+            args,
+        } => {
+            limits.trust_logs = *trust_logs;
             (limits.allow_other_address, limits.allow_short_runway) =
                 (*allow_other_address, *allow_short_runway);
             (Request::Consolidation { target: *target }, args)

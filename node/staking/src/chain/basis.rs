@@ -124,7 +124,7 @@ impl Registry {
     }
 
     /// The removals of these keys by these owners from block `first` to the checkpoint's, as far as the client still has their logs: each one's
-    /// block, and whether its cluster was active. Also tells whether the client has all those blocks.
+    /// block, and whether its cluster was active. Also tells whether it is certain that the others are older.
     pub(crate) async fn removals_before(
         &self,
         owners: &BTreeMap<PublicKeyBytes, Address>,
@@ -137,18 +137,27 @@ impl Registry {
         let first = first.max(self.rules.deploy_block);
         let oldest = self.rpc.oldest_block(first).await?;
         let topics = vec![topic("ValidatorRemoved").into_iter().collect()];
-        let take = |_, logs: Vec<ContractLog>| {
-            for log in logs {
-                if let Some(RegistryEvent::ValidatorRemoved { owner, public_key, cluster, .. }) = event(&log)
-                    && let Ok(key) = PublicKeyBytes::try_from(public_key.as_slice())
-                    && owners.get(&key) == Some(&owner)
-                {
-                    found.insert(key, (log.block.number, cluster.active));
-                }
-            }
+        let removal = |log: ContractLog| {
+            let Some(RegistryEvent::ValidatorRemoved { owner, public_key, cluster, .. }) = event(&log) else {
+                return None;
+            };
+            let key = PublicKeyBytes::try_from(public_key.as_slice()).ok()?;
+            (owners.get(&key) == Some(&owner) && log.block.number <= last.number)
+                .then_some((key, (log.block.number, cluster.active)))
         };
-        self.rpc.each_log(&Query { contract: self.address, topics }, oldest..=last.number, take).await?;
-        Ok((found, oldest <= first))
+        let query = Query { contract: self.address, topics };
+        let take = |_, logs: Vec<ContractLog>| found.extend(logs.into_iter().filter_map(removal));
+        self.rpc.each_log(&query, oldest..=last.number, take).await?;
+        let mut is_certain = found.len() == owners.len();
+        // A removal that is not listed is older, or the client has left it out.
+        if !is_certain
+            && oldest <= first
+            && let Ok(logs) = self.verified_since(&query.topics, first).await
+        {
+            found.extend(logs.into_iter().filter_map(removal));
+            is_certain = true;
+        }
+        Ok((found, is_certain))
     }
 
     /// Holds a history that begins from a checkpoint against the contract as it is now.

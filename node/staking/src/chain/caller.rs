@@ -1,6 +1,7 @@
 //! Makes contract calls: each is simulated, and then sent, shown, or written for a Safe.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use alloy_primitives::{Address, U256};
 use common::files::write_new_secret;
@@ -15,6 +16,9 @@ use super::safe;
 use super::sender::{Mined, Sender};
 use super::token::lacks_approval;
 use crate::{Error, Result, Signing, Wallet};
+
+/// Enough to read a warning of two lines.
+const PAUSE_SECONDS: u64 = 15;
 
 /// A call that is to be made.
 #[derive(Debug, Clone)]
@@ -170,6 +174,17 @@ impl<'a> Caller<'a> {
             return Err(Error::Declined);
         }
         Ok(())
+    }
+
+    /// Gives whoever watches a terminal the time to heed a warning. A question would hang the scripts that are started from one.
+    pub(crate) async fn pause(&self) {
+        if self.sends() && self.registry.out.draws_progress() {
+            self.registry.out.note(format_args!(
+                "no beacon node has checked that: sending in {PAUSE_SECONDS} seconds, unless you press Ctrl-C. --beacon-url checks it, and \
+                 --allow-live skips this pause"
+            ));
+            tokio::time::sleep(Duration::from_secs(PAUSE_SECONDS)).await;
+        }
     }
 
     /// Stops on a reason for which the registry will refuse. Calldata is shown all the same, with a warning: its user may remove the

@@ -77,6 +77,17 @@ pub enum ChainError {
         "the execution client is {0}: wait, or use another client (--execution-url; execution.urls in the configuration)"
     )]
     Syncing(execution::Syncing),
+    /// The client lacks blocks that the beacon node has.
+    #[error(
+        "the execution client is {minutes} minutes behind the beacon node, so it may lack recent requests and registrations: wait, \
+         use another client, or pass {flag}"
+    )]
+    Behind {
+        /// Between their heads.
+        minutes: u64,
+        /// The option that goes on all the same.
+        flag: &'static str,
+    },
     /// Nothing is deployed where the registry should be.
     #[error(
         "no contract at {address} on chain {chain_id}: check `contract` in the network file (is the registry deployed? is the client synced?)"

@@ -9,6 +9,7 @@ use contracts_abi::topic;
 use execution::Query;
 use types::OperatorId;
 
+use super::beacon::Beacon;
 use super::caller::Caller;
 use super::error::ChainError;
 use super::history::History;
@@ -81,10 +82,19 @@ impl Registry {
         Ok(is_found || newest.iter().any(|log| !log.removed && log.block().number > block))
     }
 
-    /// A client that lags in all its answers shows only by the clock. It is no error, since test chains stand still.
-    pub(super) async fn warn_of_old_head(&self) -> Result<(), ChainError> {
+    /// Refuses an execution client whose head is far behind the beacon node's: it lacks the latest requests and registrations. `flag` overrides that.
+    pub(crate) async fn must_keep_up(&self, beacon: &Beacon, flag: &'static str) -> crate::Result<()> {
+        let minutes = beacon.head_time().await?.saturating_sub(self.rpc.head_time().await?) / 60;
+        if minutes < OLD_HEAD_MINUTES { Ok(()) } else { Err(ChainError::Behind { minutes, flag }.into()) }
+    }
+
+    /// A client that lags in all its answers shows only by the clock. That is no error unless it says so itself, since test chains stand still.
+    pub(super) async fn check_head(&self) -> Result<(), ChainError> {
         let minutes = (common::time::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {
+            if let Some(syncing) = Box::pin(self.rpc.lag(&self.rules)).await {
+                return Err(ChainError::Syncing(syncing));
+            }
             self.out.note(format_args!(
                 "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"
             ));

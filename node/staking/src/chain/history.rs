@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256};
-use common::words::plural;
-use contracts_abi::{Cluster, ClusterRef, RegistryEvent, cluster_id, topic, topics_with_cluster};
+use common::words::{listed, plural};
+use contracts_abi::{Cluster, ClusterRef, Generation, RegistryEvent, cluster_id, topic, topics_with_cluster};
 use crypto::rsa::OperatorPublicKey;
 use execution::ContractLog;
 use keyshares::acceptance::{self, Malformed};
@@ -62,7 +62,7 @@ impl History {
             // More logs in one pass cost less than a second pass over every header.
             return Self::about(registry, owner, &[], proof).await;
         }
-        registry.warn_of_old_head().await?;
+        registry.check_head().await?;
         let mut found = registry.logs(&vec![kinds_of_owners(), vec![owner.into_word()]], proof).await?;
         if !operators.is_empty() {
             // Nodes ignore an operator whose key another one has, so all are needed.
@@ -82,7 +82,7 @@ impl History {
         keys: &[PublicKeyBytes],
         proof: Proof,
     ) -> Result<Self, ChainError> {
-        registry.warn_of_old_head().await?;
+        registry.check_head().await?;
         let before = registry.before(owner, keys).await?;
         let history =
             Self::of(owner, before, &Box::pin(registry.logs_about(owner, keys, proof)).await?, keys);
@@ -106,6 +106,39 @@ impl History {
             unchecked_blocks: found.unchecked,
             last_block: found.last_block,
         }
+    }
+
+    /// Reads it for the costs of one cluster, or of all. A validator whose log is missing would count as 32 ETH, whatever it stakes. So the
+    /// validators are held against the contract, which is quick, and the logs against the blocks if those differ.
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn read_for_costs(
+        registry: &Registry,
+        owner: Address,
+        operators: &[OperatorId],
+        cluster: Option<&[OperatorId]>,
+    ) -> Result<Self, ChainError> {
+        let history = Box::pin(Self::read(registry, owner, operators, Proof::None)).await?;
+        // Registry v1 charges by the count in the tuple, and the logs since a checkpoint are verified.
+        if registry.generation == Generation::V1 || registry.basis.is_some() {
+            return Ok(history);
+        }
+        for ids in cluster.map_or_else(|| history.clusters(), |ids| vec![ids.to_vec()]) {
+            let keys = history.validators_of(&ids);
+            // A gap that holds a removal and a registration leaves the count as it was.
+            if u32::try_from(keys.len()) != Ok(history.cluster(&ids).cluster.validator_count)
+                || (registry.weighs_by_key() && registry.has_validators(owner, &keys).await?.contains(&false))
+            {
+                registry.out.note(format_args!(
+                    "warning: the execution client's logs do not match the validators of cluster {}: verifying them against the \
+                     blocks. A checkpoint (--node-url, --checkpoint) makes that quick",
+                    listed(&ids)
+                ));
+                return Box::pin(Self::read(registry, owner, operators, Proof::Whole)).await;
+            }
+        }
+        Ok(history)
     }
 
     /// Reads it for the nonce of new shares, and warns if not all blocks could be checked in time.

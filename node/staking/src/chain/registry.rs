@@ -28,15 +28,20 @@ const PROGRESS_AFTER: Duration = Duration::from_secs(3);
 /// How far logs are verified against their blocks: an execution client may leave some out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Proof {
-    /// Not at all: the contract itself refuses what does not fit.
+    /// Not at all. Only where the contract refuses what does not fit, nothing rests on what is missing, or the user says so (decision 0160).
     None,
     /// As far as it goes in this time.
     Within(Duration),
-    /// All of them, however long it takes: something is paid for by them.
+    /// All of them, however long it takes: a step that cannot be undone rests on them.
     Whole,
 }
 
 impl Proof {
+    /// The whole proof, unless the user trusts the client's logs.
+    pub(crate) const fn unless_trusted(trust_logs: bool) -> Self {
+        if trust_logs { Self::None } else { Self::Whole }
+    }
+
     const fn time_limit(self) -> Duration {
         match self {
             Self::None => Duration::ZERO,
@@ -210,6 +215,20 @@ impl Registry {
         };
         self.rpc.each_log(&Query { contract: self.address, topics }, first..=latest, take).await?;
         Ok(logs)
+    }
+
+    /// The logs with these topics from this block to the latest, verified, whatever the checkpoint.
+    pub(super) async fn verified_since(
+        &self,
+        topics: &Topics,
+        first: u64,
+    ) -> Result<Vec<ContractLog>, ChainError> {
+        let mut rules = NetworkRules::clone(&self.rules);
+        rules.deploy_block = first;
+        let mut complete =
+            ContractLogs::new(std::slice::from_ref(self.rpc.url.expose()), Arc::new(rules), REQUEST_TIMEOUT)?;
+        let reading = complete.read_within(Duration::MAX, topics, Some, CompleteLogs::default(), drop);
+        Ok(Box::pin(reading).await?.logs)
     }
 
     /// All logs with these topics from the contract's first block, or from the checkpoint on, to the latest.

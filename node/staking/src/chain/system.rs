@@ -74,7 +74,18 @@ impl Registry {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Waits until the beacon node has every request that has left the system contracts by now.
+    /// Waits until the beacon node, if there is one, has reached the execution client's head.
+    ///
+    /// # Errors
+    /// It stays behind, so what it does not show may be there all the same.
+    pub async fn await_beacon(&self) -> crate::Result<()> {
+        match self.beacon() {
+            Some(beacon) => self.await_requests(beacon).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Waits until the beacon node has every deposit, and every request that has left the system contracts by now.
     pub(crate) async fn await_requests(&self, beacon: &Beacon) -> crate::Result<()> {
         Ok(beacon.catch_up(self.rpc.head_time().await?, &self.rules).await?)
     }

@@ -23,7 +23,6 @@ use crate::{Result, deposit_data};
 
 /// The contract weighs 32 ether as so many units, and rounds a cluster's up.
 const UNITS_PER_FEE: u64 = 10_000;
-const ANY_SOURCE: &str = "give --beacon-url, --deposit-data or --effective-balance";
 
 /// Where effective balances come from, beside the contract.
 #[derive(Default)]
@@ -111,6 +110,11 @@ impl Registry {
         self.sources.beacon.as_ref()
     }
 
+    /// Whether any source tells one validator from another.
+    pub(super) fn weighs_by_key(&self) -> bool {
+        self.beacon().is_some() || !self.sources.deposits.is_empty()
+    }
+
     /// Weighs validators by all sources.
     ///
     /// # Errors
@@ -173,12 +177,16 @@ impl Registry {
                     "{presumed} ETH for {} without a deposit",
                     plural(weight.assumed, "registered validator")
                 );
-                self.tell(ids, &assumed, "give --deposit-data for all validators, or --effective-balance");
+                self.tell(ids, &assumed, &self.remedy(&[], true));
             }
             return Ok(weight.presuming(presumed));
         }
         if weight.assumed > 0 {
-            self.tell(ids, "the effective balance recorded in the contract", ANY_SOURCE);
+            let assumed = format!(
+                "the effective balance recorded in the contract for {}",
+                plural(weight.assumed, "registered validator")
+            );
+            self.tell(ids, &assumed, &self.remedy(&["give --beacon-url"], beside == 0));
         }
         let deposits = keys.iter().filter_map(|key| self.sources.deposits.get(key)).flatten();
         let added = deposits.map(|deposit| deposit.amount / GWEI_PER_ETHER).fold(0, u64::saturating_add);
@@ -260,12 +268,24 @@ impl Registry {
             self.tell(
                 ids,
                 &format!("32 ETH of effective balance for {}", plural(new.assumed, "new validator")),
-                "give --deposit-data or --effective-balance",
+                &self.remedy(&[], true),
             );
         }
         // A stated balance is about the new validators, if there are any.
-        let old = self.ether_of(history, ids, each.filter(|_| count == 0), new.largest).await?;
+        let (each, beside) = if count == 0 { (each, 0) } else { (None, new.largest) };
+        let old = self.ether_of(history, ids, each, beside).await?;
         Ok(self.quote_at(history.owner, &history.cluster(ids), old, (count, new.ether)).await?)
+    }
+
+    /// How to tell the stake of validators, beside these `ways`. It advises no option that was given, or that does not count for them.
+    fn remedy(&self, ways: &[&str], may_state: bool) -> String {
+        let deposits = if self.sources.deposits.is_empty() {
+            "give --deposit-data"
+        } else {
+            "add the files of their deposits"
+        };
+        let stated = (may_state && self.sources.each.is_none()).then_some("give --effective-balance");
+        ways.iter().copied().chain([deposits]).chain(stated).collect::<Vec<_>>().join(", or ")
     }
 
     fn tell(&self, ids: &[OperatorId], assumed: &str, remedy: &str) {

@@ -44,7 +44,11 @@ impl Views {
         };
         let view = |stakes: Vec<Stake>| stakes.into_iter().map(|stake| (stake.public_key, stake)).collect();
         let own = if let Some(beacon) = registry.beacon() {
-            beacon.stakes(&keys(None)).await.map_err(|error| error.to_string())
+            // The queue of a node that is behind lacks the latest deposits.
+            match registry.await_requests(beacon).await {
+                Ok(()) => beacon.stakes(&keys(None)).await.map_err(|error| error.to_string()),
+                Err(error) => Err(error.to_string()),
+            }
         } else if let Some(url) = &args.observer_api {
             let asked = async { Node::open(url, registry).await?.0.stakes(&keys(None)).await };
             asked.await.map_err(|error| {

@@ -2,26 +2,67 @@
 
 use std::collections::BTreeMap;
 
+use alloy_primitives::Address;
 use api_client::{GWEI_PER_ETHER, MAX_ETHER, Stake, cluster_ether};
 use common::words::{listed, plural};
 use types::PublicKeyBytes;
 
 use super::fit::BeaconState;
-use super::{Request, ether};
+use super::{Request, RequestLimits, ether};
 use crate::Result;
 use crate::chain::history::History;
 use crate::chain::{ChainError, Proof, Registry, SHORT_RUNWAY_DAYS};
 
 const MAX_EFFECTIVE_BALANCE: u64 = MAX_ETHER * GWEI_PER_ETHER;
 
-/// Tells what comes of it, and refuses to leave the target's cluster short.
+/// The history of the owner for whom nodes run the target, or of `account` if there is none. Nothing on chain refuses a consolidation that
+/// rests on a missing log, so the logs are verified.
+pub(super) async fn payer(
+    registry: &Registry,
+    account: Address,
+    target: PublicKeyBytes,
+    limits: RequestLimits,
+) -> Result<History, ChainError> {
+    let (keys, proof) = ([target], Proof::unless_trusted(limits.trust_logs));
+    let read = |owner, proof| Box::pin(History::about(registry, owner, &keys, proof));
+    let holder = |history: &History| history.claim(&target).holder.unwrap_or(history.owner);
+    // Seldom is the withdrawal address the owner too. The client's index names the owner quickly, so that one pass over the blocks will do.
+    let mut history = read(account, Proof::None).await?;
+    if !limits.trust_logs && history.unchecked_blocks > 0 {
+        registry.out.note(format_args!(
+            "verifying all registrations against the blocks, to find the target's cluster. A checkpoint (--node-url, --checkpoint) \
+             makes that quick, and --trust-logs skips it"
+        ));
+        let owner = holder(&read(holder(&history), proof).await?);
+        // For the same owner this adds only the blocks that have come meanwhile.
+        history = read(owner, proof).await?;
+    }
+    while holder(&history) != history.owner {
+        history = read(holder(&history), proof).await?;
+    }
+    Ok(history)
+}
+
+/// The stakes of these validators. One that the beacon node has just shown is not gone because a second answer lacks it.
+async fn stakes_of(registry: &Registry, state: &BeaconState, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>> {
+    let mut stakes = registry.required_beacon()?.stakes(keys).await?;
+    for stake in stakes.iter_mut().filter(|stake| stake.validator.is_none()) {
+        if let Some(shown) = state.stakes.get(&stake.public_key) {
+            stake.clone_from(shown);
+        }
+    }
+    Ok(stakes)
+}
+
+/// Tells what comes of it, and refuses to leave the target's cluster short. `history` is that of its [`payer`].
 pub(super) async fn check(
     registry: &Registry,
     state: &BeaconState,
     wanted: &[PublicKeyBytes],
     target: PublicKeyBytes,
+    history: &History,
 ) -> Result<()> {
-    let (out, beacon) = (&registry.out, registry.required_beacon()?);
+    let out = &registry.out;
     let (stake, validator) =
         state.validator(target).map_err(|why| ChainError::UnfitRequest { validator: target, why })?;
     // The beacon chain does not know yet of those that wait in the system contract, whatever their target.
@@ -31,7 +72,7 @@ pub(super) async fn check(
             targets.entry(*source).or_insert(*target);
         }
     }
-    let sources = beacon.stakes(&targets.keys().copied().collect::<Vec<_>>()).await?;
+    let sources = stakes_of(registry, state, &targets.keys().copied().collect::<Vec<_>>()).await?;
     // A source passes on what is still on its way into it.
     let arriving = |key: PublicKeyBytes| {
         let its_sources = sources.iter().filter(|source| targets.get(&source.public_key) == Some(&key));
@@ -50,15 +91,18 @@ pub(super) async fn check(
         ));
     }
 
-    // Seldom is the withdrawal address the owner too.
-    let claim = History::about(registry, state.account, &[target], Proof::None).await?.claim(&target);
-    let (Some(owner), ids) = (claim.holder, claim.operators) else {
-        out.note(format_args!("the target does not run on SSV, so no runway was checked"));
+    let Some(ids) = history.registrations().remove(&target).map(|registration| registration.operators) else {
+        let found = if state.limits.trust_logs && history.unchecked_blocks > 0 {
+            "warning: the execution client's unverified logs have no registration of the target"
+        } else {
+            "the target does not run on SSV"
+        };
+        out.note(format_args!("{found}, so no runway was checked"));
         return Ok(());
     };
-    let history = History::read(registry, owner, &[], Proof::None).await?;
-    let (cluster, mut stakes) = (history.cluster(&ids), beacon.stakes(&history.validators_of(&ids)).await?);
-    let funds = registry.funds(owner, &cluster).await?;
+    let (cluster, mut stakes) =
+        (history.cluster(&ids), stakes_of(registry, state, &history.validators_of(&ids)).await?);
+    let funds = registry.funds(history.owner, &cluster).await?;
     let before = registry.at_stake(&cluster, funds, cluster_ether(&stakes)).await?;
     let indices: BTreeMap<_, _> =
         stakes.iter().filter_map(|stake| Some((stake.public_key, stake.validator.as_ref()?.index))).collect();

@@ -173,7 +173,17 @@ pub async fn run(command: &CallCommand, out: Output) -> anyhow::Result<()> {
         caller.must_not_repeat()?;
     }
     let owner = of.owner.unwrap_or(caller.account);
-    let history = History::read(&registry, owner, &[], Proof::None).await?;
+    let counts_stake = match command {
+        CallCommand::Withdraw(args) => args.keep_days.is_some() || !args.allow_short_runway,
+        CallCommand::Reactivate(_) | CallCommand::Migrate(_) => true,
+        CallCommand::UpdateBalance(_) | CallCommand::Liquidate(_) => false,
+    };
+    let history = if counts_stake {
+        registry.await_beacon().await?;
+        History::read_for_costs(&registry, owner, &[], Some(&ids)).await?
+    } else {
+        History::read(&registry, owner, &[], Proof::None).await?
+    };
     let cluster = history.cluster(&ids);
     let funds = registry.funds(owner, &cluster).await?;
     let subject =
@@ -212,7 +222,7 @@ impl Subject<'_> {
         self.registry.books(self.funds.asset) == Books::Legacy
     }
 
-    /// `None` if there is nothing beyond `--keep-days`, so that it can run on a timer.
+    /// `None` if `--keep-days` or `--all` finds nothing, so that it can be repeated.
     async fn withdraw(self, args: &WithdrawArgs, out: Output) -> anyhow::Result<Option<Action>> {
         self.caller.must_be(self.owner)?;
         let funds = self.registry.outlook(self.history, self.ids).await?;
@@ -222,7 +232,7 @@ impl Subject<'_> {
             Some(amount) => moved(amount).of(asset)?,
             None => asset.money(balance.saturating_sub(args.keep_days.map_or(U256::ZERO, needed))),
         };
-        if amount.units.is_zero() && args.keep_days.is_some() {
+        if amount.units.is_zero() && args.amount.is_none() {
             return Ok(None);
         }
         ensure!(

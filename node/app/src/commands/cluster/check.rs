@@ -13,7 +13,7 @@ use crate::chain::args::{ChainArgs, committee};
 use crate::chain::history::History;
 use crate::chain::nodes::{Answer, ListenerArgs};
 use crate::chain::stake_args::StakeArgs;
-use crate::chain::{Added, Money, Proof, Quote};
+use crate::chain::{Added, Money, Quote};
 use crate::commands::operators::OperatorList;
 use crate::exit::{Exit, reported, usage};
 use crate::output::Output;
@@ -88,7 +88,7 @@ pub async fn run(args: &CheckArgs, out: Output) -> anyhow::Result<()> {
     let ids = committee(&args.operators)?;
     let registry = args.stake.apply(args.chain.registry(out).await?).await?;
     let terms = registry.terms_of(&ids).await?;
-    let history = History::read(&registry, args.owner, &ids, Proof::None).await?;
+    let history = History::read_for_costs(&registry, args.owner, &ids, Some(&ids)).await?;
     let cluster = history.cluster(&ids);
     let registered = history.registrations();
     let keys: Vec<_> = registry.deposited_keys().filter(|key| !registered.contains_key(key)).collect();

@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::chain::args::ChainArgs;
 use crate::chain::history::History;
 use crate::chain::stake_args::StakeArgs;
-use crate::chain::{Asset, Money, Proof};
+use crate::chain::{Asset, Money};
 use crate::output::Output;
 
 #[derive(Debug, Args)]
@@ -82,7 +82,7 @@ pub async fn run(args: &ListArgs, out: Output) -> anyhow::Result<()> {
     let registry = args.stake.apply(args.chain.registry(out).await?).await?;
     let mut clusters = Vec::new();
     for owner in args.owner.iter().copied().collect::<BTreeSet<_>>() {
-        let history = History::read(&registry, owner, &[], Proof::None).await?;
+        let history = History::read_for_costs(&registry, owner, &[], None).await?;
         for ids in history.clusters() {
             let cluster = history.cluster(&ids);
             let charged = registry.funds(owner, &cluster).await?;

@@ -71,7 +71,8 @@ fn a_cluster_is_funded_stopped_and_emptied_in_both_generations() {
         chain.ok(&by_owner(&format!("validator remove --public-key {}", secret(0).public_key().to_bytes())));
         chain.refused(&by_owner("validator exit --keyshares keys"), "is not registered");
         assert_eq!(chain.ok(&by_owner("validator remove --keyshares keys"))["not_registered"], 1);
-        chain.ok(&of_cluster("withdraw --all"));
+        assert!(chain.ok(&of_cluster("withdraw --all"))["action"].is_string());
+        assert!(chain.ok(&of_cluster("withdraw --all"))["action"].is_null());
         assert_eq!(chain.cluster()["balance"], "0");
     }
 }

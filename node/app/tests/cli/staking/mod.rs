@@ -9,6 +9,7 @@ mod checkpoints;
 mod clients;
 mod fate;
 mod from_checkpoint;
+mod gaps;
 mod model;
 mod moving;
 mod ready;

@@ -256,6 +256,43 @@ fn a_clusters_runway_counts_all_its_targets_whoever_owns_it() {
 }
 
 #[test]
+fn a_consolidation_finds_its_cluster_through_a_gap_in_the_logs() {
+    // The withdrawal address is the owner, or is not.
+    for (address, signer) in [(OWNER, "owner"), (OPERATOR, "operator")] {
+        let mut layers = Layers::start(&[(2, 32), (2, 2_000)]);
+        (0..2).for_each(|n| layers.beacon.change(key(n), |one| one.credentials = credentials(2, address)));
+        layers.chain.keyshares("keys", &[FOUR]);
+        layers.chain.ok("validator register --keyshares keys --days 365 --signer-key-file owner");
+        layers.chain.omit(layers.chain.block());
+        layers.chain.rpc.call("anvil_mine", &json!([3]));
+        let words = format!("request consolidation --target {} --signer-key-file {signer}", key(0));
+        let consolidate = layers.line(&words, &[1]);
+        let told = layers.chain.ends(3, &consolidate).to_string();
+        assert!(told.contains("to 5 days. Deposit at least"), "{told}");
+        assert!(layers.slot(CONSOLIDATIONS, 3).is_zero());
+        let notes = layers.chain.notes(&format!("{consolidate} --trust-logs"));
+        assert!(notes.contains("unverified logs") && !notes.contains("does not run on SSV"), "{notes}");
+    }
+}
+
+#[test]
+fn an_execution_client_far_behind_the_beacon_node_shows_no_empty_queue() {
+    let layers = Layers::start(&[(2, 64), (2, 64), (2, 64), (2, 64)]);
+    let (chain, config) = (&layers.chain, layers.beacon.config);
+    chain.rpc.call("evm_setTime", &json!([config.genesis_time + (config.slot() - 50) * 12]));
+    chain.rpc.call("evm_mine", &json!([]));
+    let consolidation = format!("consolidation --target {}", key(3));
+    for (n, request, flag) in
+        [(0, "withdrawal --amount 1eth", "--allow-repeat"), (1, &consolidation, "--trust-logs")]
+    {
+        let line = layers.line(&format!("request {request} {BY_KEY}"), &[n]);
+        chain.refused(&line, &format!("use another client, or pass {flag}"));
+        chain.ok(&format!("{line} {flag}"));
+    }
+    chain.ok(&layers.line(&format!("request exit {BY_KEY}"), &[2]));
+}
+
+#[test]
 fn an_exit_needs_a_beacon_node_at_the_head_but_none_of_its_queues() {
     let chain = Chain::start(&["--hardfork", "cancun"]);
     chain.rpc.call("anvil_setCode", &json!([WITHDRAWALS, code(WITHDRAWALS)]));

@@ -121,6 +121,21 @@ fn validators_that_wait_for_their_deposit_do_not_use_up_what_is_paid_for_others(
 }
 
 #[test]
+fn no_option_is_advised_that_was_given() {
+    let chain = Chain::start(&[]);
+    let operators = &OPERATORS[..4];
+    for (nonce, (n, file)) in (0..).zip([(1, "first"), (0, "keys")]) {
+        let item = Committee { owner: OWNER, operators }.split(&secret(n), nonce, &mut rand::rng()).unwrap();
+        Keyshares::new(vec![item], 0).write(&chain.place.path(file)).unwrap();
+    }
+    chain.ok(&REGISTER.replace("keys ", "first "));
+    deposit_data(&chain, 1, OWNER, 32);
+    let notes = chain.notes(&format!("{REGISTER} --deposit-data deposits"));
+    assert!(notes.contains("for 1 registered validator") && notes.contains("give --beacon-url"), "{notes}");
+    assert!(!notes.contains("--deposit-data") && !notes.contains("--effective-balance"), "{notes}");
+}
+
+#[test]
 fn a_top_up_adds_to_the_balance_under_the_credentials_that_count() {
     for has_beacon_node in [false, true] {
         let (chain, beacon, _) = registered();

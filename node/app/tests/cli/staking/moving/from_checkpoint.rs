@@ -47,6 +47,33 @@ fn a_newer_checkpoint_does_not_end_a_doubt_about_the_removal() {
 }
 
 #[test]
+fn a_removal_that_the_client_leaves_out_does_not_end_a_doubt() {
+    let mut world = World::registered().with_long_slots();
+    world.split("new", OWNER, 1, OTHER);
+    world.silence();
+    world.chain.ok("validator remove --keyshares keys --signer-key-file owner");
+    let removal = world.chain.block();
+    world.mine();
+    let file = world.chain.checkpoint();
+    world.chain.omit(removal);
+    let register = world.with(&format!("register --keyshares new --days 30 --signer-key-file owner {file}"));
+    world.chain.refused(&register, "silence before the removal proves nothing");
+}
+
+#[test]
+fn a_registration_is_refused_where_nobody_can_tell_how_the_old_operators_ended() {
+    let world = World::registered().with_long_slots();
+    world.split("new", OWNER, 1, OTHER);
+    world.turn_back();
+    world.chain.ok("validator remove --keyshares keys --signer-key-file owner");
+    world.silence();
+    let register = world.with("register --keyshares new --days 30 --signer-key-file owner");
+    world.chain.refused(&register, "it is not known whether the validators attested until their removal");
+    world.rewards(world.beacon.config.epoch() - 4, &[]);
+    world.chain.ok(&register);
+}
+
+#[test]
 fn a_move_from_a_checkpoint_finds_the_other_owner() {
     let mut world = World::registered();
     world.split("new", HEIR, 0, FOUR);
