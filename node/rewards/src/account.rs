@@ -1,278 +1,251 @@
 //! The account of one epoch: what the chain paid, joined with what the ledger says of the rest.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use api::{Amounts, BlockRewards, Payloads, Sums};
+use alloy_primitives::hex::encode_prefixed;
 use beacon::Builder;
-use journal::{BlockRecord, DutyRecord, DutyRole, Origin, Wei};
-use registry::ValidatorRow;
-use serde::{Deserialize, Serialize};
-use types::{Address, OperatorId, Root, Slot, SsvFork, ValidatorIndex};
+use journal::{BlockRecord, Origin, Wei};
+use types::{Address, OperatorId, Root, Slot, ValidatorIndex};
 
-use crate::rewards::causes::Cause;
-use crate::rewards::inquiry::{Findings, Proposed};
-use crate::tasks::accounting::operator_ids;
+use crate::causes::Cause;
+use crate::entry::{Account, Entry, Estimates, Figure};
+use crate::findings::{Blocks, Findings, Proposed};
+use crate::ledger::Ledger;
+use crate::payments::{self, Claim, Owed, Payload, Received, WEI_PER_GWEI};
+use crate::roster::Subject;
+use crate::{BlockRewards, Payloads, State};
 
-const WEI_PER_GWEI: u128 = 1_000_000_000;
-
-/// A validator that this node looks after.
-pub(super) struct Subject {
-    pub row: Arc<ValidatorRow>,
-    /// Whether its attestation was due.
-    pub votes: bool,
-}
-
-/// What is kept of an epoch's duty records.
-#[derive(Default)]
-pub(super) struct Ledger {
-    votes: BTreeMap<ValidatorIndex, Cause>,
-    sync: BTreeMap<(ValidatorIndex, Slot), Cause>,
-    proposals: BTreeMap<(Slot, ValidatorIndex), (Cause, BlockRecord)>,
-}
-
-impl Ledger {
-    /// Takes the records of a slot. Of the one before the epoch only sync messages count: the epoch's first block pays for them.
-    pub(super) fn take(&mut self, records: &[DutyRecord], is_of_epoch: bool, fork: SsvFork) {
-        for record in records {
-            let (index, slot) = (record.validator_index, record.slot);
-            if record.role == DutyRole::SyncCommittee {
-                self.sync.insert((index, slot.next()), Cause::of(record, fork));
-            } else if is_of_epoch && record.role == DutyRole::Proposer {
-                let block = record.block.as_deref().cloned().unwrap_or_default();
-                self.proposals.insert((slot, index), (Cause::of(record, fork), block));
-            // After a reorganisation a validator may have two; the one that a block holds counts.
-            } else if is_of_epoch
-                && record.role == DutyRole::Attester
-                && (record.included.is_some() || !self.votes.contains_key(&index))
-            {
-                self.votes.insert(index, Cause::of(record, fork));
-            }
-        }
-    }
-
-    /// Takes the duties of a slot that have no record because their shares waited. Records say more, so they are taken first.
-    pub(super) fn take_waiting(&mut self, slot: Slot, duties: &[(ValidatorIndex, DutyRole)]) {
-        for (index, role) in duties {
-            if *role == DutyRole::Proposer {
-                self.proposals
-                    .entry((slot, *index))
-                    .or_insert_with(|| (Cause::waiting(), BlockRecord::default()));
-            } else {
-                self.votes.entry(*index).or_insert_with(Cause::waiting);
-            }
-        }
-    }
-
-    pub(super) fn proposers(&self) -> impl Iterator<Item = (Slot, Option<ValidatorIndex>)> {
-        self.proposals.keys().map(|(slot, index)| (*slot, Some(*index)))
-    }
-}
-
-/// An epoch by clusters.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Summary {
-    /// The last block that it depends on.
-    pub closing: Root,
-    pub clusters: Vec<Cluster>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Cluster {
-    pub owner: Address,
-    pub operators: Vec<u64>,
-    pub sums: Sums,
-    pub blocks: Vec<BlockRewards>,
-}
-
-/// A validator's index and amounts, without the names of fields: there may be 130,000 of these in each epoch.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Row(
-    pub u64,
-    Option<Packed>,
-    #[serde(default, skip_serializing_if = "Option::is_none")] Option<Box<MissedPayloads>>,
-);
-
-/// Attestations, sync committee, blocks, ideal; and the losses.
-type Packed = ([i64; 4], BTreeMap<String, i64>, BTreeMap<u64, i64>);
-/// By cause and by operator.
-type MissedPayloads = (BTreeMap<String, Payloads>, BTreeMap<u64, Payloads>);
-
-impl Row {
-    fn of(index: ValidatorIndex, gwei: Option<Amounts>) -> Self {
-        let Some(it) = gwei else { return Self(index.get(), None, None) };
-        let amounts = [it.attestations, it.sync_committee, it.blocks, it.ideal];
-        let missed = (it.missed_payloads_by_cause, it.missed_payloads_by_operator);
-        let missed = (!missed.0.is_empty()).then(|| Box::new(missed));
-        Self(index.get(), Some((amounts, it.lost_by_cause, it.lost_by_operator)), missed)
-    }
-
-    pub(super) fn sums(self) -> Sums {
-        let (missed_payloads_by_cause, missed_payloads_by_operator) = *self.2.unwrap_or_default();
-        Sums::of_one(self.1.map(
-            |([attestations, sync_committee, blocks, ideal], lost_by_cause, lost_by_operator)| {
-                let earned = attestations.saturating_add(sync_committee).saturating_add(blocks);
-                Amounts {
-                    earned,
-                    attestations,
-                    sync_committee,
-                    blocks,
-                    ideal,
-                    lost_by_cause,
-                    lost_by_operator,
-                    missed_payloads_by_cause,
-                    missed_payloads_by_operator,
-                }
-            },
-        ))
-    }
-}
-
-/// An epoch, with the validators of each of its clusters.
-pub(super) struct Account {
-    pub summary: Summary,
-    pub rows: Vec<Vec<Row>>,
-}
+const NOT_ASKED: &str = "the execution client has not answered yet";
 
 impl Account {
-    pub(super) fn of(
+    /// What its blocks paid is unknown until it is [settled](Self::settle).
+    pub(crate) fn of(
         subjects: &BTreeMap<ValidatorIndex, Subject>,
         findings: &Findings,
         ledger: &Ledger,
     ) -> Self {
-        let mut clusters = BTreeMap::<_, (Sums, Vec<_>, Vec<_>)>::new();
-        for (index, subject) in subjects {
-            let blocks = blocks_of(*index, findings, ledger);
-            if !subject.votes && blocks.is_empty() && !findings.blocks.sync.contains_key(index) {
-                continue;
-            }
-            let gwei = amounts(*index, subject, &blocks, findings, ledger);
-            let (sums, all_blocks, rows) =
-                clusters.entry((subject.row.owner, operator_ids(&subject.row))).or_default();
-            sums.add(&Sums::of_one(gwei.clone()));
-            all_blocks.extend(blocks);
-            rows.push(Row::of(*index, gwei));
+        let entries = subjects.iter().filter_map(|(index, subject)| entry(*index, subject, findings, ledger));
+        Self { closing: findings.closing, entries: entries.collect(), claims: Vec::new() }
+    }
+
+    /// Notes that the payment for one of its blocks is to be looked up.
+    pub(crate) fn claim(&mut self, claim: Claim) {
+        if let Some(row) = self.entry_of(&claim).and_then(|entry| row_of(entry, claim.slot)) {
+            row.paid_to = claim.owed.accounts.first().map(encode_prefixed);
+            self.claims.push(claim);
         }
-        let split =
-            |((owner, operators), (sums, blocks, rows))| (Cluster { owner, operators, sums, blocks }, rows);
-        let (clusters, rows) = clusters.into_iter().map(split).unzip();
-        Self { summary: Summary { closing: findings.closing, clusters }, rows }
+    }
+
+    /// Enters what a claimed block paid, or why that is still missing.
+    pub(crate) fn settle(&mut self, root: Root, outcome: &Result<Received, String>) {
+        let Some(claim) = self.claims.iter().find(|claim| claim.root == root).cloned() else { return };
+        self.claims.retain(|other| other.root != root || outcome.is_err());
+        let Some(entry) = self.entry_of(&claim) else { return };
+        if let Some((row, Received { wei, account })) = row_of(entry, claim.slot).zip(outcome.as_ref().ok()) {
+            (row.received_wei, row.received_state) = (wei.value().map(Wei), wei.state());
+            row.paid_to = Some(encode_prefixed(account));
+        }
+        let unknown = match outcome {
+            Err(why) => Figure::Unknown(why.clone()),
+            Ok(Received { wei: unknown @ Figure::Unknown(_), .. }) => unknown.clone(),
+            // The reason is another block's, if it is still needed.
+            Ok(_) => entry.received.clone(),
+        };
+        let of_row = |row: &BlockRewards| match (row.received_wei, row.received_state) {
+            (Some(wei), State::Known) => Figure::Known(wei.0),
+            (Some(wei), State::Unchecked) => Figure::Unchecked(wei.0),
+            (None, _) | (_, State::Unknown) => unknown.clone(),
+        };
+        entry.received = payments::sum(
+            entry.block_rows.iter().filter(|row| row.missed_because.is_none()).map(of_row),
+            u128::saturating_add,
+        );
+    }
+
+    fn entry_of(&mut self, claim: &Claim) -> Option<&mut Entry> {
+        self.entries.iter_mut().find(|entry| entry.index == claim.validator.get())
     }
 }
 
-fn blocks_of(index: ValidatorIndex, findings: &Findings, ledger: &Ledger) -> Vec<BlockRewards> {
-    let plain = |slot: Slot| BlockRewards {
+fn row_of(entry: &mut Entry, slot: Slot) -> Option<&mut BlockRewards> {
+    entry.block_rows.iter_mut().find(|row| row.slot == slot.get())
+}
+
+/// The payments to look up for an epoch's blocks. `owed` tells whom an owner's block of a slot may pay.
+pub(crate) fn claims(
+    subjects: &BTreeMap<ValidatorIndex, Subject>,
+    blocks: &Blocks,
+    ledger: &Ledger,
+    owed: impl Fn(Address, Slot) -> Owed,
+) -> Vec<Claim> {
+    let claim = |block: &Proposed| {
+        let (slot, validator, record) = (block.header.slot, block.header.proposer, record_of(block, ledger));
+        let owner = subjects.get(&validator)?.row.owner;
+        let then = record.map(|record| record.owed_to.clone()).unwrap_or_default();
+        let is_certain = !then.is_empty();
+        let offered = match block.payment.map(|payment| payment.builder) {
+            Some(Builder::Bidder { promised, .. }) => Some(wei(promised)),
+            None if block.has_bid => None,
+            Some(Builder::Own | Builder::Untold) | None => record.and_then(|record| record.value_wei),
+        };
+        let (owed, payload) =
+            (Owed::new(then, is_certain).and(&owed(owner, slot)), block.payment.and_then(Payload::of));
+        Some(Claim { slot, validator, root: block.header.root, owner, owed, offered, payload })
+    };
+    blocks.proposed.iter().filter_map(claim).collect()
+}
+
+/// `None` for a validator that had nothing to do, or does it for somebody else by now.
+fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: &Ledger) -> Option<Entry> {
+    let (vote, sync) =
+        (findings.votes.get(&index).filter(|_| subject.votes), findings.blocks.sync.get(&index));
+    let proposed: Vec<_> =
+        findings.blocks.proposed.iter().filter(|one| one.header.proposer == index).collect();
+    let missed: Vec<_> =
+        findings.blocks.missed.iter().filter(|(_, proposer, _)| *proposer == index).collect();
+    let is_idle = !subject.votes && sync.is_none() && proposed.is_empty() && missed.is_empty();
+    let is_elsewhere =
+        subject.gone_for > 0 && vote.and_then(Figure::value).is_some_and(|paid| paid.earned >= 0);
+    if is_idle || is_elsewhere {
+        return None;
+    }
+    let mut estimates = Estimates::default();
+    let attestations = match vote {
+        Some(paid) => figure(paid, |paid| {
+            // Without an ideal, a penalty at least was lost.
+            let ideal = paid.ideal.unwrap_or(paid.earned.max(0));
+            estimates.note(paid.earned, ideal, || ledger.of_attestation(index, subject));
+            paid.earned
+        }),
+        None if subject.votes => Figure::Unknown("no beacon node was asked for its attestation".into()),
+        None => Figure::Known(0),
+    };
+    let sync_committee = match sync {
+        Some(paid) => figure(paid, |paid| {
+            for (slot, earned) in &paid.by_slot {
+                estimates.note(*earned, paid.ideal, || ledger.of_sync(*slot, index, subject));
+            }
+            paid.by_slot.values().sum()
+        }),
+        None => findings.blocks.not_in_sync.with(0),
+    };
+    let blocks = payments::sum(proposed.iter().map(|one| one.reward.clone()), i64::saturating_add);
+    estimates.ideal += blocks.value().unwrap_or(0);
+    let mut block_rows: Vec<_> = proposed.iter().map(|one| proposed_row(one, ledger)).collect();
+    for (slot, _, near) in missed {
+        let cause = ledger.of_proposal(*slot, index, subject);
+        let row = missed_row(*slot, index, *near, ledger.block(*slot, index), &cause);
+        estimates.note(0, row.reward_gwei.unwrap_or(0), || cause.clone());
+        estimates.note_payload(row.value_wei, cause);
+        block_rows.push(row);
+    }
+    let mut operators: Vec<_> = subject.row.committee.iter().map(|member| member.operator.get()).collect();
+    operators.sort_unstable();
+    let received = if proposed.is_empty() { Figure::Known(0) } else { Figure::Unknown(NOT_ASKED.into()) };
+    let (index, owner) = (index.get(), subject.row.owner);
+    Some(Entry {
+        index,
+        owner,
+        operators,
+        attestations,
+        sync_committee,
+        blocks,
+        received,
+        estimates,
+        block_rows,
+    })
+}
+
+/// The amount of a finding, which is as sure as that.
+fn figure<T>(found: &Figure<T>, amount: impl FnOnce(&T) -> i64) -> Figure<i64> {
+    found.with(found.as_ref().map_or(0, amount))
+}
+
+/// This node's record of that very block.
+fn record_of<'a>(Proposed { header, .. }: &Proposed, ledger: &'a Ledger) -> Option<&'a BlockRecord> {
+    ledger.block(header.slot, header.proposer).filter(|block| block.root == Some(header.root))
+}
+
+fn wei(gwei: u64) -> Wei {
+    Wei(u128::from(gwei) * WEI_PER_GWEI)
+}
+
+fn proposed_row(proposed: &Proposed, ledger: &Ledger) -> BlockRewards {
+    let (block, payment) = (record_of(proposed, ledger), proposed.payment);
+    let (value, origin) = block.map_or((None, None), |block| (block.value_wei, block.origin));
+    let (value_wei, promised_wei, origin) = match payment.map(|payment| payment.builder) {
+        Some(Builder::Bidder { value, promised, .. }) => {
+            (Some(wei(value)), Some(wei(promised)), Some(Origin::Builder))
+        }
+        Some(Builder::Own) => (value, Some(Wei(0)), Some(Origin::Local)),
+        // The ledger has a bid's value and promise in one sum.
+        None if proposed.has_bid && origin != Some(Origin::Local) => (None, None, origin),
+        Some(Builder::Untold) | None => (value, Some(Wei(0)), origin),
+    };
+    let named = payment.and_then(|it| it.fee_recipient).or(block.and_then(|block| block.fee_recipient));
+    BlockRewards {
+        slot: proposed.header.slot.get(),
+        validator_index: proposed.header.proposer.get(),
+        reward_gwei: proposed.reward.value(),
+        reward_state: proposed.reward.state(),
+        value_wei,
+        promised_wei,
+        origin,
+        fee_recipient: named.map(encode_prefixed),
+        received_state: State::Unknown,
+        ..BlockRewards::default()
+    }
+}
+
+/// `near` is the reward for a block near it.
+fn missed_row(
+    slot: Slot,
+    index: ValidatorIndex,
+    near: Option<i64>,
+    block: Option<&BlockRecord>,
+    cause: &Cause,
+) -> BlockRewards {
+    let offer = block.and_then(|block| block.offers.first());
+    let offered = offer.and_then(|offer| u32::try_from(offer.consensus_value_wei?.0 / WEI_PER_GWEI).ok());
+    BlockRewards {
         slot: slot.get(),
         validator_index: index.get(),
+        missed_because: Some(cause.name.clone()),
+        // Some beacon nodes say 0 for a value that they have not computed.
+        reward_gwei: offered.filter(|gwei| *gwei > 0).map(i64::from).or(near),
+        value_wei: block.and_then(|block| block.value_wei).or(offer.and_then(|offer| offer.value_wei)),
+        origin: block.and_then(|block| block.origin).or(offer.map(|offer| offer.origin)),
+        fee_recipient: block.and_then(|block| block.fee_recipient).map(encode_prefixed),
         ..BlockRewards::default()
-    };
-    let recipient = |block: &BlockRecord| block.fee_recipient.map(alloy_primitives::hex::encode_prefixed);
-    let proposed = findings.blocks.proposed.iter().filter(|one| one.header.proposer == index).map(
-        |Proposed { header, reward, has_bid, payment }| {
-            let block = ledger.proposals.get(&(header.slot, index)).map(|(_, block)| block);
-            let block = block.filter(|block| block.root == Some(header.root));
-            let (value, origin) = block.map_or((None, None), |block| (block.value_wei, block.origin));
-            let wei = |gwei: u64| Some(Wei(u128::from(gwei) * WEI_PER_GWEI));
-            let (value_wei, promised_wei, origin) = match payment.map(|payment| payment.builder) {
-                Some(Builder::Bidder { value, promised }) => {
-                    (wei(value), wei(promised), Some(Origin::Builder))
-                }
-                Some(Builder::Own) => (value, wei(0), Some(Origin::Local)),
-                // The ledger has a bid's value and promise in one sum.
-                None if *has_bid && origin != Some(Origin::Local) => (None, None, origin),
-                Some(Builder::Untold) | None => (value, wei(0), origin),
-            };
-            let named = payment.and_then(|it| it.fee_recipient).map(alloy_primitives::hex::encode_prefixed);
-            BlockRewards {
-                reward_gwei: Some(*reward),
-                value_wei,
-                promised_wei,
-                origin,
-                fee_recipient: named.or(block.and_then(recipient)),
-                ..plain(header.slot)
-            }
-        },
-    );
-    let missed =
-        findings.blocks.missed.iter().filter(|(_, proposer, _)| *proposer == index).map(|(slot, _, near)| {
-            let (cause, block) =
-                ledger.proposals.get(&(*slot, index)).map(|(cause, block)| (cause, block)).unzip();
-            let offer = block.and_then(|block| block.offers.first());
-            let offered =
-                offer.and_then(|offer| u32::try_from(offer.consensus_value_wei?.0 / WEI_PER_GWEI).ok());
-            BlockRewards {
-                missed_because: Some(cause.cloned().unwrap_or_else(Cause::without_record).name),
-                // Some beacon nodes say 0 for a value that they have not computed.
-                reward_gwei: offered.filter(|gwei| *gwei > 0).map(i64::from).or(*near),
-                value_wei: block
-                    .and_then(|block| block.value_wei)
-                    .or(offer.and_then(|offer| offer.value_wei)),
-                origin: block.and_then(|block| block.origin).or(offer.map(|offer| offer.origin)),
-                fee_recipient: block.and_then(recipient),
-                ..plain(*slot)
-            }
-        });
-    proposed.chain(missed).collect()
+    }
 }
 
-/// `None` unless all of them are known.
-fn amounts(
-    index: ValidatorIndex,
-    subject: &Subject,
-    blocks: &[BlockRewards],
-    findings: &Findings,
-    ledger: &Ledger,
-) -> Option<Amounts> {
-    let mut gwei = Amounts::default();
-    if subject.votes {
-        let paid = findings.votes.get(&index)?;
-        gwei.attestations = paid.earned;
-        note(&mut gwei, paid.earned, paid.ideal, ledger.votes.get(&index));
-    }
-    if let Some(paid) = findings.blocks.sync.get(&index) {
-        // A missed message costs what it would have earned, and that is the same in every block of an epoch.
-        let ideal = paid.values().map(|gwei| gwei.abs()).max().unwrap_or(0);
-        for (slot, earned) in paid {
-            gwei.sync_committee += earned;
-            note(&mut gwei, *earned, ideal, ledger.sync.get(&(index, *slot)));
+impl Estimates {
+    /// Adds one duty.
+    fn note(&mut self, earned: i64, ideal: i64, cause: impl FnOnce() -> Cause) {
+        self.ideal += ideal;
+        let lost = ideal - earned;
+        if lost == 0 {
+            return;
+        }
+        let Cause { name, operators } = cause();
+        *self.lost_by_cause.entry(name).or_default() += lost;
+        for (operator, share) in shares(lost, operators) {
+            *self.lost_by_operator.entry(operator).or_default() += share;
         }
     }
-    for block in blocks {
-        let ideal = block.reward_gwei?;
-        let earned = if block.missed_because.is_none() { ideal } else { 0 };
-        gwei.blocks += earned;
-        let cause = ledger.proposals.get(&(Slot(block.slot), index)).map(|(cause, _)| cause);
-        note(&mut gwei, earned, ideal, cause);
-        if block.missed_because.is_some() {
-            note_payload(&mut gwei, block.value_wei, cause);
+
+    /// Adds the payload of a missed block.
+    fn note_payload(&mut self, value: Option<Wei>, Cause { name, operators }: Cause) {
+        let lost = value.and_then(|wei| i64::try_from(wei.0 / WEI_PER_GWEI).ok());
+        self.missed_payloads_by_cause.entry(name).or_default().add(Payloads::of_one(lost));
+        for (operator, share) in shares(lost.unwrap_or(0), operators) {
+            let share = Payloads::of_one(lost.and(Some(share)));
+            self.missed_payloads_by_operator.entry(operator).or_default().add(share);
         }
-    }
-    Some(gwei)
-}
-
-/// Adds one duty.
-fn note(gwei: &mut Amounts, earned: i64, ideal: i64, cause: Option<&Cause>) {
-    gwei.earned += earned;
-    gwei.ideal += ideal;
-    let lost = ideal - earned;
-    if lost == 0 {
-        return;
-    }
-    let Cause { name, operators } = cause.cloned().unwrap_or_else(Cause::without_record);
-    *gwei.lost_by_cause.entry(name).or_default() += lost;
-    for (operator, share) in shares(lost, operators) {
-        *gwei.lost_by_operator.entry(operator).or_default() += share;
-    }
-}
-
-/// Adds the payload of a missed block.
-fn note_payload(gwei: &mut Amounts, value: Option<Wei>, cause: Option<&Cause>) {
-    let lost = value.and_then(|wei| i64::try_from(wei.0 / WEI_PER_GWEI).ok());
-    let Cause { name, operators } = cause.cloned().unwrap_or_else(Cause::without_record);
-    gwei.missed_payloads_by_cause.entry(name).or_default().add(Payloads::of_one(lost));
-    for (operator, share) in shares(lost.unwrap_or(0), operators) {
-        let share = Payloads::of_one(lost.and(Some(share)));
-        gwei.missed_payloads_by_operator.entry(operator).or_default().add(share);
     }
 }
 
@@ -284,19 +257,4 @@ fn shares(mut lost: i64, operators: Vec<OperatorId>) -> impl Iterator<Item = (u6
         lost -= share;
         (operator.get(), share)
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_a_waiting_share_loses_is_not_put_down_to_a_node_that_was_down() {
-        let (mut ledger, mut gwei) = (Ledger::default(), Amounts::default());
-        ledger.take_waiting(Slot(9), &[(ValidatorIndex(1), DutyRole::Attester)]);
-        for index in [1, 2].map(ValidatorIndex) {
-            note(&mut gwei, -3, 4, ledger.votes.get(&index));
-        }
-        assert_eq!(gwei.lost_by_cause, [("no_record".to_owned(), 7), ("share_waiting".to_owned(), 7)].into());
-    }
 }

@@ -4,10 +4,8 @@ use duty::{FailureReason, Warning};
 use journal::{DutyRecord, DutyRole, Outcome};
 use types::{OperatorId, Round, SsvFork};
 
-/// This node has no record of the duty: it was down, or the validator was not with it.
+/// This node has no record of the duty, and knows no reason for that: mostly it was down.
 const NO_RECORD: &str = "no_record";
-/// This node's share could not sign yet, as after a registration or a restore.
-const SHARE_WAITING: &str = "share_waiting";
 /// The record shows nothing wrong.
 const UNEXPLAINED: &str = "unexplained";
 /// The costliest first: a wrong target also loses the head.
@@ -22,24 +20,49 @@ const WARNINGS: [Warning; 8] = [
     Warning::NotChecked,
 ];
 
+/// Why a validator had no duties on this node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Absence {
+    /// Its shares could not sign yet, as after a registration or a restore.
+    Waiting,
+    Liquidated,
+    /// From its cluster, as the first step of a move does.
+    Removed,
+    Slashed,
+    /// This operator's share alone.
+    ShareUnusable,
+}
+
+impl Absence {
+    /// Whether all its operators stop for it, so that a failed duty is nobody's fault.
+    pub(crate) const fn stops_all(self) -> bool {
+        matches!(self, Self::Liquidated | Self::Removed)
+    }
+}
+
 /// Why a duty earned less than it could.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Cause {
+pub(crate) struct Cause {
     pub name: String,
     /// Who share the loss; nobody where the record does not tell.
     pub operators: Vec<OperatorId>,
 }
 
 impl Cause {
-    pub(super) fn without_record() -> Self {
-        Self { name: NO_RECORD.to_owned(), operators: Vec::new() }
+    /// Of a duty that has no record, or whose record does not count.
+    pub(crate) fn absent(why: Option<Absence>) -> Self {
+        let name = match why {
+            None => NO_RECORD,
+            Some(Absence::Waiting) => "share_waiting",
+            Some(Absence::Liquidated) => "liquidated",
+            Some(Absence::Removed) => "removed",
+            Some(Absence::Slashed) => "slashed",
+            Some(Absence::ShareUnusable) => "share_unusable",
+        };
+        Self { name: name.to_owned(), operators: Vec::new() }
     }
 
-    pub(super) fn waiting() -> Self {
-        Self { name: SHARE_WAITING.to_owned(), operators: Vec::new() }
-    }
-
-    pub(super) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
+    pub(crate) fn of(record: &DutyRecord, fork: SsvFork) -> Self {
         // What the others got into a block was not lost by this node's failure.
         if let (Outcome::Failed, Some(reason), None) = (record.outcome, &record.reason, record.included) {
             let has_listened = reason != FailureReason::NodeStopped.name();

@@ -1,119 +1,156 @@
 //! When the accounts are made and looked over.
 //!
 //! **Bound**: an epoch is tried [`ATTEMPTS`] times, and not after [`LOOK_BACK`] epochs: old states cost a beacon node minutes, if it has them.
-//! One that duties need is not asked after [`NEEDED_LOOK_BACK`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, anyhow};
-use api::REWARDS_DELAY;
-use beacon::{BeaconNodes, RewardSource, ValidatorStatus};
-use operator::Overview;
+use anyhow::Context;
+use beacon::BeaconNodes;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use types::text::printable;
-use types::{Epoch, Root, Slot, ValidatorIndex};
+use types::{Epoch, Slot, ValidatorIndex};
 
-use crate::rewards::Books;
-use crate::rewards::account::{Account, Ledger, Subject};
-use crate::rewards::branch::{self, Branch};
-use crate::rewards::inquiry::{Blocks, Findings, Inquiry, first_slot};
-use crate::rewards::pace::{Calendar, Pace};
-use crate::view::{Known, View};
+use crate::account::claims;
+use crate::branch::{self, Branch};
+use crate::entry::Account;
+use crate::findings::{Blocks, Findings};
+use crate::inquiry::{Inquiry, NEEDED_LOOK_BACK, first_slot};
+use crate::ledger::Ledger;
+use crate::pace::{Calendar, Pace};
+use crate::payments::{Outcomes, Payments};
+use crate::roster::{Asking, History, Statuses, Subject};
+use crate::{Books, Host, REWARDS_DELAY};
 
 const LOOK_BACK: u64 = 8;
-const NEEDED_LOOK_BACK: u64 = 1;
 /// The pauses between them are 2, 4, 8 and so on slots.
 const ATTEMPTS: u32 = 6;
+/// Of those, so many are made for an account that lacks only some parts.
+const ATTEMPTS_FOR_GAPS: u32 = 3;
 /// Open epochs that are compared with the chain at one time.
 const REVIEWED: usize = 32;
 /// Characters that are kept of why an epoch is not known.
 const MAX_REASON: usize = 400;
 
 /// Keeps the books until the node stops.
-pub(crate) async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Result<()> {
-    match view.known.load_full().filter(|known| known.rewards.is_kept()) {
-        Some(known) => drop(stop.run_until_cancelled(Box::pin(keep(&view, &known))).await),
-        None => stop.cancelled().await,
+///
+/// # Errors
+/// None: no failure here ends the node.
+pub async fn run(host: Arc<dyn Host>, books: Books, stop: CancellationToken) -> anyhow::Result<()> {
+    if let Some(Err(error)) = stop.run_until_cancelled(blocking(&books, Books::list)).await {
+        tracing::warn!(%error, "cannot read the rewards directory: check the `rewards` subdirectory of the data directory");
     }
+    if books.is_kept() {
+        stop.run_until_cancelled(Box::pin(keep(&host, &books))).await;
+    }
+    stop.cancelled().await;
     Ok(())
 }
 
-async fn keep(view: &View, known: &Arc<Known>) {
-    let (books, clock) = (&known.rewards, &known.clock);
-    let network = &clock.rules().network;
-    if let Err(error) = blocking(books, Books::list).await {
-        tracing::warn!(%error, "cannot read the rewards directory: check the `rewards` subdirectory of the data directory");
-    }
-    let (calendar, has_duties) = (Duties { view, known }, !known.selection.is_observer());
-    let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), has_duties);
+async fn keep(host: &Arc<dyn Host>, books: &Books) {
+    let (network, calendar) = (host.network(), Duties(&**host));
+    let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), host.has_duties());
+    let mut keeper = Keeper { host, books, pace: &pace, statuses: Statuses::default() };
     // A slot later, so that the block which closes an epoch has a successor.
-    let epoch_now = || network.epoch_of(clock.slot().saturating_sub(1)).get();
+    let epoch_now = || network.epoch_of(host.slot().saturating_sub(1)).get();
     let mut work = BTreeMap::<Epoch, Work>::new();
     let (mut first, mut seen, mut has_failed) = (books.first(), None, false);
     loop {
         sleep(Duration::from_millis(network.slot_millis() / 2)).await;
         pace.turn().await;
-        let now = epoch_now();
-        let Some((overview, newest)) = view.overview.load_full().zip(now.checked_sub(REWARDS_DELAY)) else {
+        if !host.is_ready() {
             continue;
-        };
-        if seen.replace(newest) != Some(newest)
-            && let Err(error) = review(&view.beacon, books, &pace, network.slots_per_epoch()).await
-        {
-            tracing::debug!(%error, "cannot check stored rewards against the chain");
         }
+        let now = epoch_now();
+        let newest = now.saturating_sub(REWARDS_DELAY);
         // A new node does not ask for the time before it.
         let oldest = Epoch(newest.saturating_sub(LOOK_BACK)).max(*first.get_or_insert(Epoch(newest)));
         work.retain(|epoch, _| *epoch >= oldest);
-        // The newest first, whose states the nodes are sure to have; of the previous epoch only the blocks can be asked for.
-        for epoch in (oldest.get()..now).rev().map(Epoch).filter(|epoch| !books.has(*epoch)) {
+        let is_untried = |epoch| !books.has(epoch) && work.get(&epoch).is_none_or(|it| it.attempts[1].0 == 0);
+        let epochs = by_urgency(oldest, now, is_untried);
+        for epoch in epochs {
             // What is left over must not hold up the next epoch.
             if epoch.get() < newest && epoch_now() != now {
                 break;
             }
-            let (open, is_whole) = (work.entry(epoch).or_default(), epoch.get() <= newest);
-            if !open.is_due(is_whole, clock.slot()) {
+            if books.has(epoch) && !work.contains_key(&epoch) {
                 continue;
             }
-            let attempt = reckon(&calendar, &pace, Arc::clone(&overview), epoch, newest, open).await;
-            let attempts = &mut open.attempts[usize::from(is_whole)];
-            *attempts = (attempts.0 + 1, clock.slot().saturating_add(2 << attempts.0));
+            let (open, age) =
+                (work.entry(epoch).or_default(), (now - epoch.get()).checked_sub(REWARDS_DELAY));
+            if !open.is_due(age.is_some(), host.slot()) {
+                continue;
+            }
+            let attempt = Box::pin(keeper.reckon(epoch, age, open)).await;
+            let (made, next) = &mut open.attempts[usize::from(age.is_some())];
+            (*made, *next) = (*made + 1, host.slot().saturating_add(2 << *made));
+            let made = *made;
             match attempt {
-                Ok(()) if is_whole => {
-                    work.remove(&epoch);
-                    has_failed = false;
+                Ok(()) if age.is_none() => {}
+                Err(error) if age.is_none() => {
+                    tracing::debug!(%epoch, %error, "block rewards are not known yet");
                 }
-                Err(error) if is_whole => {
+                Err(error) if !books.has(epoch) => {
                     let why = printable(&format!("{error:#}"), " ", MAX_REASON);
-                    if attempts.0 == ATTEMPTS && !std::mem::replace(&mut has_failed, true) {
+                    if made == ATTEMPTS && !std::mem::replace(&mut has_failed, true) {
                         tracing::warn!(%epoch, why, "cannot fetch rewards: see REWARDS.md for the states that a beacon node must keep; duties continue");
                     }
+                    tracing::debug!(%epoch, why, "rewards are not known yet");
                     books.lacks(epoch, why);
                 }
-                Ok(()) => {}
-                Err(error) => tracing::debug!(%epoch, %error, "block rewards are not known yet"),
+                Ok(()) | Err(_) => {
+                    has_failed = false;
+                    if made >= ATTEMPTS_FOR_GAPS || !open.findings.as_ref().is_some_and(Findings::has_gaps) {
+                        work.remove(&epoch);
+                    }
+                }
+            }
+        }
+        let before = seen.replace(now);
+        if before != Some(now) {
+            let held = work.keys().copied().collect();
+            if let Err(error) = review(host.beacon(), books, &pace, network.slots_per_epoch(), &held).await {
+                tracing::debug!(%error, "cannot check stored rewards against the chain");
+            }
+            let due = books
+                .claimed_epochs()
+                .into_iter()
+                .filter(|epoch| epoch.get() < newest && !work.contains_key(epoch));
+            let (due, history) = (due.collect(), host.history().ok());
+            let payments = keeper.payments();
+            if let Err(error) =
+                Box::pin(payments.catch_up(books, due, history.as_ref(), Epoch(now), before.is_none())).await
+            {
+                tracing::debug!(%error, "cannot enter late payments");
             }
         }
     }
 }
 
-/// An epoch that has no account yet.
+/// The epochs from `oldest` to the one before `now`. The newest come first, whose states the nodes are sure to have. But one that a slow round or a
+/// restart has left untried goes before them in its last epoch of being asked of a node that duties need.
+fn by_urgency(oldest: Epoch, now: u64, is_untried: impl Fn(Epoch) -> bool) -> Vec<Epoch> {
+    let mut epochs: Vec<_> = (oldest.get()..now).rev().map(Epoch).collect();
+    epochs
+        .sort_by_key(|epoch| !(now - epoch.get() == REWARDS_DELAY + NEEDED_LOOK_BACK && is_untried(*epoch)));
+    epochs
+}
+
+/// An epoch that has no account yet, or one with gaps.
 #[derive(Default)]
 struct Work {
     /// How many were made, and the slot of the next: for the blocks alone, and for all.
     attempts: [(u32, Slot); 2],
-    /// Who was with this node when it was first asked for.
-    subjects: Option<Arc<Subjects>>,
-    /// The slots that were known to be of other proposers then.
-    foreign: BTreeSet<Slot>,
+    subjects: BTreeMap<ValidatorIndex, Subject>,
+    /// As the node knew them: it forgets them sooner than the epoch is read.
+    proposers: BTreeMap<Slot, ValidatorIndex>,
     blocks: Option<Blocks>,
+    findings: Option<Findings>,
+    received: Outcomes,
 }
-
-type Subjects = BTreeMap<ValidatorIndex, Subject>;
 
 impl Work {
     fn is_due(&self, is_whole: bool, now: Slot) -> bool {
@@ -123,142 +160,113 @@ impl Work {
 }
 
 /// The node whose duties are not to be delayed.
-struct Duties<'a> {
-    view: &'a View,
-    known: &'a Arc<Known>,
-}
+struct Duties<'a>(&'a dyn Host);
 
 impl Calendar for Duties<'_> {
     fn now(&self) -> u64 {
-        operator::unix_millis().saturating_sub(self.known.clock.start_of(Slot(0)))
+        self.0.now()
     }
 
     fn may_propose(&self, slot: Slot) -> bool {
-        self.view.overview.load().as_ref().is_some_and(|it| it.proposes(slot) != Some(false))
+        self.0.is_ready() && self.0.proposes(slot) != Some(false)
     }
 }
 
-/// Writes the account of an epoch; of one after the `newest` that can be known, only learns about its blocks.
-async fn reckon(
-    Duties { view, known }: &Duties<'_>,
-    pace: &Pace<'_>,
-    overview: Arc<Overview>,
-    epoch: Epoch,
-    newest: u64,
-    work: &mut Work,
-) -> anyhow::Result<()> {
-    let slots_per_epoch = known.clock.rules().network.slots_per_epoch();
-    // Reading the ledger takes its lock.
-    pace.turn().await;
-    let (node, earlier) = (Arc::clone(known), work.subjects.clone());
-    let gather = move || {
-        let subjects = earlier.map_or_else(|| subjects(&node, &overview, epoch).map(Arc::new), Ok)?;
-        let slots = (0..slots_per_epoch).map(|n| first_slot(epoch, 0, slots_per_epoch).saturating_add(n));
-        let foreign: Vec<_> = slots.filter(|slot| overview.proposes(*slot) == Some(false)).collect();
-        anyhow::Ok((subjects, foreign, ledger(&node, &overview, epoch)))
-    };
-    let (subjects, foreign, ledger) = spawn_blocking(gather).await??;
-    work.subjects = Some(Arc::clone(&subjects));
-    work.foreign.extend(foreign);
-    let voters: Vec<_> = subjects.iter().filter(|(_, one)| one.votes).map(|(index, _)| *index).collect();
-    let own: BTreeSet<_> = subjects.keys().copied().collect();
-    let proposers = work.foreign.iter().map(|slot| (*slot, None)).chain(ledger.proposers()).collect();
-    let inquiry = Inquiry { epoch, slots_per_epoch, voters: &voters, own: &own, proposers: &proposers, pace };
-    let Some(age) = newest.checked_sub(epoch.get()) else {
-        let ask = |source, last| {
-            let inquiry = &inquiry;
-            async move { inquiry.blocks(&source, last).await }
+struct Keeper<'a> {
+    host: &'a Arc<dyn Host>,
+    books: &'a Books,
+    pace: &'a Pace<'a>,
+    statuses: Statuses,
+}
+
+impl Keeper<'_> {
+    /// Writes the account of an epoch that is `age` epochs older than the newest that can be known; of a later one, only learns about its blocks.
+    async fn reckon(&mut self, epoch: Epoch, age: Option<u64>, work: &mut Work) -> anyhow::Result<()> {
+        let (history, ledger) = self.gather(epoch, work).await?;
+        let (beacon, times, subjects) = (self.host.beacon(), self.host.times(), &work.subjects);
+        let voters: Vec<_> = subjects.iter().filter(|(_, one)| one.votes).map(|(index, _)| *index).collect();
+        let own: BTreeSet<_> = subjects.keys().copied().collect();
+        let proposers = work.proposers.iter().map(|(slot, index)| (*slot, own.get(index).copied()));
+        let proposers = proposers.chain(ledger.proposers()).collect();
+        let (slots_per_epoch, pace) = (times.slots_per_epoch, self.pace);
+        let inquiry =
+            Inquiry { epoch, slots_per_epoch, voters: &voters, own: &own, proposers: &proposers, pace };
+        let claims = |blocks: &Blocks| {
+            claims(subjects, blocks, &ledger, |owner, slot| history.owed(times, owner, slot))
         };
-        work.blocks = Some(of_any(&view.beacon, &inquiry, 1, 0, ask).await?);
-        return Ok(());
-    };
-    let findings = findings(&view.beacon, &inquiry, age, work.blocks.as_ref()).await?;
-    let books = known.rewards.clone();
-    let write = move || books.write(epoch, &Account::of(&subjects, &findings, &ledger));
-    spawn_blocking(write).await?.context("cannot write the epoch's rewards file")
-}
-
-/// All about an epoch that is `age` epochs older than the newest that can be known.
-pub(super) async fn findings(
-    beacon: &BeaconNodes,
-    inquiry: &Inquiry<'_>,
-    age: u64,
-    earlier: Option<&Blocks>,
-) -> anyhow::Result<Findings> {
-    let ask = |source, closing| async move { inquiry.ask(&source, closing, earlier).await };
-    of_any(beacon, inquiry, REWARDS_DELAY, age, ask).await
-}
-
-/// Asks one node after the other, of those that are on the trusted branch up to the epoch that is so many `later`.
-async fn of_any<T, F: Future<Output = anyhow::Result<T>>>(
-    beacon: &BeaconNodes,
-    inquiry: &Inquiry<'_>,
-    later: u64,
-    age: u64,
-    ask: impl Fn(RewardSource, Root) -> F,
-) -> anyhow::Result<T> {
-    inquiry.pace.turn().await;
-    let end = first_slot(inquiry.epoch, later, inquiry.slots_per_epoch);
-    let Branch { last, sources } = branch::trusted(beacon, end).await?;
-    let mut failures = Vec::new();
-    for source in sources {
-        let name = source.name().clone();
-        if age > NEEDED_LOOK_BACK && inquiry.pace.is_needed(&source) {
-            failures.push(format!(
-                "{name}: not queried for states this old, because duties depend on this beacon node"
-            ));
-            continue;
-        }
-        match ask(source, last).await {
-            Ok(found) => return Ok(found),
-            Err(error) => failures.push(format!("{name}: {error:#}")),
-        }
-    }
-    Err(anyhow!("no beacon node has the data: {}", failures.join("; ")))
-}
-
-/// This node's validators that were active by an epoch. Blocks.
-fn subjects(known: &Known, overview: &Overview, epoch: Epoch) -> anyhow::Result<Subjects> {
-    anyhow::ensure!(
-        overview.status().unknown_validators == 0,
-        "beacon chain status not yet known for some validators"
-    );
-    let (set, statuses) = (known.registry.set(), overview.beacon_statuses());
-    let mut subjects = BTreeMap::new();
-    for row in set.validators().values().filter(|row| !row.liquidated && known.selection.contains(&set, row))
-    {
-        let Some(validator) = statuses.get(&row.key).filter(|one| one.activation_epoch <= epoch) else {
-            continue;
+        let Some(age) = age else {
+            let mut claims = claims(work.blocks.insert(inquiry.blocks(beacon).await?));
+            // While the execution client has the states. What a bid paid depends on later blocks.
+            claims.retain(|claim| claim.payload.is_some_and(|payload| !payload.may_be_withheld()));
+            self.payments().look_up(&claims, &mut work.received).await;
+            return Ok(());
         };
-        // A slashed validator goes on paying for missed attestations until it can be withdrawn.
-        let votes = epoch < validator.exit_epoch || validator.status == ValidatorStatus::ExitedSlashed;
-        subjects.insert(validator.index, Subject { row: Arc::clone(row), votes });
+        let mut findings = inquiry.findings(beacon, age, work.blocks.as_ref()).await?;
+        if let Some(earlier) = &work.findings {
+            findings = findings.or(earlier);
+        }
+        if let Some(why) = &findings.blocks.missed_unknown {
+            tracing::debug!(%epoch, why, "an empty slot's proposer is not known, so the estimated loss may be too low");
+        }
+        let claims = claims(&findings.blocks);
+        self.payments().look_up(&claims, &mut work.received).await;
+        let mut account = Account::of(subjects, &findings, &ledger);
+        claims.into_iter().for_each(|claim| account.claim(claim));
+        work.received.iter().for_each(|(root, outcome)| account.settle(*root, outcome));
+        let books = self.books.clone();
+        spawn_blocking(move || books.write(epoch, &account))
+            .await?
+            .context("cannot write the epoch's rewards file")?;
+        (work.blocks, work.findings) = (Some(findings.blocks.clone()), Some(findings));
+        Ok(())
     }
-    Ok(subjects)
+
+    /// What the node itself knows of an epoch. The registry is some blocks behind the chain, so each attempt may find more validators.
+    async fn gather(&mut self, epoch: Epoch, work: &mut Work) -> anyhow::Result<(History, Ledger)> {
+        let (host, times) = (Arc::clone(self.host), self.host.times());
+        let [first, end] = [0, 1].map(|later| first_slot(epoch, later, times.slots_per_epoch));
+        let slots = (first.get()..end.get()).map(Slot);
+        work.proposers.extend(slots.filter_map(|slot| Some((slot, host.proposer(slot)?))));
+        // Reading the ledger takes its lock.
+        self.pace.turn().await;
+        let read = move || {
+            let history = host.history()?;
+            let candidates = history.subjects(times, epoch, |row| host.is_selected(&history.set, row));
+            anyhow::Ok((history, candidates, ledger(&*host, first, end)))
+        };
+        let (history, candidates, ledger) = spawn_blocking(read).await??;
+        let (host, pace) = (self.host, self.pace);
+        let now = host.network().epoch_of(host.slot());
+        let asking = Asking { beacon: host.beacon(), pace, known: host.statuses(), now };
+        work.subjects.extend(self.statuses.counted(asking, candidates, epoch).await?);
+        Ok((history, ledger))
+    }
+
+    fn payments(&self) -> Payments<'_> {
+        let (beacon, urls) = (self.host.beacon(), self.host.execution_urls());
+        Payments { beacon, urls, times: self.host.times(), pace: self.pace }
+    }
 }
 
 /// Blocks.
-fn ledger(known: &Known, overview: &Overview, epoch: Epoch) -> Ledger {
-    let (network, mut ledger) = (&known.clock.rules().network, Ledger::default());
-    let first = network.first_slot(epoch);
-    for slot in
-        (first.get().saturating_sub(1)..first.get().saturating_add(network.slots_per_epoch())).map(Slot)
-    {
-        // What was earned is worth knowing without its causes.
-        ledger.take(&overview.duties(slot).unwrap_or_default(), slot >= first, network.fork_at(slot));
+fn ledger(host: &dyn Host, first: Slot, end: Slot) -> Ledger {
+    let mut ledger = Ledger::of(first..end);
+    for slot in (first.get().saturating_sub(1)..end.get()).map(Slot) {
+        ledger.take(&host.duties(slot), host.network().fork_at(slot));
     }
-    for slot in (0..network.slots_per_epoch()).map(|place| first.saturating_add(place)) {
-        ledger.take_waiting(slot, &overview.waiting_duties(slot));
+    for slot in (first.get()..end.get()).map(Slot) {
+        ledger.take_waiting(slot, &host.waiting_duties(slot));
     }
     ledger
 }
 
-/// Drops the accounts of a branch that has lost, so that they are made again, and marks those that are final.
-pub(super) async fn review(
+/// Drops the accounts of a branch that has lost, so that they are made again, and marks those that are final, unless they are `held`.
+pub(crate) async fn review(
     beacon: &BeaconNodes,
     books: &Books,
     pace: &Pace<'_>,
     slots_per_epoch: u64,
+    held: &BTreeSet<Epoch>,
 ) -> anyhow::Result<()> {
     if books.open_epochs().is_empty() {
         return Ok(());
@@ -278,6 +286,7 @@ pub(super) async fn review(
             books.lacks(epoch, "a reorg happened after the rewards were fetched".to_owned());
         // The checkpoint may be another node's, on another branch.
         } else if let Some((checkpoint, source)) = settling(epoch).zip(sources.last())
+            && !held.contains(&epoch)
             && branch::has(source, checkpoint.root).await
         {
             blocking(books, move |books| books.make_final(epoch)).await?;
@@ -286,10 +295,21 @@ pub(super) async fn review(
     Ok(())
 }
 
-async fn blocking<T: Send + 'static>(
+pub(crate) async fn blocking<T: Send + 'static>(
     books: &Books,
     work: impl FnOnce(&Books) -> std::io::Result<T> + Send + 'static,
 ) -> anyhow::Result<T> {
     let books = books.clone();
     Ok(spawn_blocking(move || work(&books)).await??)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_untried_epoch_goes_first_before_it_is_too_old() {
+        let order = |is_untried| by_urgency(Epoch(2), 6, |_| is_untried);
+        assert_eq!([false, true].map(order), [[5, 4, 3, 2].map(Epoch), [3, 5, 4, 2].map(Epoch)]);
+    }
 }

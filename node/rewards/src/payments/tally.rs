@@ -1,0 +1,147 @@
+//! What a block paid an account, told from everything else that changed its balance.
+//!
+//! Receipts show fees and plain transfers. What contracts send shows only in the balance, as the rest that receipts and withdrawals do not explain.
+
+use execution::{Transfer, Transfers};
+use types::Address;
+
+use crate::entry::Figure;
+
+pub(crate) const WEI_PER_GWEI: u128 = 1_000_000_000;
+
+/// What the execution client says of an account.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Balances {
+    pub before: u128,
+    pub after: u128,
+    /// Whether it has code, which can send on what it gets.
+    pub is_contract: bool,
+}
+
+/// The one of these accounts that a block means to pay; the first if it names none.
+pub(super) fn payee(block: &Transfers, accounts: &[Address]) -> Option<Address> {
+    let is_paid = |account: &&Address| **account == block.coinbase || payments(block, **account) > 0;
+    let is_named = |account: &&Address| block.transactions.last().is_some_and(|last| names(last, **account));
+    accounts.iter().find(is_paid).or(accounts.iter().find(is_named)).or(accounts.first()).copied()
+}
+
+/// By how much the balance rose beyond what receipts and withdrawals explain; `None` for amounts that no chain has.
+fn rest(block: &Transfers, account: Address, Balances { before, after, .. }: Balances) -> Option<i128> {
+    let (mut credit, mut debit) = (before.checked_add(fees(block, account))?, after);
+    for one in &block.transactions {
+        if one.to == Some(account) {
+            credit = credit.checked_add(one.value)?;
+        }
+        if one.from == account {
+            debit = debit.checked_add(one.value)?.checked_add(one.cost)?;
+        }
+    }
+    for one in block.withdrawals.iter().filter(|one| one.address == account) {
+        credit = credit.checked_add(u128::from(one.gwei()) * WEI_PER_GWEI)?;
+    }
+    i128::try_from(debit).ok()?.checked_sub(i128::try_from(credit).ok()?)
+}
+
+/// What a block paid an account. `offered` is what a builder said that it would: never the answer, but it tells what a transfer was for.
+pub(super) fn paid(
+    block: &Transfers,
+    account: Address,
+    balances: Option<Balances>,
+    offered: Option<u128>,
+) -> Figure<u128> {
+    let unknown = |why: &str| Figure::Unknown(format!("{why} (account {account:#x})"));
+    let (is_coinbase, last) = (block.coinbase == account, block.transactions.last());
+    let (fees, sent) = (fees(block, account), payments(block, account));
+    // Whoever names the owner as coinbase needs no transaction to pay, so a last one counts only if the offer says so.
+    let is_top_up = offered.is_some_and(|offered| offered > fees && offered >= fees.saturating_add(sent));
+    if is_coinbase && sent > 0 && offered.is_none() {
+        return unknown("the last transaction may or may not be a payment for the block");
+    }
+    let shown = if is_coinbase && !is_top_up { fees } else { fees.saturating_add(sent) };
+    let forwarder = last.filter(|last| {
+        shown == 0
+            && last.runs_code
+            && last.from != account
+            && (last.from == block.coinbase || names(last, account))
+    });
+    let Some(balances) = balances else {
+        let may_be_hidden = forwarder.is_some() || offered.is_some_and(|offered| offered > shown);
+        return if may_be_hidden && block.transactions.iter().any(|one| one.runs_code) {
+            unknown("a contract may have paid, and the balances of that block are not available")
+        } else {
+            Figure::Unchecked(shown)
+        };
+    };
+    let Some(rest) = rest(block, account, balances) else { return unknown("impossible amounts") };
+    if rest == 0 {
+        // A contract that sends everything on looks like one that got nothing.
+        let may_be_hidden =
+            balances.is_contract && forwarder.is_some_and(|last| last.value > 0 || names(last, account));
+        return if may_be_hidden {
+            unknown("the fee recipient may have sent the payment on")
+        } else {
+            Figure::Known(shown)
+        };
+    }
+    if !block.transactions.iter().any(|one| one.runs_code) || (rest < 0 && !balances.is_contract) {
+        return unknown(&format!("the balance differs by {rest} wei from what the receipts explain"));
+    }
+    let Ok(rest) = u128::try_from(rest) else {
+        return if forwarder.is_some() {
+            unknown("the fee recipient may have sent the payment on")
+        } else {
+            Figure::Unchecked(shown)
+        };
+    };
+    let all = shown.saturating_add(rest);
+    // What its own call of a contract brings back, as from a sale of tokens, is no payment.
+    let has_called = block.transactions.iter().any(|one| {
+        one.runs_code && (one.from == account || (one.to == Some(account) && !one.input.is_empty()))
+    });
+    if offered == Some(all)
+        || (is_coinbase && !has_called)
+        || forwarder.is_some_and(|last| last.value == rest)
+    {
+        Figure::Known(all)
+    } else if shown > 0 && (!is_coinbase || offered == Some(shown)) {
+        Figure::Unchecked(shown)
+    } else {
+        unknown(&format!("contracts sent {rest} wei, which may or may not be for the block"))
+    }
+}
+
+/// A withdrawal that this block has for the account.
+pub(super) fn withdrawn(
+    block: &Transfers,
+    account: Address,
+    balances: Option<Balances>,
+    gwei: u64,
+) -> Figure<u128> {
+    let wei = u128::from(gwei) * WEI_PER_GWEI;
+    match balances.map(|balances| rest(block, account, balances)) {
+        Some(Some(0)) => Figure::Known(wei),
+        Some(_) if !block.transactions.iter().any(|one| one.runs_code) => {
+            Figure::Unknown(format!("the balance does not show the bid's withdrawal (account {account:#x})"))
+        }
+        Some(_) | None => Figure::Unchecked(wei),
+    }
+}
+
+/// The priority fees that the protocol gave the account.
+fn fees(block: &Transfers, account: Address) -> u128 {
+    let tips = block.transactions.iter().filter(|_| block.coinbase == account).map(|one| one.tip);
+    tips.fold(0, u128::saturating_add)
+}
+
+/// What the last transaction sent the account, and any of the coinbase. Some builders pay from another address than their coinbase.
+fn payments(block: &Transfers, account: Address) -> u128 {
+    let is_payment = |(from_end, one): &(usize, &Transfer)| {
+        one.to == Some(account) && one.from != account && (*from_end == 0 || one.from == block.coinbase)
+    };
+    let all = block.transactions.iter().rev().enumerate().filter(is_payment);
+    all.map(|(_, one)| one.value).fold(0, u128::saturating_add)
+}
+
+fn names(transaction: &Transfer, account: Address) -> bool {
+    transaction.input.windows(size_of::<Address>()).any(|bytes| bytes == account.as_slice())
+}
