@@ -24,8 +24,6 @@ import { INTO, OPERATORS, OUT, OWNER } from "./plan.mjs";
 const FIRST_EPOCH = 2;
 const MOST_MISSED_EPOCHS = 4;
 const LEAST_SILENT_EPOCHS = 2;
-/** At its end the old client is stopped. The handbook advises the end of an epoch: in the middle, some validators would miss one more. */
-const OLD_CLIENTS_LAST_EPOCH = FIRST_EPOCH + 2;
 const DAYS = 60;
 /** The exit code of a run that leaves the rest to another. */
 const UNFINISHED = 3;
@@ -62,11 +60,14 @@ async function argsFor({ layout, capstan, state }, { validators, from, to }) {
 
 /** @param {Stage} stage */
 async function moveInto({ net, brake, clients }) {
-  const lastSlot = windowOf(OLD_CLIENTS_LAST_EPOCH).to;
-  const points = [CHECKING, ...waiting(lastSlot - net.slot), ...sending("registering")];
+  // The handbook advises to stop the old client at the end of an epoch: in the middle, some validators would miss one more.
+  const endOfNextEpoch = () => windowOf(net.epoch + 1).to;
+  const points = [CHECKING, ...waiting(endOfNextEpoch() - net.slot), ...sending("registering")];
   const mover = new Mover(net, { name: "into", account: INTO.to.account, args: await argsFor(net, INTO), points, brake });
   const ended = ending(mover);
   await Promise.race([ended, mover.waiting]);
+  // The command may have held back for a proposal.
+  const lastSlot = endOfNextEpoch();
   await net.reach(lastSlot);
   await clients.stop(INTO.validators);
   const outcome = await ended;
