@@ -305,8 +305,10 @@ fn an_operator_is_not_ready_until_a_source_proves_its_shares() {
         &pruned,
         &format!("[checkpoint]\nsources = [\"file\", \"{}\"]\ndigest = {digest}\n", serving.url()),
     );
-    let proven = node.until("/v1/status", |status| counts(status) == [Some(1), Some(0)]);
-    assert!(!proven["causes"].to_string().contains("proof"), "{proven}");
+    // The registry counts the share a moment before the operator has taken it up.
+    node.until("/v1/status", |status| {
+        counts(status) == [Some(1), Some(0)] && !status["causes"].to_string().contains("proof")
+    });
     has(node.place.run(&["status", "--api-url", &node.url()]).stdout, "shares: 1 proven, 0 waiting");
 }
 
