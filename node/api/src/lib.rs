@@ -38,6 +38,11 @@ mod standby;
 mod validators;
 mod view;
 
+pub use self::rewards::RewardsQuery;
+pub use ::rewards::{
+    Amounts, BlockRewards, ClusterRewards, EpochRewards, Payloads, REWARDS_DELAY, RewardTable, Rewards, Sums,
+    ValidatorRewards, ether,
+};
 pub use api_client::{
     Audit, Balance, Basis, BeaconNode, BeaconStatus, Cause, Clock, Completeness, Disk, Doppelganger, Fork,
     Lag, Operator, OperatorStatus, Operators, PeersStatus, RegistrationDifference, RegistryAge,
@@ -57,11 +62,6 @@ pub use go_validators::{OnChain, RegisteredValidator};
 pub use owners::Owner;
 pub use peers::{Peer, Peers};
 pub use reasons::{Reason, Reasons};
-pub use rewards::sums::{
-    Amounts, BlockRewards, ClusterRewards, EpochRewards, Payloads, Rewards, Sums, ValidatorRewards,
-};
-pub use rewards::table::{RewardTable, ether};
-pub use rewards::{REWARDS_DELAY, RewardsQuery};
 pub use server::{Opener, Server, ServerError, connections};
 pub use slots::{SlotSummary, Slots};
 pub use validators::{MAX_VALIDATORS, VALIDATOR_STATES};

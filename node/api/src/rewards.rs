@@ -1,45 +1,53 @@
 //! `GET /v1/rewards`: what validators earned against the ideal, and the same of the newest epoch as metrics.
 //!
-//! **Bound**: an answer has [`MAX_EPOCHS`] epochs at most, and takes no further one after [`WORK`].
-
-pub(crate) mod sums;
-pub(crate) mod table;
+//! **Bound**: an answer has [`MAX_EPOCHS`] rows of epochs at most, and takes no further epoch or day after [`WORK`].
 
 use std::cmp::Reverse;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use axum::Json;
+use axum::http::StatusCode;
 use prometheus_client::registry::Registry;
+use rewards::{Day, Filter, MAX_EPOCHS, Part, REWARDS_DELAY, Range, Rewards, State, Sums, Tally, WORK};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use types::{Address, Epoch};
 
-use self::sums::{Rewards, Sums};
 use crate::http::answer::Refusal;
 use crate::http::node::Node;
 use crate::http::params::Params;
-use crate::http::values::AnyOf;
-use crate::series::{by, gauge, signed_gauge, signed_gauges};
+use crate::http::values::{AnyOf, One, Value};
+use crate::series::{by, gauge, gauges, signed_gauge, signed_gauges};
 use crate::view::NodeView;
 
-const MAX_EPOCHS: u64 = 256;
-const USUAL_EPOCHS: u64 = 32;
-/// Other answers wait for this one.
-const WORK: Duration = Duration::from_millis(250);
+const WEI_PER_GWEI: u128 = 1_000_000_000;
 /// Operators that the metrics name at most, the costliest first.
 const NAMED: usize = 200;
 
-/// Epochs after which the rewards of one are known: its attestations count until the next has ended.
-pub const REWARDS_DELAY: u64 = 2;
+impl Value for Day {
+    fn pattern() -> String {
+        "[2-9][0-9]{3}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])".to_owned()
+    }
+
+    fn read(text: &str) -> Result<Self, String> {
+        text.parse()
+    }
+}
 
 /// Query parameters for rewards.
 #[derive(Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RewardsQuery {
-    /// The first epoch; by default the range is 32 epochs. A response that starts later is partial: request the earlier epochs again.
+    /// The first epoch; by default the range is 32 epochs, or with `by_day` all that have a record. A response that starts later is partial: request the earlier epochs again.
     from_epoch: Option<u64>,
     /// The last epoch; the default and the maximum is the current epoch minus two.
     to_epoch: Option<u64>,
+    /// The first day in UTC, as `YYYY-MM-DD`.
+    from_day: Option<One<Day>>,
+    /// The last day in UTC.
+    to_day: Option<One<Day>>,
+    /// Whether `days` is filled instead of `epochs`. Sums by day are kept for years.
+    by_day: bool,
     /// Only validators of these owners.
     owners: AnyOf<[u8; 20]>,
     /// Only validators that one of these operators runs.
@@ -51,15 +59,32 @@ pub struct RewardsQuery {
 }
 
 impl Params for RewardsQuery {
-    const HINT: &'static str = "parameters: from_epoch, to_epoch, owners, operators, indices and each_validator; lists are comma-separated";
+    const HINT: &'static str = "parameters: from_epoch, to_epoch, from_day, to_day, by_day, owners, operators, indices and each_validator; lists are comma-separated";
 
     fn problem(&self) -> Option<String> {
-        let is_reversed = self.from_epoch.zip(self.to_epoch).is_some_and(|(from, to)| from > to);
-        is_reversed.then(|| "from_epoch must not be after to_epoch".to_owned())
+        self.range().problem().map(str::to_owned)
     }
 }
 
 impl RewardsQuery {
+    /// The epochs that are meant.
+    #[must_use]
+    pub fn range(&self) -> Range {
+        let [from_day, to_day] = [&self.from_day, &self.to_day].map(|day| day.as_ref().map(|day| day.0));
+        Range { from_epoch: self.from_epoch, to_epoch: self.to_epoch, from_day, to_day, by_day: self.by_day }
+    }
+
+    /// The validators that are meant.
+    #[must_use]
+    pub fn filter(&self) -> Filter {
+        Filter {
+            owners: self.owners.0.iter().map(|owner| Address::from(*owner)).collect(),
+            operators: self.operators.0.iter().copied().collect(),
+            indices: self.indices.0.iter().copied().collect(),
+            each_validator: self.each_validator,
+        }
+    }
+
     /// Whether the validators of this cluster may be meant.
     #[must_use]
     pub fn admits_cluster(&self, owner: Address, operators: &[u64]) -> bool {
@@ -94,10 +119,14 @@ pub(crate) async fn answer<V: NodeView>(
     let Some(newest) = now.and_then(|now| now.checked_sub(REWARDS_DELAY)) else {
         return Ok(Json(Rewards::default()));
     };
-    let to = query.to_epoch.map_or(newest, |to| to.min(newest));
-    let from = query.from_epoch.unwrap_or(to.saturating_sub(USUAL_EPOCHS - 1));
     node.read(move |view| {
-        let (began, mut parts) = (Instant::now(), Vec::new());
+        if let Some(books) = view.books() {
+            return books.answer(newest, &query.range(), &query.filter()).map(Json).map_err(|error| {
+                let why = format!("cannot read the rewards directory: {error}; check the data directory");
+                Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, why)
+            });
+        }
+        let ((from, to), began, mut parts) = (query.range().epochs(newest), Instant::now(), Vec::new());
         for epoch in (from.max(to.saturating_sub(MAX_EPOCHS - 1))..=to).rev() {
             parts.push(view.rewards(Epoch(epoch), &query));
             if began.elapsed() >= WORK {
@@ -113,9 +142,26 @@ pub(crate) async fn answer<V: NodeView>(
 pub(crate) fn register(registry: &mut Registry, newest: Option<(Epoch, Sums)>) {
     let Some((epoch, sums)) = newest else { return };
     gauge(registry, "rewards_epoch", "Latest epoch for which rewards were fetched", epoch.get());
-    let help = "Whether the rewards of all validators are known for the latest rewards epoch";
-    gauge(registry, "rewards_known", help, u64::from(sums.unknown == 0));
-    let Some(mut gwei) = sums.gwei else { return };
+    let help = "Whether the rewards and payments of all validators are known for the latest rewards epoch, and agree with the balances";
+    gauge(registry, "rewards_known", help, u64::from(sums.state() == State::Known));
+    let parts = |count: fn(Tally) -> u64| {
+        by("part", Part::ALL.map(|part| (part.name(), count(sums.parts.get(part)))))
+    };
+    let help = "Validators whose part of the latest rewards epoch was not checked against a balance";
+    gauges(registry, "rewards_unchecked_validators", help, parts(|tally| tally.unchecked));
+    let help = "Validators whose part of the latest rewards epoch is unknown, and in no amount";
+    gauges(registry, "rewards_unknown_validators", help, parts(|tally| tally.unknown));
+    if let Some(wei) = sums.received() {
+        let help = "Fees and MEV that arrived at the fee recipients for blocks of the latest rewards epoch";
+        gauge(
+            registry,
+            "rewards_received_gwei",
+            help,
+            u64::try_from(wei.0 / WEI_PER_GWEI).unwrap_or(u64::MAX),
+        );
+    }
+    let has_whole = !sums.validators().has_only_unknown();
+    let Some(mut gwei) = sums.gwei.filter(|_| has_whole) else { return };
     signed_gauge(registry, "rewards_earned_gwei", "Rewards earned in the latest rewards epoch", gwei.earned);
     signed_gauge(registry, "rewards_ideal_gwei", "Ideal rewards in the latest rewards epoch", gwei.ideal);
     let causes = std::mem::take(&mut gwei.lost_by_cause);

@@ -7,6 +7,7 @@ use api_client::Stake;
 use api_client::Status;
 use api_client::Validator;
 use journal::{DutyRecord, Figures};
+use rewards::{Books, Rewards, Sums};
 use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::checkpoints::Checkpoints;
@@ -18,7 +19,6 @@ use crate::go_validators::RegisteredValidator;
 use crate::peers::Peers;
 use crate::reasons::Reasons;
 use crate::rewards::RewardsQuery;
-use crate::rewards::sums::{Rewards, Sums};
 
 /// What the node tells. Asked on every request; answers come from memory, or from the journal for older duties.
 pub trait NodeView: Send + Sync + 'static {
@@ -97,7 +97,12 @@ pub trait NodeView: Send + Sync + 'static {
         Ok(None)
     }
 
-    /// The rewards of one epoch. Reads the disk.
+    /// The node's books, once it knows its chain.
+    fn books(&self) -> Option<Books> {
+        None
+    }
+
+    /// The rewards of one epoch, asked for where there are no [`Self::books`]. May read the disk.
     fn rewards(&self, epoch: Epoch, _: &RewardsQuery) -> Rewards {
         Rewards::unknown(epoch, 0, "this node does not track rewards".to_owned())
     }

@@ -373,8 +373,11 @@ impl NodeView for View {
         let Some(known) = self.known.load_full() else {
             return api::Rewards::unknown(epoch, 0, "the node is starting".to_owned());
         };
-        let began = known.clock.start_of(known.clock.rules().network.first_slot(epoch));
-        known.rewards.read(epoch, began / 1_000, query)
+        known.rewards.read(epoch, &query.filter())
+    }
+
+    fn books(&self) -> Option<rewards::Books> {
+        Some(self.known.load_full()?.rewards.clone())
     }
 
     fn newest_rewards(&self) -> Option<(types::Epoch, api::Sums)> {

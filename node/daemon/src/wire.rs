@@ -258,6 +258,7 @@ async fn start_tasks(
             Ok(())
         }
     });
+    let books = rewards::books(&setup.config, clock.rules());
     view.known.store(Some(Arc::new(Known {
         clock,
         registry: registry.clone(),
@@ -266,7 +267,7 @@ async fn start_tasks(
         selection: selection.clone(),
         signer,
         accounting: accounting.clone(),
-        rewards: rewards::Books::new(&setup.config.data_dir, setup.config.beacon.read_rewards),
+        rewards: books,
         checkpoints,
         dropped_traces,
         deafness,
@@ -277,7 +278,7 @@ async fn start_tasks(
     tasks.open("registry", STOP_TIMEOUT, |stop| async move {
         Box::pin(stop.run_until_cancelled(follower.run())).await.unwrap_or(Ok(())).map_err(Into::into)
     });
-    tasks.open("rewards", STOP_TIMEOUT, |stop| rewards::run(Arc::clone(&view), stop));
+    tasks.open("rewards", STOP_TIMEOUT, |stop| rewards::run(Arc::clone(&view), execution_urls.clone(), stop));
     tasks.open("accounting", STOP_TIMEOUT, |stop| {
         let rules = || Arc::clone(&setup.rules);
         let stakes = accounting.clone().follow_stakes(

@@ -1,117 +1,224 @@
-//! The accounts on disk: a file for each epoch in the folder `rewards`, with a line of JSON for its clusters and one for their validators.
+//! The accounts on disk: a file for each epoch in the folder `rewards`, and the sums of each day, which an epoch joins once it is settled.
 //!
-//! The name is the epoch, with `.open` until it is final. A file is written whole and renamed, so readers need no lock; a start reads only names.
+//! An epoch's name is its number, with `.open` until it is final. A file is written whole and renamed, so readers need no lock.
 //!
 //! **Bound**: [`KEEP_BYTES`]; the oldest files go. Of [`KEEP_REASONS`] epochs it is remembered why they have none.
 
-use std::collections::BTreeMap;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, ErrorKind, Read};
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use api::{ClusterRewards, EpochRewards, Rewards, RewardsQuery, Sums, ValidatorRewards};
-use common::files;
-use serde::de::DeserializeOwned;
+use anyhow::{Context, ensure};
 use types::{Epoch, Root};
 
-use crate::rewards::account::{Account, Row, Summary};
+use crate::calendar::{Day, Times};
+use crate::days::{self, Days, Draft, Head, VALIDATOR_BYTES, is_damage};
+use crate::entry::Account;
+use crate::file::{self, Summary, Validators};
+use crate::payments::Claim;
+use crate::sums::{Part, Sums};
 
 const FOLDER: &str = "rewards";
 const OPEN: &str = "open";
-/// Some 40 days of 3,000 validators, and a day of 130,000.
+/// Some 35 days of 3,000 validators, and most of a day of 130,000.
 const KEEP_BYTES: u64 = 1 << 30;
 /// What a file takes on a disk at least.
 const BLOCK_BYTES: u64 = 4_096;
-/// Ten times a line of 130,000 validators that all lost something.
-const MAX_LINE: u64 = 128 << 20;
 const KEEP_REASONS: usize = 256;
 
-/// The accounts of a node. Clones share them; one task writes.
+/// The accounts of a node. Clones share them.
 #[derive(Clone)]
 pub struct Books {
     folder: PathBuf,
+    pub(crate) days: Days,
+    /// Missing only for a stopped node that last ran with a version which did not store them.
+    pub(crate) times: Option<Times>,
     keep_bytes: u64,
     is_kept: bool,
     index: Arc<Mutex<Index>>,
+    /// Held while files change.
+    writing: Arc<Mutex<()>>,
 }
 
 #[derive(Default)]
 struct Index {
     /// The bytes of each file, and whether it is final.
     files: BTreeMap<Epoch, (u64, bool)>,
+    /// The epochs with a payment that is still looked for.
+    claimed: BTreeSet<Epoch>,
     reasons: BTreeMap<Epoch, String>,
     newest: Option<(Epoch, Sums)>,
 }
 
 impl Books {
-    /// Those in this data folder; new ones are added if `is_kept`. Nothing is read yet.
-    pub(crate) fn new(data_dir: &Path, is_kept: bool) -> Self {
-        Self { folder: data_dir.join(FOLDER), keep_bytes: KEEP_BYTES, is_kept, index: Arc::default() }
+    /// Those in this data directory; new ones are added if `is_kept`. Nothing is read yet.
+    #[must_use]
+    pub fn new(data_dir: &Path, is_kept: bool, times: Times) -> Self {
+        Self::at(data_dir, is_kept, Some(times))
+    }
+
+    /// Those in a data directory, to be read without the node. Nothing there is changed or locked. Blocks.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn open(data_dir: &Path) -> io::Result<Self> {
+        let books = Self::at(data_dir, true, Days::in_data_dir(data_dir).times());
+        books.index().files =
+            books.stored()?.into_iter().map(|(epoch, is_final)| (epoch, (0, is_final))).collect();
+        Ok(books)
+    }
+
+    fn at(data_dir: &Path, is_kept: bool, times: Option<Times>) -> Self {
+        Self {
+            folder: data_dir.join(FOLDER),
+            days: Days::in_data_dir(data_dir),
+            times,
+            keep_bytes: KEEP_BYTES,
+            is_kept,
+            index: Arc::default(),
+            writing: Arc::default(),
+        }
     }
 
     #[cfg(test)]
-    pub(super) fn keeping(self, keep_bytes: u64) -> Self {
+    pub(crate) fn keeping(self, keep_bytes: u64) -> Self {
         Self { keep_bytes, ..self }
     }
 
-    pub(super) const fn is_kept(&self) -> bool {
+    pub(crate) const fn is_kept(&self) -> bool {
         self.is_kept
     }
 
-    /// Finds the files of earlier runs. Blocks.
-    pub(super) fn list(&self) -> io::Result<()> {
-        let entries = match fs::read_dir(&self.folder) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-            entries => entries?,
-        };
-        let parse = |path: &Path| path.file_stem()?.to_str()?.parse().ok();
-        for entry in entries {
-            let entry = entry?;
-            let path = entry.path();
-            let is_final = path.extension().is_none();
-            match parse(&path).map(Epoch).filter(|epoch| self.path(*epoch, is_final) == path) {
-                Some(epoch) => drop(self.index().files.insert(epoch, (entry.metadata()?.len(), is_final))),
-                None if path.extension().is_some_and(|ending| ending == "new") => fs::remove_file(path)?,
-                None => {}
-            }
-        }
-        Ok(())
+    /// Whether it is known when the epochs were.
+    #[must_use]
+    pub const fn has_times(&self) -> bool {
+        self.times.is_some()
     }
 
-    pub(super) fn has(&self, epoch: Epoch) -> bool {
+    /// The epochs that have a file, and whether each is final. Blocks.
+    pub(crate) fn stored(&self) -> io::Result<BTreeMap<Epoch, bool>> {
+        let parse = |name: &String| {
+            let (number, is_final) =
+                name.strip_suffix(".open").map_or((name.as_str(), true), |it| (it, false));
+            let epoch = Epoch(number.parse().ok()?);
+            self.path(epoch, is_final).ends_with(name).then_some((epoch, is_final))
+        };
+        Ok(days::names(&self.folder)?.iter().filter_map(parse).collect())
+    }
+
+    /// Finds the files of earlier runs, and adds to their days those that are in none. Blocks.
+    pub(crate) fn list(&self) -> io::Result<()> {
+        let _writing = self.writing();
+        for draft in days::names(&self.folder)?.iter().filter(|name| name.ends_with(".new")) {
+            fs::remove_file(self.folder.join(draft))?;
+        }
+        let stored = self.stored()?;
+        for (epoch, is_final) in &stored {
+            let length = fs::metadata(self.path(*epoch, *is_final))?.len();
+            self.index().files.insert(*epoch, (length, *is_final));
+        }
+        let Some(times) = self.times else { return Ok(()) };
+        // An open epoch is in no day yet, and neither is one with claims.
+        let mut counted = (None, BTreeSet::new());
+        let mut behind = BTreeMap::new();
+        for epoch in stored.into_keys() {
+            let day = times.day_of(epoch.get());
+            if counted.0 != Some(day) {
+                counted =
+                    (Some(day), self.days.read(day, false).map(|(head, _)| head.epochs).unwrap_or_default());
+            }
+            if !counted.1.contains(&epoch.get()) {
+                behind.insert(day, epoch);
+                if self.claims(epoch).is_ok_and(|claims| !claims.is_empty()) {
+                    self.index().claimed.insert(epoch);
+                }
+            }
+        }
+        self.days.note_times(times)?;
+        behind.into_values().try_for_each(|epoch| self.add_to_day(epoch, false))
+    }
+
+    pub(crate) fn has(&self, epoch: Epoch) -> bool {
         self.index().files.contains_key(&epoch)
     }
 
-    pub(super) fn first(&self) -> Option<Epoch> {
+    pub(crate) fn first(&self) -> Option<Epoch> {
         self.index().files.keys().next().copied()
     }
 
     /// The epochs that are not final, oldest first.
-    pub(super) fn open_epochs(&self) -> Vec<Epoch> {
+    pub(crate) fn open_epochs(&self) -> Vec<Epoch> {
         self.index().files.iter().filter(|(_, (_, is_final))| !is_final).map(|(epoch, _)| *epoch).collect()
     }
 
-    /// The last block that an open epoch depends on. Blocks.
-    pub(super) fn closing(&self, epoch: Epoch) -> io::Result<Root> {
-        Ok(line::<Summary>(&mut BufReader::new(File::open(self.path(epoch, false))?))?.closing)
+    /// The epochs with claims, oldest first.
+    pub(crate) fn claimed_epochs(&self) -> Vec<Epoch> {
+        self.index().claimed.iter().copied().collect()
     }
 
-    /// Adds an epoch that is not final. Blocks.
-    pub(super) fn write(&self, epoch: Epoch, account: &Account) -> anyhow::Result<()> {
-        let bytes = [serde_json::to_vec(&account.summary)?, serde_json::to_vec(&account.rows)?].join(&b'\n');
-        let length = u64::try_from(bytes.len())?;
+    /// The last block that an epoch depends on. Blocks.
+    pub(crate) fn closing(&self, epoch: Epoch) -> io::Result<Root> {
+        Ok(self.load(epoch, false)?.0.closing)
+    }
+
+    /// The blocks of an epoch whose payment is still looked for. Blocks.
+    pub(crate) fn claims(&self, epoch: Epoch) -> io::Result<Vec<Claim>> {
+        Ok(self.load(epoch, false)?.0.claims)
+    }
+
+    /// An epoch's file, and whether it is final. Blocks.
+    pub(crate) fn load(
+        &self,
+        epoch: Epoch,
+        with_validators: bool,
+    ) -> io::Result<(Summary, Option<Validators>, bool)> {
+        // In the order of the rename.
+        let open = |is_final| File::open(self.path(epoch, is_final)).map(|file| (file, is_final));
+        let (opened, is_final) = open(false).or_else(|_| open(true))?;
+        let (summary, validators) = file::decode(opened, with_validators)?;
+        Ok((summary, validators, is_final))
+    }
+
+    /// Adds an epoch that is not final, or replaces such a one. Blocks.
+    pub(crate) fn write(&self, epoch: Epoch, account: &Account) -> anyhow::Result<()> {
+        let _writing = self.writing();
+        ensure!(!self.index().files.get(&epoch).is_some_and(|(_, is_final)| *is_final), "the epoch is final");
+        let (summary, bytes) = file::encode(account, Vec::new())?;
         // First, as that may make the room which the disk lacks.
-        self.prune(length)?;
-        files::create_folder(&self.folder)?;
-        let path = self.path(epoch, false);
-        files::replace(&path, &bytes)
-            .inspect_err(|_| drop(fs::remove_file(path.with_added_extension("new"))))?;
+        self.prune(u64::try_from(bytes.len())?)?;
+        self.store(epoch, false, &summary, &bytes)
+    }
+
+    /// Changes the payments and claims of an epoch, be it final. Blocks.
+    pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut Account)) -> anyhow::Result<()> {
+        let _writing = self.writing();
+        let (summary, validators, is_final) = self.load(epoch, true).inspect_err(|error| {
+            if is_damage(error) || error.kind() == ErrorKind::NotFound {
+                self.index().claimed.remove(&epoch);
+            }
+        })?;
+        let mut account = file::account(&summary, validators.unwrap_or_default());
+        change(&mut account);
+        let reasons = summary.reasons.into_iter().filter(|one| one.part != Part::Payments).collect();
+        let (summary, bytes) = file::encode(&account, reasons)?;
+        self.store(epoch, is_final, &summary, &bytes)?;
+        self.add_to_day(epoch, false).context("cannot write the day's rewards file")
+    }
+
+    fn store(&self, epoch: Epoch, is_final: bool, summary: &Summary, bytes: &[u8]) -> anyhow::Result<()> {
+        days::replace(&self.path(epoch, is_final), bytes)?;
         let mut sums = Sums::default();
-        account.summary.clusters.iter().for_each(|cluster| sums.add(&cluster.sums));
+        summary.clusters.iter().for_each(|cluster| sums.add(&cluster.sums));
         let mut index = self.index();
-        index.files.insert(epoch, (length, false));
+        index.files.insert(epoch, (u64::try_from(bytes.len())?, is_final));
         index.reasons.remove(&epoch);
+        index.claimed.remove(&epoch);
+        index.claimed.extend((!summary.claims.is_empty()).then_some(epoch));
         index.note(epoch, sums);
         Ok(())
     }
@@ -124,33 +231,120 @@ impl Books {
             if total <= self.keep_bytes {
                 break;
             }
-            self.remove(epoch)?;
+            // The file goes in any case: its day then says that an epoch is unknown.
+            if let Err(error) = self.add_to_day(epoch, true) {
+                tracing::warn!(%epoch, %error, "cannot write the day's rewards file: check the data directory's disk");
+            }
+            self.delete(epoch)?;
             total -= on_disk(bytes);
         }
         Ok(())
     }
 
-    /// Blocks.
-    pub(super) fn remove(&self, epoch: Epoch) -> io::Result<()> {
+    /// Drops an epoch that is not final. Blocks.
+    pub(crate) fn remove(&self, epoch: Epoch) -> io::Result<()> {
+        let _writing = self.writing();
+        self.delete(epoch)
+    }
+
+    fn delete(&self, epoch: Epoch) -> io::Result<()> {
         for is_final in [false, true] {
             match fs::remove_file(self.path(epoch, is_final)) {
                 Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
                 Ok(()) | Err(_) => {}
             }
         }
-        self.index().files.remove(&epoch);
+        let mut index = self.index();
+        index.files.remove(&epoch);
+        index.claimed.remove(&epoch);
         Ok(())
     }
 
     /// Blocks. A rename that a crash takes back is made again.
-    pub(super) fn make_final(&self, epoch: Epoch) -> io::Result<()> {
+    pub(crate) fn make_final(&self, epoch: Epoch) -> io::Result<()> {
+        let _writing = self.writing();
         fs::rename(self.path(epoch, false), self.path(epoch, true))?;
         self.index().files.entry(epoch).and_modify(|(_, is_final)| *is_final = true);
-        Ok(())
+        self.add_to_day(epoch, false)
+    }
+
+    /// Adds to an epoch's day all of its epochs that are final and have no claims; and this one in any case if its file `is_going`.
+    fn add_to_day(&self, epoch: Epoch, is_going: bool) -> io::Result<()> {
+        let Some(times) = self.times else { return Ok(()) };
+        let (day, claimed) = (times.day_of(epoch.get()), self.index().claimed.clone());
+        let mut due = self.final_epochs(times, day);
+        due.retain(|one| !claimed.contains(one));
+        due.extend(is_going.then_some(epoch));
+        let counted = self.days.read(day, false).map(|(head, _)| head.epochs).unwrap_or_default();
+        if due.iter().all(|one| counted.contains(&one.get())) {
+            return Ok(());
+        }
+        let mut draft = match self.days.draft(day) {
+            Err(error) if is_damage(&error) => {
+                tracing::warn!(%day, %error, "a day's rewards file is damaged: it is made again from the epochs that are left; a backup has the others");
+                self.days.set_aside(day)?;
+                Draft::default()
+            }
+            draft => draft?,
+        };
+        if self.add_epochs(&mut draft, due)? {
+            days::replace(&self.days.path(day), &draft.encode()?)?;
+        }
+        if counted.is_empty() { self.days.prune(VALIDATOR_BYTES) } else { Ok(()) }
+    }
+
+    fn final_epochs(&self, times: Times, day: Day) -> Vec<Epoch> {
+        let index = self.index();
+        let of_day = index.files.range(Epoch(times.first_of(day))..);
+        let of_day = of_day.take_while(|(epoch, _)| times.day_of(epoch.get()) == day);
+        of_day.filter(|(_, (_, is_final))| *is_final).map(|(epoch, _)| *epoch).collect()
+    }
+
+    /// Whether any was new to the day. One whose file is damaged or gone stays unknown.
+    fn add_epochs(&self, draft: &mut Draft, epochs: Vec<Epoch>) -> io::Result<bool> {
+        let mut has_grown = false;
+        for epoch in epochs {
+            if draft.has(epoch.get()) {
+                continue;
+            }
+            let (summary, validators, is_final) = match self.load(epoch, true) {
+                Err(error) if is_damage(&error) || error.kind() == ErrorKind::NotFound => continue,
+                loaded => loaded?,
+            };
+            let head =
+                Head { epochs: [epoch.get()].into(), open: (!is_final).into(), clusters: summary.clusters };
+            draft.add(head, validators);
+            has_grown = true;
+        }
+        Ok(has_grown)
+    }
+
+    /// The files of [`crate::DAYS_FOLDER`] for a backup, by name, with every final epoch in its day. Each blocks.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn backup(&self) -> io::Result<impl Iterator<Item = (String, io::Result<Vec<u8>>)>> {
+        let mut all = self.days.list()?;
+        let mut chain = None;
+        if let Some(times) = self.times {
+            let index = self.index();
+            let settled = index.files.iter().filter(|(_, (_, is_final))| *is_final);
+            all.extend(settled.map(|(epoch, _)| times.day_of(epoch.get())));
+            chain = Some((days::TIMES.to_owned(), Ok(serde_json::to_vec(&times)?)));
+        }
+        let whole = move |day| {
+            let mut draft = self.days.draft(day)?;
+            self.add_epochs(
+                &mut draft,
+                self.times.map(|times| self.final_epochs(times, day)).unwrap_or_default(),
+            )?;
+            draft.encode()
+        };
+        Ok(chain.into_iter().chain(all.into_iter().map(move |day| (day.to_string(), whole(day)))))
     }
 
     /// Notes why an epoch has no account.
-    pub(super) fn lacks(&self, epoch: Epoch, why: String) {
+    pub(crate) fn lacks(&self, epoch: Epoch, why: String) {
         let mut index = self.index();
         index.reasons.insert(epoch, why);
         if index.reasons.len() > KEEP_REASONS {
@@ -160,73 +354,38 @@ impl Books {
     }
 
     /// The newest epoch that was asked for since the start.
-    pub(crate) fn newest(&self) -> Option<(Epoch, Sums)> {
+    #[must_use]
+    pub fn newest(&self) -> Option<(Epoch, Sums)> {
         self.index().newest.clone()
     }
 
-    /// One epoch, which began at `time`. Blocks.
-    pub(crate) fn read(&self, epoch: Epoch, time: u64, query: &RewardsQuery) -> Rewards {
-        let mut is_pending = false;
-        let why = match self.try_read(epoch, time, query) {
-            Ok(rewards) => return rewards,
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                format!("cannot read the epoch's rewards file: {error}")
-            }
-            Err(_) if !self.is_kept => "not requested: beacon.read_rewards is off".to_owned(),
-            Err(_) => {
-                let index = self.index();
-                is_pending = index.reasons.range(epoch..).next().is_none()
-                    && index.files.range(epoch.saturating_add(1)..).next().is_none();
-                let reason = index.reasons.get(&epoch).cloned();
-                reason.unwrap_or_else(|| "this node has no rewards record for the epoch".to_owned())
-            }
-        };
-        let mut unknown = Rewards::unknown(epoch, time, why);
-        unknown.epochs.iter_mut().for_each(|one| one.is_pending = is_pending);
-        unknown
-    }
-
-    fn try_read(&self, epoch: Epoch, time: u64, query: &RewardsQuery) -> io::Result<Rewards> {
-        // In the order of the rename.
-        let open =
-            |is_final| File::open(self.path(epoch, is_final)).map(|file| (BufReader::new(file), is_final));
-        let (mut file, is_final) = open(false).or_else(|_| open(true))?;
-        let summary: Summary = line(&mut file)?;
-        let rows: Option<Vec<Vec<Row>>> = query.needs_validators().then(|| line(&mut file)).transpose()?;
-        let (mut rows, mut all) = (rows.map(Vec::into_iter), Rewards::default());
-        for mut cluster in summary.clusters {
-            let rows = rows.as_mut().map(|rows| rows.next().ok_or(ErrorKind::UnexpectedEof)).transpose()?;
-            if !query.admits_cluster(cluster.owner, &cluster.operators) {
-                continue;
-            }
-            if let Some(rows) = rows {
-                cluster.sums = Sums::default();
-                for row in rows.into_iter().filter(|row| query.admits_validator(row.0)) {
-                    let one = ValidatorRewards { index: row.0, sums: row.sums() };
-                    cluster.sums.add(&one.sums);
-                    all.validators.extend(query.lists_validators().then_some(one));
-                }
-            }
-            if cluster.sums != Sums::default() {
-                all.total.add(&cluster.sums);
-                all.blocks.extend(
-                    cluster.blocks.into_iter().filter(|one| query.admits_validator(one.validator_index)),
-                );
-                let owner = alloy_primitives::hex::encode_prefixed(cluster.owner);
-                all.clusters.push(ClusterRewards { owner, operators: cluster.operators, sums: cluster.sums });
-            }
+    /// Why an epoch has no file, and whether it is yet to be asked for.
+    pub(crate) fn why_none(&self, epoch: Epoch) -> (String, bool) {
+        if !self.is_kept {
+            return ("not requested: beacon.read_rewards is off".to_owned(), false);
         }
-        let sums = Some(all.total.clone());
-        all.epochs.push(EpochRewards { epoch: epoch.get(), time, is_final, sums, ..EpochRewards::default() });
-        Ok(all)
+        let index = self.index();
+        let is_pending = index.reasons.range(epoch..).next().is_none()
+            && index.files.range(epoch.saturating_add(1)..).next().is_none();
+        let reason = index.reasons.get(&epoch).cloned();
+        (reason.unwrap_or_else(|| "this node has no rewards record for the epoch".to_owned()), is_pending)
     }
 
-    fn path(&self, epoch: Epoch, is_final: bool) -> PathBuf {
+    /// The last epoch up to this one that has a reason for having no file.
+    pub(crate) fn last_reason(&self, until: Epoch) -> Option<Epoch> {
+        self.index().reasons.range(..=until).next_back().map(|(epoch, _)| *epoch)
+    }
+
+    pub(crate) fn path(&self, epoch: Epoch, is_final: bool) -> PathBuf {
         self.folder.join(format!("{:010}", epoch.get())).with_extension(if is_final { "" } else { OPEN })
     }
 
     fn index(&self) -> MutexGuard<'_, Index> {
         self.index.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn writing(&self) -> MutexGuard<'_, ()> {
+        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -236,10 +395,4 @@ impl Index {
             self.newest = Some((epoch, sums));
         }
     }
-}
-
-fn line<T: DeserializeOwned>(file: &mut BufReader<File>) -> io::Result<T> {
-    let mut bytes = Vec::new();
-    file.by_ref().take(MAX_LINE).read_until(b'\n', &mut bytes)?;
-    Ok(serde_json::from_slice(&bytes)?)
 }

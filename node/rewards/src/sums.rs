@@ -10,9 +10,9 @@ use types::Epoch;
 /// `GET /v1/rewards`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Rewards {
-    /// Totals over all epochs with known rewards.
+    /// Totals over all epochs with a record.
     pub total: Sums,
-    /// The epochs in this response, oldest first.
+    /// The epochs in this response, oldest first; empty with `by_day`.
     pub epochs: Vec<EpochRewards>,
     /// By owner and operators.
     pub clusters: Vec<ClusterRewards>,
@@ -20,17 +20,90 @@ pub struct Rewards {
     pub validators: Vec<ValidatorRewards>,
     /// The blocks that were proposed or missed, by slot.
     pub blocks: Vec<BlockRewards>,
+    /// The days in this response, oldest first; empty without `by_day`.
+    #[serde(default)]
+    pub days: Vec<DayRewards>,
+    /// When the first epoch of this response began, in Unix seconds.
+    #[serde(default)]
+    pub time: Option<u64>,
+    /// When the last epoch of this response ended, in Unix seconds.
+    #[serde(default)]
+    pub end_time: Option<u64>,
+    /// If this response is partial: the `to_epoch` with which to request the rest.
+    #[serde(default)]
+    pub rest_to_epoch: Option<u64>,
+}
+
+/// How far a figure can be trusted: `known` agrees with the change of a balance, `unchecked` was reported but not compared with one, and
+/// `unknown` is missing or contradicted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    /// It agrees with the change of a balance.
+    Known,
+    /// It was reported, but there was no balance to compare it with.
+    #[default]
+    Unchecked,
+    /// It is missing or contradicted, and in no sum.
+    Unknown,
+}
+
+/// What a validator is paid for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Part {
+    /// Attestation rewards.
+    Attestations,
+    /// Sync committee rewards.
+    SyncCommittee,
+    /// Block proposal rewards.
+    Blocks,
+    /// What blocks paid the fee recipient.
+    Payments,
+}
+
+/// Validators by the state of one part, each counted once per epoch.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Tally {
+    /// In the sum, and checked against a balance.
+    pub known: u64,
+    /// In the sum, but not checked.
+    pub unchecked: u64,
+    /// Not in the sum.
+    pub unknown: u64,
+}
+
+/// How complete each part of a sum is.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Parts {
+    /// Of `gwei.attestations`.
+    pub attestations: Tally,
+    /// Of `gwei.sync_committee`.
+    pub sync_committee: Tally,
+    /// Of `gwei.blocks`.
+    pub blocks: Tally,
+    /// Of `received_wei`.
+    pub payments: Tally,
 }
 
 /// The rewards of some validators in some epochs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Sums {
-    /// Validators included in `gwei`, each counted once per epoch.
+    /// Validators wholly included in `gwei` and checked against their balances, each counted once per epoch.
     pub known: u64,
-    /// Validators excluded from `gwei` because the beacon node's data was incomplete.
+    /// Validators of which `gwei` lacks a part or all, because the beacon nodes' data was incomplete or contradictory.
     pub unknown: u64,
-    /// The amounts; null if none is known.
+    /// The amounts; null if none is known. A part counts as 0 where `parts` says that it is unknown.
     pub gwei: Option<Amounts>,
+    /// Validators wholly included in `gwei`, but not checked against their balances.
+    #[serde(default)]
+    pub unchecked: u64,
+    /// Fees and MEV that arrived at the owners' fee recipients; null if none is known. Not included in `gwei`, and incomplete if `parts.payments` has unknown ones.
+    #[serde(default)]
+    pub received_wei: Option<Wei>,
+    /// How complete each part is.
+    #[serde(default)]
+    pub parts: Parts,
 }
 
 /// Amounts in gwei. Except for missed payloads, these are consensus layer amounts and exclude fees and MEV paid to fee recipients.
@@ -44,9 +117,9 @@ pub struct Amounts {
     pub sync_committee: i64,
     /// Block proposal rewards.
     pub blocks: i64,
-    /// Rewards with perfect performance; an estimate for missed blocks.
+    /// An estimate of the rewards with perfect performance.
     pub ideal: i64,
-    /// Lost rewards (`ideal` minus `earned`), by failure reason or warning, or `share_waiting`, `no_record` or `unexplained`.
+    /// An estimate of lost rewards (`ideal` minus `earned`), by failure reason, warning, or another cause such as `no_record`.
     pub lost_by_cause: BTreeMap<String, i64>,
     /// Lost rewards attributed to operators.
     pub lost_by_operator: BTreeMap<u64, i64>,
@@ -101,6 +174,40 @@ pub struct EpochRewards {
     /// Whether the node has yet to ask for the epoch: it has read neither this one nor a later one, and no attempt has failed.
     #[serde(default)]
     pub is_pending: bool,
+    /// Why parts of `sums` are unknown.
+    #[serde(default)]
+    pub unknown_parts: Vec<UnknownPart>,
+    /// If this row stands for more than 256 consecutive epochs without a record: the last of them.
+    #[serde(default)]
+    pub last_epoch: Option<u64>,
+}
+
+/// Why a part is unknown for some validators.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnknownPart {
+    /// The part.
+    pub part: Part,
+    /// The reason, with the name of the client.
+    pub why: String,
+}
+
+/// The epochs that began on one day in UTC, as far as they are in the requested range.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct DayRewards {
+    /// The day, as `YYYY-MM-DD`.
+    pub day: String,
+    /// The start time of `first_epoch`, in Unix seconds.
+    pub time: u64,
+    /// The first epoch.
+    pub first_epoch: u64,
+    /// The last epoch.
+    pub last_epoch: u64,
+    /// Epochs that are not in `sums`, because they have no record.
+    pub unknown_epochs: u64,
+    /// Epochs in `sums` that were not final.
+    pub open_epochs: u64,
+    /// The day's rewards; null if no epoch has a record.
+    pub sums: Option<Sums>,
 }
 
 /// One owner's validators with one committee.
@@ -134,7 +241,7 @@ pub struct BlockRewards {
     pub missed_because: Option<String>,
     /// The consensus layer reward in gwei; for a missed block, an estimate or null.
     pub reward_gwei: Option<i64>,
-    /// The payload value; null if unknown. For a builder's bid, the amount that the protocol pays. For a missed block, the offered value,
+    /// The payload value as offered, which is in no sum; null if unknown. For a builder's bid, the amount that the protocol pays. For a missed block, the offered value,
     /// including promised payments.
     pub value_wei: Option<Wei>,
     /// Additional payment promised by a builder's bid; not verified as paid. Null for a missed block, or if the bid is unknown.
@@ -143,6 +250,123 @@ pub struct BlockRewards {
     pub origin: Option<Origin>,
     /// The block's fee recipient, 0x-hex; null if unknown.
     pub fee_recipient: Option<String>,
+    /// The slot's start time, in Unix seconds.
+    #[serde(default)]
+    pub time: u64,
+    /// The state of `reward_gwei`; `unchecked` or `unknown` for the estimate of a missed block.
+    #[serde(default)]
+    pub reward_state: State,
+    /// What arrived at the owner's fee recipient for this block; null if unknown.
+    #[serde(default)]
+    pub received_wei: Option<Wei>,
+    /// The state of `received_wei`.
+    #[serde(default)]
+    pub received_state: State,
+    /// The owner's fee recipient at which `received_wei` arrived, 0x-hex; null if unknown.
+    #[serde(default)]
+    pub paid_to: Option<String>,
+}
+
+impl State {
+    /// As in JSON.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Known => "known",
+            Self::Unchecked => "unchecked",
+            Self::Unknown => "unknown",
+        }
+    }
+}
+
+impl Part {
+    /// All of them.
+    pub const ALL: [Self; 4] = [Self::Attestations, Self::SyncCommittee, Self::Blocks, Self::Payments];
+
+    /// As in JSON.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Attestations => "attestations",
+            Self::SyncCommittee => "sync_committee",
+            Self::Blocks => "blocks",
+            Self::Payments => "payments",
+        }
+    }
+}
+
+impl Tally {
+    pub(crate) fn of_one(state: State) -> Self {
+        let [known, unchecked, unknown] =
+            [State::Known, State::Unchecked, State::Unknown].map(|one| u64::from(one == state));
+        Self { known, unchecked, unknown }
+    }
+
+    /// Whether there are validators, and none of them has a number.
+    #[must_use]
+    pub const fn has_only_unknown(self) -> bool {
+        self.unknown > 0 && self.known == 0 && self.unchecked == 0
+    }
+
+    /// The worst state of any validator.
+    #[must_use]
+    pub const fn state(self) -> State {
+        match (self.unknown, self.unchecked) {
+            (0, 0) => State::Known,
+            (0, _) => State::Unchecked,
+            _ => State::Unknown,
+        }
+    }
+
+    const fn add(&mut self, more: Self) {
+        self.known = self.known.saturating_add(more.known);
+        self.unchecked = self.unchecked.saturating_add(more.unchecked);
+        self.unknown = self.unknown.saturating_add(more.unknown);
+    }
+}
+
+impl Parts {
+    /// In the order of [`Part::ALL`].
+    pub(crate) const fn of([attestations, sync_committee, blocks, payments]: [Tally; 4]) -> Self {
+        Self { attestations, sync_committee, blocks, payments }
+    }
+
+    /// That of one part.
+    #[must_use]
+    pub const fn get(&self, part: Part) -> Tally {
+        match part {
+            Part::Attestations => self.attestations,
+            Part::SyncCommittee => self.sync_committee,
+            Part::Blocks => self.blocks,
+            Part::Payments => self.payments,
+        }
+    }
+}
+
+impl EpochRewards {
+    /// How many epochs the row stands for.
+    #[must_use]
+    pub fn epochs(&self) -> u64 {
+        self.last_epoch.map_or(0, |last| last.saturating_sub(self.epoch)).saturating_add(1)
+    }
+}
+
+impl DayRewards {
+    /// How many epochs the row stands for.
+    #[must_use]
+    pub const fn epochs(&self) -> u64 {
+        self.last_epoch.saturating_sub(self.first_epoch).saturating_add(1)
+    }
+
+    /// Adds later epochs.
+    pub(crate) fn add(&mut self, more: &Self) {
+        self.last_epoch = more.last_epoch;
+        self.unknown_epochs = self.unknown_epochs.saturating_add(more.unknown_epochs);
+        self.open_epochs = self.open_epochs.saturating_add(more.open_epochs);
+        if let Some(more) = &more.sums {
+            self.sums.get_or_insert_default().add(more);
+        }
+    }
 }
 
 fn add_to<K: Ord + Clone>(sums: &mut BTreeMap<K, i64>, more: &BTreeMap<K, i64>) {
@@ -186,16 +410,44 @@ impl Amounts {
 }
 
 impl Sums {
-    /// Those of one validator in one epoch.
+    /// Those of one validator that is known in all parts and was paid for no block, or is unknown in all.
     #[must_use]
     pub fn of_one(gwei: Option<Amounts>) -> Self {
-        Self { known: gwei.is_some().into(), unknown: gwei.is_none().into(), gwei }
+        let (state, received) =
+            if gwei.is_some() { (State::Known, Some(Wei(0))) } else { (State::Unknown, None) };
+        Self::of_states([state; 4], gwei, received)
+    }
+
+    /// The validators by the worst state of their three parts on the beacon chain.
+    #[must_use]
+    pub const fn validators(&self) -> Tally {
+        Tally { known: self.known, unchecked: self.unchecked, unknown: self.unknown }
+    }
+
+    /// What the fee recipients received, unless it would be a 0 made only of those who had nothing to receive.
+    #[must_use]
+    pub fn received(&self) -> Option<Wei> {
+        self.received_wei.filter(|wei| wei.0 > 0 || self.parts.payments.unknown == 0)
+    }
+
+    /// The worst state of any part of any validator.
+    #[must_use]
+    pub fn state(&self) -> State {
+        self.validators().state().max(self.parts.payments.state())
     }
 
     /// Adds others.
     pub fn add(&mut self, more: &Self) {
         self.known = self.known.saturating_add(more.known);
         self.unknown = self.unknown.saturating_add(more.unknown);
+        self.unchecked = self.unchecked.saturating_add(more.unchecked);
+        self.parts.attestations.add(more.parts.attestations);
+        self.parts.sync_committee.add(more.parts.sync_committee);
+        self.parts.blocks.add(more.parts.blocks);
+        self.parts.payments.add(more.parts.payments);
+        if let Some(Wei(more)) = more.received_wei {
+            self.received_wei = Some(Wei(self.received_wei.map_or(0, |wei| wei.0).saturating_add(more)));
+        }
         if let Some(more) = &more.gwei {
             self.gwei.get_or_insert_default().add(more);
         }
@@ -214,20 +466,65 @@ impl Rewards {
     /// One answer from those for different epochs.
     #[must_use]
     pub fn joined(parts: impl IntoIterator<Item = Self>) -> Self {
-        let mut all = Self::default();
-        let (mut clusters, mut validators) = (BTreeMap::<_, Sums>::new(), BTreeMap::<_, Sums>::new());
-        for part in parts {
-            all.total.add(&part.total);
-            all.epochs.extend(part.epochs);
-            all.blocks.extend(part.blocks);
-            for one in part.clusters {
-                clusters.entry((one.owner, one.operators)).or_default().add(&one.sums);
-            }
-            for one in part.validators {
-                validators.entry(one.index).or_default().add(&one.sums);
-            }
+        let mut all = Joined::default();
+        parts.into_iter().for_each(|part| all.add(part));
+        all.finish()
+    }
+
+    /// Its first and last epoch, if it has any.
+    #[must_use]
+    pub fn span(&self) -> Option<(u64, u64)> {
+        let epochs = self.epochs.first().zip(self.epochs.last());
+        let days = self.days.first().zip(self.days.last());
+        let epochs = epochs.map(|(first, last)| (first.epoch, last.last_epoch.unwrap_or(last.epoch)));
+        epochs.or(days.map(|(first, last)| (first.first_epoch, last.last_epoch)))
+    }
+
+    /// How many of its epochs have no record.
+    #[must_use]
+    pub fn unknown_epochs(&self) -> u64 {
+        let epochs = self.epochs.iter().filter(|one| one.sums.is_none()).map(EpochRewards::epochs);
+        epochs.chain(self.days.iter().map(|one| one.unknown_epochs)).fold(0, u64::saturating_add)
+    }
+}
+
+/// Answers for different epochs, being made into one. Adding one takes no longer for those that came before.
+#[derive(Debug, Default)]
+pub struct Joined {
+    all: Rewards,
+    clusters: BTreeMap<(String, Vec<u64>), Sums>,
+    validators: BTreeMap<u64, Sums>,
+}
+
+impl Joined {
+    /// Adds one.
+    pub fn add(&mut self, part: Rewards) {
+        let all = &mut self.all;
+        all.total.add(&part.total);
+        all.epochs.extend(part.epochs);
+        all.days.extend(part.days);
+        all.blocks.extend(part.blocks);
+        all.time = all.time.into_iter().chain(part.time).min();
+        all.end_time = all.end_time.max(part.end_time);
+        for one in part.clusters {
+            self.clusters.entry((one.owner, one.operators)).or_default().add(&one.sums);
         }
+        for one in &part.validators {
+            self.validators.entry(one.index).or_default().add(&one.sums);
+        }
+    }
+
+    /// The sum of all that were added so far.
+    pub(crate) const fn total(&self) -> &Sums {
+        &self.all.total
+    }
+
+    /// The one answer.
+    #[must_use]
+    pub fn finish(self) -> Rewards {
+        let Self { mut all, clusters, validators } = self;
         all.epochs.sort_by_key(|one| one.epoch);
+        all.days.sort_by_key(|one| one.first_epoch);
         all.blocks.sort_by_key(|one| one.slot);
         let cluster = |((owner, operators), sums)| ClusterRewards { owner, operators, sums };
         all.clusters = clusters.into_iter().map(cluster).collect();

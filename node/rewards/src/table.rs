@@ -1,4 +1,6 @@
 //! Rewards as a table, for a terminal or a spreadsheet.
+//!
+//! Spreadsheets name columns by their place, so new ones go at the end.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -8,7 +10,7 @@ use common::time::iso8601;
 use journal::Wei;
 use types::text::printable;
 
-use crate::rewards::sums::{Amounts, Payloads, Rewards, Sums};
+use crate::sums::{Amounts, BlockRewards, DayRewards, EpochRewards, Part, Payloads, Rewards, State, Sums};
 
 /// Characters of a text that are shown.
 const MAX_TEXT: usize = 400;
@@ -25,6 +27,8 @@ const SUMS: [&str; 9] = [
     "unknown_validators",
 ];
 const PAYLOADS: [&str; 2] = ["missed_payloads_eth", "unknown_payloads"];
+const SPAN: [&str; 2] = ["time", "end_time"];
+const INCOME: [&str; 4] = ["received_eth", "unknown_payments", "unchecked_validators", "unchecked_payments"];
 
 #[derive(Debug, Clone)]
 enum Cell {
@@ -54,12 +58,23 @@ pub fn ether(gwei: i64) -> String {
     decimal(gwei < 0, gwei.unsigned_abs().into(), 9)
 }
 
+/// Wei in ETH, with every digit.
+#[must_use]
+pub fn ether_of_wei(wei: Wei) -> String {
+    decimal(false, wei.0, 18)
+}
+
 fn amount(gwei: Option<i64>) -> Cell {
     gwei.map_or(Cell::Unknown, |gwei| Cell::Number(ether(gwei)))
 }
 
 fn wei(wei: Option<Wei>) -> Cell {
-    wei.map_or(Cell::Unknown, |wei| Cell::Number(decimal(false, wei.0, 18)))
+    wei.map_or(Cell::Unknown, |wei| Cell::Number(ether_of_wei(wei)))
+}
+
+/// 0 stands for a time that is not known.
+fn time(seconds: u64) -> Cell {
+    if seconds == 0 { Cell::Unknown } else { text(&iso8601(seconds.saturating_mul(1_000))) }
 }
 
 /// The cells of [`PAYLOADS`].
@@ -72,15 +87,77 @@ fn sums(sums: Option<&Sums>) -> Vec<Cell> {
     let nothing = Amounts::default();
     // An epoch without validators is known to have paid nothing.
     let gwei = sums.and_then(|sums| sums.gwei.as_ref().or((sums.unknown == 0).then_some(&nothing)));
-    let parts =
-        gwei.map(|it| [it.earned, it.ideal, it.lost(), it.attestations, it.sync_committee, it.blocks]);
-    let cells = parts.map_or([None; 6], |parts| parts.map(Some)).map(amount);
+    let whole = gwei.filter(|_| sums.is_some_and(|sums| !sums.validators().has_only_unknown()));
+    // Most validators have no block and no seat. Their 0 must not stand for those who had.
+    let of = |part, amount: fn(&Amounts) -> i64| {
+        gwei.map(amount)
+            .filter(|gwei| *gwei != 0 || sums.is_some_and(|sums| sums.parts.get(part).unknown == 0))
+    };
+    let cells = [
+        whole.map(|it| it.earned),
+        whole.map(|it| it.ideal),
+        whole.map(Amounts::lost),
+        of(Part::Attestations, |it| it.attestations),
+        of(Part::SyncCommittee, |it| it.sync_committee),
+        of(Part::Blocks, |it| it.blocks),
+    ];
     let unknown = sums.map_or(Cell::Unknown, |sums| number(sums.unknown));
-    [cells.to_vec(), payloads(gwei.map(Amounts::missed_payloads)), vec![unknown]].concat()
+    [cells.map(amount).to_vec(), payloads(gwei.map(Amounts::missed_payloads)), vec![unknown]].concat()
 }
 
-fn unknown_epochs(all: &Rewards) -> u64 {
-    all.epochs.iter().map(|one| u64::from(one.sums.is_none())).sum()
+/// The cells of [`INCOME`].
+fn income(sums: Option<&Sums>) -> Vec<Cell> {
+    let Some(sums) = sums else { return vec![Cell::Unknown; INCOME.len()] };
+    let (received, payments) =
+        (sums.received().or((*sums == Sums::default()).then_some(Wei(0))), sums.parts.payments);
+    vec![wei(received), number(payments.unknown), number(sums.unchecked), number(payments.unchecked)]
+}
+
+/// Plainly `final` only if every figure is there and checked.
+fn state(is_final: bool, sums: &Sums, unknown_epochs: u64) -> String {
+    let is_unchecked = sums.unchecked > 0 || Part::ALL.iter().any(|part| sums.parts.get(*part).unchecked > 0);
+    let flaws = [
+        (unknown_epochs > 0, "some epochs are unknown"),
+        (sums.unknown > 0, "the beacon node's data is incomplete for some validators"),
+        (sums.parts.payments.unknown > 0, "some payments are unknown"),
+        (is_unchecked, "unchecked against balances"),
+    ];
+    let flaws: Vec<_> = flaws.into_iter().filter_map(|(has, flaw)| has.then_some(flaw)).collect();
+    let state = if is_final { "final" } else { "not final yet" };
+    if flaws.is_empty() { state.to_owned() } else { format!("{state}, but {}", flaws.join(", and ")) }
+}
+
+fn epoch_state(one: &EpochRewards) -> Cell {
+    let Some(sums) = &one.sums else { return text(one.unknown_because.as_deref().unwrap_or(UNKNOWN)) };
+    let reasons = one
+        .unknown_parts
+        .iter()
+        .map(|it| format!("{}: {}", it.part.name(), printable(&it.why, " ", MAX_TEXT)));
+    let all: Vec<_> = std::iter::once(state(one.is_final, sums, 0)).chain(reasons).collect();
+    Cell::Text(all.join(". "))
+}
+
+/// The released cells of a block, which hold nothing for a missed one; and those at the end of its row.
+fn block(one: &BlockRewards) -> (Vec<Cell>, Vec<Cell>) {
+    let (told, nothing) =
+        ([amount(one.reward_gwei), wei(one.value_wei)], [amount(Some(0)), wei(Some(Wei(0)))]);
+    let (facts, estimates, promised, reward_state, state) = match &one.missed_because {
+        None => (told, nothing, one.promised_wei, one.reward_state, "proposed".to_owned()),
+        Some(why) => (nothing, told, Some(Wei(0)), State::Known, format!("missed: {why}")),
+    };
+    let address = |hex: &Option<String>| hex.as_deref().map_or(Cell::Unknown, text);
+    let origin = one.origin.map_or(Cell::Unknown, |origin| text(origin.name()));
+    let first = [
+        vec![number(one.slot), number(one.validator_index)],
+        facts.to_vec(),
+        vec![wei(promised), origin, address(&one.fee_recipient), text(&state)],
+    ];
+    let last = [
+        vec![time(one.time), wei(one.received_wei), address(&one.paid_to)],
+        estimates.to_vec(),
+        vec![text(reward_state.name()), text(one.received_state.name())],
+    ];
+    (first.concat(), last.concat())
 }
 
 /// One view of [`Rewards`]. It is displayed in columns.
@@ -95,16 +172,48 @@ impl RewardTable {
     #[must_use]
     pub fn by_epoch(all: &Rewards) -> Self {
         let rows = all.epochs.iter().map(|one| {
-            let time = iso8601(one.time.min(u32::MAX.into()) * 1_000);
-            let state = if one.is_final { "final" } else { "not final yet" };
-            let state = if one.sums.as_ref().is_some_and(|sums| sums.unknown > 0) {
-                text(&format!("{state}, but the beacon node's data is incomplete for some validators"))
-            } else {
-                text(one.unknown_because.as_deref().unwrap_or(state))
-            };
-            [vec![number(one.epoch), text(&time)], sums(one.sums.as_ref()), vec![state]].concat()
+            let (first, all) = (vec![number(one.epoch), time(one.time)], one.sums.as_ref());
+            [first, sums(all), vec![epoch_state(one)], income(all), vec![number(one.epochs())]].concat()
         });
-        Self { head: [&["epoch", "time"][..], &SUMS, &["state"]].concat(), rows: rows.collect() }
+        Self {
+            head: [&["epoch", "time"][..], &SUMS, &["state"], &INCOME, &["epochs"]].concat(),
+            rows: rows.collect(),
+        }
+    }
+
+    /// A row for each day, of an answer by day.
+    #[must_use]
+    pub fn by_day(all: &Rewards) -> Self {
+        Self::of_periods("day", &all.days)
+    }
+
+    /// A row for each month, of an answer by day.
+    #[must_use]
+    pub fn by_month(all: &Rewards) -> Self {
+        let mut months = Vec::<DayRewards>::new();
+        for one in &all.days {
+            let month = one.day.rsplit_once('-').map_or(one.day.as_str(), |(month, _)| month);
+            match months.last_mut().filter(|last| last.day == month) {
+                Some(last) => last.add(one),
+                None => months.push(DayRewards { day: month.to_owned(), ..one.clone() }),
+            }
+        }
+        Self::of_periods("month", &months)
+    }
+
+    fn of_periods(name: &'static str, periods: &[DayRewards]) -> Self {
+        let rows = periods.iter().map(|one| {
+            let (first, all) = (vec![text(&one.day), time(one.time)], one.sums.as_ref());
+            let state = all.map(|sums| state(one.open_epochs == 0, sums, one.unknown_epochs));
+            let state = text(state.as_deref().unwrap_or("no epoch has a record"));
+            let epochs = [one.epochs(), one.unknown_epochs, one.first_epoch, one.last_epoch].map(number);
+            [first, sums(all), vec![state], income(all), epochs.to_vec()].concat()
+        });
+        let epochs = ["epochs", "unknown_epochs", "first_epoch", "last_epoch"];
+        Self {
+            head: [&[name, "time"][..], &SUMS, &["state"], &INCOME, &epochs].concat(),
+            rows: rows.collect(),
+        }
     }
 
     /// A row for each cluster.
@@ -116,13 +225,18 @@ impl RewardTable {
         });
         Self { head: [&["owner", "operators"][..], &SUMS].concat(), rows: rows.collect() }
             .of_known_epochs(all)
+            .with(&INCOME, all.clusters.iter().map(|one| income(Some(&one.sums))))
+            .with_times(all)
     }
 
     /// A row for each validator.
     #[must_use]
     pub fn by_validator(all: &Rewards) -> Self {
         let rows = all.validators.iter().map(|one| [vec![number(one.index)], sums(Some(&one.sums))].concat());
-        Self { head: [&["validator"][..], &SUMS].concat(), rows: rows.collect() }.of_known_epochs(all)
+        Self { head: [&["validator"][..], &SUMS].concat(), rows: rows.collect() }
+            .of_known_epochs(all)
+            .with(&INCOME, all.validators.iter().map(|one| income(Some(&one.sums))))
+            .with_times(all)
     }
 
     /// A row for each cause of a loss, the costliest first.
@@ -139,6 +253,8 @@ impl RewardTable {
         });
         Self { head: [&["cause", "lost_eth"][..], &PAYLOADS].concat(), rows: rows.collect() }
             .of_known_validators(all)
+            .with(&["unchecked_validators"], std::iter::repeat(vec![number(all.total.unchecked)]))
+            .with_times(all)
     }
 
     /// A row for each operator: what is put down to it, beside the ideal and the whole loss of its clusters.
@@ -157,31 +273,22 @@ impl RewardTable {
         });
         let head = ["operator", "lost_eth", "clusters_lost_eth", "clusters_ideal_eth"];
         let head = [&head[..], &PAYLOADS, &["unknown_validators"]].concat();
-        Self { head, rows: rows.collect() }.of_known_epochs(all)
+        Self { head, rows: rows.collect() }
+            .of_known_epochs(all)
+            .with(&["unchecked_validators"], operators.values().map(|sums| vec![number(sums.unchecked)]))
+            .with_times(all)
     }
 
     /// A row for each block.
     #[must_use]
     pub fn by_block(all: &Rewards) -> Self {
-        let rows = all.blocks.iter().map(|one| {
-            vec![
-                number(one.slot),
-                number(one.validator_index),
-                amount(one.reward_gwei),
-                wei(one.value_wei),
-                wei(one.promised_wei),
-                one.origin.map_or(Cell::Unknown, |origin| text(origin.name())),
-                one.fee_recipient.as_deref().map_or(Cell::Unknown, text),
-                text(
-                    &one.missed_because
-                        .as_ref()
-                        .map_or("proposed".to_owned(), |why| format!("missed: {why}")),
-                ),
-            ]
-        });
+        let (rows, ends): (Vec<_>, Vec<_>) = all.blocks.iter().map(block).unzip();
         let head = ["slot", "validator", "reward_eth", "payload_eth", "promised_eth"];
         let head = [&head[..], &["origin", "fee_recipient", "state"]].concat();
-        Self { head, rows: rows.collect() }.of_known_epochs(all)
+        let more =
+            ["time", "received_eth", "paid_to", "missed_reward_estimate_eth", "missed_payload_estimate_eth"];
+        let more = [&more[..], &["reward_state", "received_state"]].concat();
+        Self { head, rows }.of_known_epochs(all).with(&more, ends.into_iter())
     }
 
     fn of_known_validators(self, all: &Rewards) -> Self {
@@ -190,17 +297,32 @@ impl RewardTable {
 
     /// A sum must not pass for that of all epochs, also in a file that has nothing but the rows.
     fn of_known_epochs(self, all: &Rewards) -> Self {
-        self.counting("unknown_epochs", unknown_epochs(all), all)
+        self.counting("unknown_epochs", all.unknown_epochs(), all)
     }
 
     /// Adds a column with this count. A table without rows would say that there was nothing, so it gets one where that is not known.
     fn counting(mut self, name: &'static str, unknown: u64, all: &Rewards) -> Self {
-        if self.rows.is_empty() && (unknown > 0 || unknown_epochs(all) > 0) {
+        if self.rows.is_empty() && (unknown > 0 || all.unknown_epochs() > 0) {
             self.rows.push(vec![Cell::Unknown; self.head.len()]);
         }
         self.head.push(name);
         self.rows.iter_mut().for_each(|row| row.push(number(unknown)));
         self
+    }
+
+    /// Adds columns, with the cells of each row.
+    fn with(mut self, names: &[&'static str], mut cells: impl Iterator<Item = Vec<Cell>>) -> Self {
+        self.head.extend(names);
+        for row in &mut self.rows {
+            row.extend(cells.next().unwrap_or_else(|| vec![Cell::Unknown; names.len()]));
+        }
+        self
+    }
+
+    /// Adds the time that the rows cover.
+    fn with_times(self, all: &Rewards) -> Self {
+        let times = [all.time, all.end_time].map(|one| time(one.unwrap_or(0)));
+        self.with(&SPAN, std::iter::repeat(times.to_vec()))
     }
 
     /// As RFC 4180 has it. What is not known says so, since an empty cell counts as 0. No text can be taken for a formula or a number.
@@ -223,8 +345,10 @@ impl RewardTable {
 
 impl fmt::Display for RewardTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        // The same in every row, so a terminal gets it once, above the table.
+        let names = self.head.strip_suffix(&SPAN).unwrap_or(&self.head);
         let head: Vec<_> =
-            self.head.iter().map(|name| text(&name.replace("_eth", "").replace('_', " "))).collect();
+            names.iter().map(|name| text(&name.replace("_eth", "").replace('_', " "))).collect();
         let shown = |cell: &Cell| match cell {
             Cell::Number(shown) | Cell::Text(shown) => shown.clone(),
             Cell::Unknown => UNKNOWN.to_owned(),

@@ -153,7 +153,7 @@ impl NodeView for Node {
     }
 
     fn newest_rewards(&self) -> Option<(Epoch, api::Sums)> {
-        Some((Epoch(1), api::Sums { known: 1, unknown: 0, gwei: Some(api::Amounts::default()) }))
+        Some((Epoch(1), api::Sums::of_one(Some(api::Amounts::default()))))
     }
 
     fn identity(&self) -> Identity {

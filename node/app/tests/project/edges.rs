@@ -24,7 +24,7 @@ const ROOMS: &[&str] = &[
     "events",
 ];
 /// Parts of the program that nobody else is offered, whose errors are only ever printed.
-const PROGRAM: &[&str] = &["ceremony", "daemon", "app"];
+const PROGRAM: &[&str] = &["ceremony", "rewards", "daemon", "app"];
 /// Never in the release tree: only dev-dependencies and each other may name them.
 const SIDE: &[&str] =
     &["test-support", "testkit", "simulator", "models", "conformance", "bench", "fuzz", "feature-set"];
@@ -36,10 +36,11 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         .into_iter()
         .filter(|name| !["store", "dkg", "events"].contains(name))
         .collect();
-    let api = [conductor.as_slice(), &["operator", "events"]].concat();
+    let api = [conductor.as_slice(), &["operator", "events", "rewards"]].concat();
     let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
     let everything =
-        [testkit.as_slice(), &["staking", "ceremony", "standby", "signer", "api", "testkit"]].concat();
+        [testkit.as_slice(), &["staking", "ceremony", "standby", "signer", "rewards", "api", "testkit"]]
+            .concat();
     BTreeMap::from([
         ("contracts-abi", vec![]),
         ("migrations", vec![]),
@@ -87,6 +88,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("operator", conductor),
         ("standby", vec!["common", "types", "health", "crypto", "store", "vault", "operator"]),
         ("signer", vec!["common", "types", "crypto", "store", "vault", "registry", "operator"]),
+        ("rewards", [WORDS, &["common", "duty", "execution", "registry", "beacon", "journal"]].concat()),
         ("api", api),
         ("daemon", everything.clone()),
         ("app", [everything.as_slice(), &["daemon"]].concat()),

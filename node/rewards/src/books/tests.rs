@@ -1,0 +1,318 @@
+//! The books on disk, on a chain with four epochs a day.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use journal::Wei;
+use tempfile::TempDir;
+use types::{Address, Epoch, Root, Slot, ValidatorIndex};
+
+use crate::entry::{Account, Entry, Estimates, Figure};
+use crate::payments::{Claim, Owed};
+use crate::{
+    BlockRewards, Books, DAYS_FOLDER, Filter, Joined, Range, RewardTable, Rewards, State, Times, restore_days,
+};
+
+/// From midnight of 30 January 2026.
+const TIMES: Times = Times { genesis: 1_769_731_200, slot_millis: 2_700_000, slots_per_epoch: 8 };
+/// An epoch as the last release wrote it: validator 64 proposed, 65 missed a block, and 66 is unknown.
+const RELEASED: &str = r#"{"closing":"0x935b20eafbc775592c64b105789a4f9dc9763586f06640899d00f21cb732c53b","clusters":[{"owner":"0x14dc79964da2c08b23698b3d3cc7ca32193d9955","operators":[1,2,3,4],"sums":{"known":2,"unknown":1,"gwei":{"earned":90,"attestations":20,"sync_committee":0,"blocks":70,"ideal":160,"lost_by_cause":{"no_record":70},"lost_by_operator":{},"missed_payloads_by_cause":{"no_record":{"gwei":2,"unknown":0}},"missed_payloads_by_operator":{}}},"blocks":[{"slot":38,"validator_index":64,"missed_because":null,"reward_gwei":70,"value_wei":"1000000000","promised_wei":"0","origin":"local","fee_recipient":null},{"slot":39,"validator_index":65,"missed_because":"no_record","reward_gwei":70,"value_wei":"2000000000","promised_wei":null,"origin":null,"fee_recipient":null}]}]}
+[[[64,[[10,0,70,80],{},{}]],[65,[[10,0,0,80],{"no_record":70},{}],[{"no_record":{"gwei":2,"unknown":0}},{}]],[66,null]]]"#;
+
+fn started(folder: &TempDir) -> Books {
+    let books = Books::new(folder.path(), true, TIMES);
+    books.list().unwrap();
+    books
+}
+
+fn entry(index: u64, attestations: Figure<i64>) -> Entry {
+    Entry {
+        index,
+        owner: Address::repeat_byte(u8::try_from(index).unwrap()),
+        operators: vec![1, 2, 3, 4],
+        estimates: Estimates { ideal: attestations.value().unwrap_or(0), ..Estimates::default() },
+        attestations,
+        sync_committee: Figure::Known(0),
+        blocks: Figure::Known(0),
+        received: Figure::Known(0),
+        block_rows: Vec::new(),
+    }
+}
+
+/// Validator 1 earns a bit of its own in each epoch, so a sum shows which epochs are in it and that none is twice.
+fn account(epoch: u64) -> Account {
+    Account { entries: vec![entry(1, Figure::Known(1 << (2 * epoch)))], ..Account::default() }
+}
+
+fn bits(epochs: impl IntoIterator<Item = u64>) -> i64 {
+    epochs.into_iter().map(|epoch| 1 << (2 * epoch)).sum()
+}
+
+fn settle(books: &Books, epochs: impl IntoIterator<Item = u64>) {
+    for epoch in epochs {
+        books.write(Epoch(epoch), &account(epoch)).unwrap();
+        books.make_final(Epoch(epoch)).unwrap();
+    }
+}
+
+/// With the number of answers that it took.
+fn ask(books: &Books, newest: u64, mut range: Range, filter: &Filter) -> (Rewards, usize) {
+    let mut all = Joined::default();
+    for answers in 1.. {
+        let part = books.answer(newest, &range, filter).unwrap();
+        range.to_epoch = part.rest_to_epoch;
+        all.add(part);
+        if range.to_epoch.is_none() {
+            return (all.finish(), answers);
+        }
+    }
+    unreachable!()
+}
+
+fn days(books: &Books, newest: u64) -> Rewards {
+    ask(books, newest, Range { from_epoch: Some(0), by_day: true, ..Range::default() }, &Filter::default()).0
+}
+
+fn earned(all: &Rewards) -> i64 {
+    all.total.gwei.as_ref().map_or(0, |gwei| gwei.earned)
+}
+
+/// The rows of a table by the names of its columns.
+fn cells(table: &RewardTable) -> Vec<BTreeMap<String, String>> {
+    let split = |line: &str| {
+        let mut is_quoted = false;
+        let cells = line.split(|next| {
+            is_quoted ^= next == '"';
+            next == ',' && !is_quoted
+        });
+        cells.map(|cell| cell.replace('"', "")).collect::<Vec<_>>()
+    };
+    let rows: Vec<_> = table.csv().lines().map(split).collect();
+    assert!(rows.iter().all(|row| row.len() == rows[0].len()), "{rows:?}");
+    rows[1..].iter().map(|row| rows[0].iter().cloned().zip(row.iter().cloned()).collect()).collect()
+}
+
+fn of<'a>(row: &'a BTreeMap<String, String>, names: &str) -> Vec<&'a str> {
+    names.split(' ').map(|name| row[name].as_str()).collect()
+}
+
+#[test]
+fn an_unknown_part_is_no_number_and_spoils_no_other() {
+    let folder = TempDir::new().unwrap();
+    let books = started(&folder);
+    let lacking = Entry {
+        sync_committee: Figure::Unknown("node 1 is contradicted".into()),
+        ..entry(2, Figure::Known(7))
+    };
+    let paid = Entry { received: Figure::Known(5 * 10_u128.pow(17) + 1), ..entry(1, Figure::Known(5)) };
+    let entries = vec![paid, lacking, entry(3, Figure::Unchecked(11))];
+    books.write(Epoch(0), &Account { entries, ..Account::default() }).unwrap();
+    books.make_final(Epoch(0)).unwrap();
+    let each = Filter { each_validator: true, ..Filter::default() };
+    for all in
+        [books.read(Epoch(0), &each), ask(&books, 0, Range { by_day: true, ..Range::default() }, &each).0]
+    {
+        assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (1, 1, 1, 23));
+        let rows = cells(&RewardTable::by_validator(&all));
+        let names = "earned_eth attestations_eth sync_committee_eth unknown_validators unchecked_validators";
+        assert_eq!(of(&rows[1], names), ["unknown", "0.000000007", "unknown", "1", "0"]);
+        assert_eq!(of(&rows[2], names), ["0.000000011", "0.000000011", "0.000000000", "0", "1"]);
+        assert_eq!(
+            of(&rows[0], "received_eth time end_time"),
+            ["0.500000000000000001", "2026-01-30T00:00:00.000Z", "2026-01-30T06:00:00.000Z"]
+        );
+    }
+    let state = |index| {
+        let all = books.read(Epoch(0), &Filter { indices: vec![index], ..Filter::default() });
+        cells(&RewardTable::by_epoch(&all))[0]["state"].clone()
+    };
+    assert_eq!([state(1), state(3)], ["final", "final, but unchecked against balances"]);
+    assert!(state(2).ends_with("some validators. sync_committee: node 1 is contradicted"), "{}", state(2));
+}
+
+#[test]
+fn a_released_file_is_unchecked_and_its_estimates_leave_the_columns_of_facts() {
+    let folder = TempDir::new().unwrap();
+    fs::create_dir(folder.path().join("rewards")).unwrap();
+    fs::write(folder.path().join("rewards/0000000004"), RELEASED).unwrap();
+    let stopped = Books::open(folder.path()).unwrap();
+    assert_eq!((stopped.has_times(), stopped.recorded().unwrap()), (false, Some((4, 4))));
+    assert_eq!(
+        cells(&RewardTable::by_epoch(&stopped.read(Epoch(4), &Filter::default())))[0]["time"],
+        "unknown"
+    );
+
+    let books = started(&folder);
+    let all = books.read(Epoch(4), &Filter::default());
+    assert_eq!((all.total.known, all.total.unchecked, all.total.unknown, earned(&all)), (0, 2, 1, 90));
+    let whole = cells(&RewardTable::by_epoch(&all));
+    assert_eq!(of(&whole[0], "received_eth unknown_payments"), ["unknown", "2"], "the others' 0 is no sum");
+    assert_eq!(books.read(Epoch(4), &Filter { each_validator: true, ..Filter::default() }).total, all.total);
+    let rows = cells(&RewardTable::by_block(&all));
+    let names = "reward_eth payload_eth received_eth missed_reward_estimate_eth missed_payload_estimate_eth";
+    let (no_gwei, no_wei) = ("0.000000000", "0.000000000000000000");
+    assert_eq!(of(&rows[0], names), ["0.000000070", "0.000000001000000000", "unknown", no_gwei, no_wei]);
+    assert_eq!(of(&rows[1], names), [no_gwei, no_wei, no_wei, "0.000000070", "0.000000002000000000"]);
+    assert_eq!(of(&rows[0], "time reward_state"), ["2026-01-31T04:30:00.000Z", "unchecked"]);
+
+    fs::remove_dir_all(folder.path().join("rewards")).unwrap();
+    let by_day = days(&Books::open(folder.path()).unwrap(), 4);
+    assert_eq!((by_day.total, by_day.clusters, by_day.blocks), (all.total, all.clusters, all.blocks));
+}
+
+#[test]
+fn days_outlive_their_epochs_and_add_up_to_months() {
+    let folder = TempDir::new().unwrap();
+    let books = started(&folder).keeping(2 * 4_096);
+    settle(&books, (0..9).filter(|epoch| *epoch != 5));
+    // The chain stops finalizing, and the first of these loses its file before it is final.
+    (9..12).for_each(|epoch| books.write(Epoch(epoch), &account(epoch)).unwrap());
+    assert_eq!(books.first(), Some(Epoch(10)));
+    let all = days(&books, 11);
+    assert_eq!(earned(&all), bits((0..12).filter(|epoch| *epoch != 5)));
+    let counts: Vec<_> =
+        all.days.iter().map(|one| (one.day.as_str(), one.unknown_epochs, one.open_epochs)).collect();
+    assert_eq!(counts, [("2026-01-30", 0, 0), ("2026-01-31", 1, 0), ("2026-02-01", 0, 3)]);
+    let months = cells(&RewardTable::by_month(&all));
+    let names = "month earned_eth epochs unknown_epochs state";
+    assert_eq!(
+        of(&months[0], names),
+        ["2026-01", "0.000020821", "8", "1", "final, but some epochs are unknown"]
+    );
+    assert_eq!(of(&months[1], names), ["2026-02", "0.005570560", "4", "0", "not final yet"]);
+
+    let day = Some("2026-01-31".parse().unwrap());
+    let one = Range { from_day: day, to_day: day, by_day: true, ..Range::default() };
+    assert_eq!(earned(&ask(&books, 11, one, &Filter::default()).0), bits([4, 6, 7]));
+    // A day's sum is not passed off as that of some of its epochs.
+    let (part, _) = ask(&books, 11, Range { from_epoch: Some(6), ..one }, &Filter::default());
+    assert_eq!((earned(&part), part.unknown_epochs()), (0, 2));
+
+    books
+        .days
+        .prune(fs::metadata(folder.path().join(DAYS_FOLDER).join("2026-02-01")).unwrap().len())
+        .unwrap();
+    assert_eq!(days(&books, 11), all);
+    let whole = Range { by_day: true, ..Range::default() };
+    let (each, _) = ask(&books, 11, whole, &Filter { each_validator: true, ..Filter::default() });
+    assert_eq!((earned(&each), each.unknown_epochs()), (bits(8..12), 8));
+}
+
+#[test]
+fn no_crash_reorg_or_damage_counts_an_epoch_twice_or_loses_one_that_has_a_file() {
+    let folder = TempDir::new().unwrap();
+    let (books, day) = (started(&folder), folder.path().join(DAYS_FOLDER).join("2026-01-30"));
+    let in_file =
+        || books.days.read(TIMES.day_of(0), false).unwrap().0.epochs.into_iter().collect::<Vec<_>>();
+    settle(&books, [2]);
+    books.write(Epoch(1), &account(9)).unwrap();
+    books.remove(Epoch(1)).unwrap();
+    settle(&books, [1]);
+    assert!(books.write(Epoch(1), &account(9)).is_err());
+    // A crash between the rename and the day's file, and one that takes a rename back.
+    books.write(Epoch(3), &account(3)).unwrap();
+    fs::rename(books.path(Epoch(3), false), books.path(Epoch(3), true)).unwrap();
+    fs::rename(books.path(Epoch(2), true), books.path(Epoch(2), false)).unwrap();
+    assert_eq!(earned(&days(&books, 3)), bits(1..4));
+    let again = started(&folder);
+    again.make_final(Epoch(2)).unwrap();
+    assert_eq!((earned(&days(&again, 3)), in_file()), (bits(1..4), vec![1, 2, 3]));
+
+    fs::write(&day, "{").unwrap();
+    assert_eq!(earned(&days(&again, 3)), bits(1..4));
+    settle(&again, [0]);
+    assert_eq!((earned(&days(&again, 3)), in_file()), (bits(0..4), vec![0, 1, 2, 3]));
+}
+
+#[test]
+fn a_late_payment_reaches_a_final_epoch_and_its_day_also_after_a_restart() {
+    let folder = TempDir::new().unwrap();
+    let block = BlockRewards { slot: 1, validator_index: 1, reward_gwei: Some(0), ..BlockRewards::default() };
+    let waiting = Entry {
+        received: Figure::Unknown("no receipts".into()),
+        block_rows: vec![block],
+        ..entry(1, Figure::Known(5))
+    };
+    let claim = Claim {
+        slot: Slot(1),
+        validator: ValidatorIndex(1),
+        root: Root::default(),
+        owner: waiting.owner,
+        owed: Owed { accounts: Vec::new(), is_certain: true },
+        offered: None,
+        payload: None,
+    };
+    let entries = vec![waiting, entry(2, Figure::Unknown("no state".into()))];
+    started(&folder)
+        .write(Epoch(0), &Account { entries, claims: vec![claim], ..Account::default() })
+        .unwrap();
+    started(&folder).make_final(Epoch(0)).unwrap();
+    let books = started(&folder);
+    assert_eq!((books.claimed_epochs(), days(&books, 0).total.parts.payments.unknown), (vec![Epoch(0)], 1));
+    let pay = |account: &mut Account| {
+        let entry = &mut account.entries[0];
+        entry.received = Figure::Known(9);
+        (entry.block_rows[0].received_wei, entry.block_rows[0].received_state) = (Some(Wei(9)), State::Known);
+        account.claims.clear();
+    };
+    books.amend(Epoch(0), pay).unwrap();
+    let all = books.read(Epoch(0), &Filter::default());
+    assert_eq!(
+        all.epochs[0].unknown_parts.iter().map(|one| one.why.as_str()).collect::<Vec<_>>(),
+        ["no state"]
+    );
+    fs::remove_dir_all(folder.path().join("rewards")).unwrap();
+    let by_day = days(&books, 0);
+    assert_eq!((by_day.total.received_wei, by_day.blocks[0].received_wei), (Some(Wei(9)), Some(Wei(9))));
+    assert_eq!((earned(&by_day), by_day.total.unknown, books.claimed_epochs()), (5, 1, vec![]));
+}
+
+#[test]
+fn a_restore_counts_no_epoch_twice_whatever_is_there() {
+    let (old, backup) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    settle(&started(&old), [0, 1]);
+    started(&old).write(Epoch(2), &account(2)).unwrap();
+    fs::create_dir(backup.path().join(DAYS_FOLDER)).unwrap();
+    for (name, bytes) in Books::open(old.path()).unwrap().backup().unwrap() {
+        fs::write(backup.path().join(DAYS_FOLDER).join(name), bytes.unwrap()).unwrap();
+    }
+    for there in [vec![], vec![3], vec![1], vec![0, 1, 2], vec![1, 2], vec![1, 2, 3]] {
+        let folder = TempDir::new().unwrap();
+        settle(&started(&folder), there.clone());
+        (0..2).for_each(|_| restore_days(backup.path(), folder.path()).unwrap());
+        let books = started(&folder);
+        // The node reads again what it has no file of.
+        settle(&books, [1].into_iter().filter(|epoch| !there.contains(epoch)));
+        assert_eq!(
+            earned(&days(&books, 3)),
+            bits((0..4).filter(|it| *it < 2 || there.contains(it))),
+            "{there:?}"
+        );
+    }
+}
+
+#[test]
+fn a_long_gap_is_one_row_and_a_short_one_keeps_its_epochs() {
+    let folder = TempDir::new().unwrap();
+    let books = started(&folder);
+    let far = 1 << 40;
+    for epoch in [0, 257, 515, far] {
+        books.write(Epoch(epoch), &account(0)).unwrap();
+    }
+    books.lacks(Epoch(5_000), "no state".to_owned());
+    let (all, answers) =
+        ask(&books, far, Range { from_epoch: Some(0), ..Range::default() }, &Filter::default());
+    let rows: Vec<_> = all.epochs.iter().map(|one| (one.epoch, one.last_epoch)).collect();
+    assert!(rows[..258].iter().copied().eq((0..258).map(|epoch| (epoch, None))) && answers > 1);
+    let gaps = [
+        (258, Some(514)),
+        (515, None),
+        (516, Some(4_999)),
+        (5_000, None),
+        (5_001, Some(far - 1)),
+        (far, None),
+    ];
+    assert_eq!(rows[258..], gaps);
+    assert_eq!((earned(&all), all.unknown_epochs()), (4, far + 1 - 4));
+    assert_eq!(all.epochs[261].unknown_because.as_deref(), Some("no state"));
+}

@@ -1,0 +1,272 @@
+//! Reading the books: a range of epochs, by epoch or by day.
+//!
+//! **Bound**: an answer has [`MAX_EPOCHS`] rows of epochs at most, and takes no further epoch or day after [`WORK`]. A longer gap is one
+//! row, so the time for a whole range grows with the files in it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, ErrorKind};
+use std::time::{Duration, Instant};
+
+use types::{Address, Epoch};
+
+use crate::books::Books;
+use crate::calendar::{Day, Times};
+use crate::file::{Cluster, Validators};
+use crate::sums::{ClusterRewards, DayRewards, EpochRewards, Joined, Rewards, Sums, ValidatorRewards};
+
+/// Rows of epochs in one answer at most.
+pub const MAX_EPOCHS: u64 = 256;
+/// After this time an answer ends with what it has: others wait for it.
+pub const WORK: Duration = Duration::from_millis(250);
+const USUAL_EPOCHS: u64 = 32;
+
+/// Which validators are meant. An empty list admits all.
+#[derive(Debug, Clone, Default)]
+pub struct Filter {
+    /// Those of these owners.
+    pub owners: Vec<Address>,
+    /// Those that one of these operators runs.
+    pub operators: Vec<u64>,
+    /// Those with these indices.
+    pub indices: Vec<u64>,
+    /// Whether the answer lists them.
+    pub each_validator: bool,
+}
+
+/// Which epochs are meant: those within all of its limits.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Range {
+    /// The first. Without a limit a range has 32 epochs; by day it begins with the first record.
+    pub from_epoch: Option<u64>,
+    /// The last.
+    pub to_epoch: Option<u64>,
+    /// The first day.
+    pub from_day: Option<Day>,
+    /// The last day.
+    pub to_day: Option<Day>,
+    /// Whether the answer has days in place of epochs.
+    pub by_day: bool,
+}
+
+impl Range {
+    /// What is wrong with it.
+    #[must_use]
+    pub fn problem(&self) -> Option<&'static str> {
+        if self.from_epoch.zip(self.to_epoch).is_some_and(|(from, to)| from > to) {
+            return Some("from_epoch must not be after to_epoch");
+        }
+        let is_reversed = self.from_day.zip(self.to_day).is_some_and(|(from, to)| from > to);
+        is_reversed.then_some("from_day must not be after to_day")
+    }
+
+    /// Its first and last epoch by its numbers alone.
+    #[must_use]
+    pub fn epochs(&self, newest: u64) -> (u64, u64) {
+        let to = self.to_epoch.map_or(newest, |to| to.min(newest));
+        (self.from_epoch.unwrap_or(to.saturating_sub(USUAL_EPOCHS - 1)), to)
+    }
+}
+
+impl Filter {
+    fn needs_validators(&self) -> bool {
+        self.each_validator || !self.indices.is_empty()
+    }
+
+    fn admits(&self, cluster: &Cluster) -> bool {
+        (self.owners.is_empty() || self.owners.contains(&cluster.owner))
+            && (self.operators.is_empty() || cluster.operators.iter().any(|id| self.operators.contains(id)))
+    }
+
+    /// What it admits of a file.
+    fn select(
+        &self,
+        clusters: Vec<Cluster>,
+        validators: Option<Validators>,
+        times: Option<Times>,
+    ) -> Rewards {
+        let indices: BTreeSet<_> = self.indices.iter().collect();
+        let admits = |index: u64| indices.is_empty() || indices.contains(&index);
+        let (mut validators, mut all) = (validators.map(Vec::into_iter), Rewards::default());
+        for mut cluster in clusters {
+            let rows = validators.as_mut().and_then(Iterator::next);
+            if !self.admits(&cluster) {
+                continue;
+            }
+            if let Some(rows) = rows {
+                cluster.sums = Sums::default();
+                for (index, sums) in rows.into_iter().filter(|(index, _)| admits(*index)) {
+                    cluster.sums.add(&sums);
+                    if self.each_validator {
+                        all.validators.push(ValidatorRewards { index, sums });
+                    }
+                }
+            }
+            if cluster.sums != Sums::default() {
+                all.total.add(&cluster.sums);
+                all.blocks.extend(cluster.blocks.into_iter().filter(|one| admits(one.validator_index)));
+                let owner = alloy_primitives::hex::encode_prefixed(cluster.owner);
+                all.clusters.push(ClusterRewards { owner, operators: cluster.operators, sums: cluster.sums });
+            }
+        }
+        all.blocks.iter_mut().for_each(|one| one.time = times.map_or(0, |times| times.of_slot(one.slot)));
+        all
+    }
+}
+
+impl Books {
+    /// One epoch. Blocks.
+    #[must_use]
+    pub fn read(&self, epoch: Epoch, filter: &Filter) -> Rewards {
+        let (time, end_time) = self.times_of(epoch.get(), epoch.get());
+        let mut row = EpochRewards { epoch: epoch.get(), time: time.unwrap_or(0), ..EpochRewards::default() };
+        let mut all = Rewards::default();
+        match self.load(epoch, filter.needs_validators()) {
+            Ok((summary, validators, is_final)) => {
+                all = filter.select(summary.clusters, validators, self.times);
+                let reasons = summary.reasons.into_iter();
+                row.unknown_parts = reasons.filter(|one| all.total.parts.get(one.part).unknown > 0).collect();
+                (row.is_final, row.sums) = (is_final, Some(all.total.clone()));
+            }
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                let (why, is_pending) = self.why_none(epoch);
+                (row.unknown_because, row.is_pending) = (Some(why), is_pending);
+            }
+            Err(error) => {
+                row.unknown_because = Some(format!("cannot read the epoch's rewards file: {error}"));
+            }
+        }
+        Rewards { epochs: vec![row], time, end_time, ..all }
+    }
+
+    /// The latest part of a range that ends with the `newest` epoch or before. Blocks.
+    ///
+    /// # Errors
+    /// A folder cannot be read.
+    pub fn answer(&self, newest: u64, range: &Range, filter: &Filter) -> io::Result<Rewards> {
+        let Some(times) = self.times else {
+            let (from, to) = range.epochs(newest);
+            return self.by_epoch(from, to, filter);
+        };
+        let Some(last) = range.to_day.map_or(Some(newest), |day| times.last_of(day)) else {
+            return Ok(Rewards::default());
+        };
+        let from_epoch = range.from_epoch.max(range.from_day.map(|day| times.first_of(day)));
+        let (from, to) = Range { from_epoch, ..*range }.epochs(newest.min(last));
+        if !range.by_day {
+            return self.by_epoch(from, to, filter);
+        }
+        let first = if from_epoch.is_some() { from } else { self.recorded()?.map_or(to, |(first, _)| first) };
+        self.by_day(times, first, to, filter)
+    }
+
+    /// The first and the last epoch with a record, in a file of its own or in a day's. Blocks.
+    ///
+    /// # Errors
+    /// A folder cannot be read.
+    pub fn recorded(&self) -> io::Result<Option<(u64, u64)>> {
+        let (days, stored) = (self.days.list()?, self.stored()?);
+        let counted =
+            |day: &Day| Some(self.days.read(*day, false).ok()?.0.epochs).filter(|it| !it.is_empty());
+        let of_days = [days.iter().find_map(counted), days.iter().rev().find_map(counted)];
+        let mut all: BTreeSet<_> = of_days.into_iter().flatten().flatten().collect();
+        all.extend(stored.keys().take(1).chain(stored.keys().next_back()).map(|epoch| epoch.get()));
+        Ok(all.first().copied().zip(all.last().copied()))
+    }
+
+    fn times_of(&self, first: u64, last: u64) -> (Option<u64>, Option<u64>) {
+        self.times.map(|times| (times.of_epoch(first), times.of_epoch(last.saturating_add(1)))).unzip()
+    }
+
+    fn by_epoch(&self, from: u64, to: u64, filter: &Filter) -> io::Result<Rewards> {
+        let (began, mut all, mut rows) = (Instant::now(), Joined::default(), 0);
+        let (mut next, mut looked_down_to) = (Some(to), u64::MAX);
+        while let Some(last) = next.filter(|last| *last >= from) {
+            if rows == MAX_EPOCHS || (rows > 0 && began.elapsed() >= WORK) {
+                return Ok(Rewards { rest_to_epoch: Some(last), ..all.finish() });
+            }
+            let mut first = last;
+            if last < looked_down_to {
+                looked_down_to = self.gap_begins(from, last)?;
+                if last.saturating_sub(looked_down_to) >= MAX_EPOCHS {
+                    first = looked_down_to;
+                }
+            }
+            let mut part = self.read(Epoch(first), filter);
+            if first < last {
+                part.end_time = self.times_of(first, last).1;
+                part.epochs.iter_mut().for_each(|row| (row.last_epoch, row.is_pending) = (Some(last), false));
+            }
+            all.add(part);
+            (next, rows) = (first.checked_sub(1), rows + 1);
+        }
+        Ok(all.finish())
+    }
+
+    /// The first of the epochs up to `last` that have neither a file nor a reason; the next one if `last` has.
+    fn gap_begins(&self, from: u64, last: u64) -> io::Result<u64> {
+        let from = from.max(self.last_reason(Epoch(last)).map_or(0, |epoch| epoch.get().saturating_add(1)));
+        let near = from.max(last.saturating_sub(MAX_EPOCHS));
+        let has_file = |epoch: &u64| [false, true].iter().any(|it| self.path(Epoch(*epoch), *it).exists());
+        let mut found = (near..=last).rev().find(has_file);
+        // Only a long gap is worth a listing of the folder.
+        if found.is_none() && near > from {
+            found = self.stored()?.range(..Epoch(near)).next_back().map(|(epoch, _)| epoch.get());
+        }
+        Ok(from.max(found.map_or(0, |epoch| epoch.saturating_add(1))))
+    }
+
+    fn by_day(&self, times: Times, from: u64, to: u64, filter: &Filter) -> io::Result<Rewards> {
+        let (stored, mut all, mut next) = (self.stored()?, Joined::default(), Some(to));
+        let began = Instant::now();
+        while let Some(last) = next.filter(|last| *last >= from) {
+            if last < to && began.elapsed() >= WORK {
+                return Ok(Rewards { rest_to_epoch: Some(last), ..all.finish() });
+            }
+            let first = from.max(*times.day_around(last).start());
+            all.add(self.day(times, first, last, &stored, filter));
+            next = first.checked_sub(1);
+        }
+        Ok(all.finish())
+    }
+
+    /// Some epochs of one day: from the day's file if all that it has is wanted, and the others from their own.
+    fn day(
+        &self,
+        times: Times,
+        first: u64,
+        last: u64,
+        stored: &BTreeMap<Epoch, bool>,
+        filter: &Filter,
+    ) -> Rewards {
+        let (day, needs_validators) = (times.day_of(first), filter.needs_validators());
+        let (mut all, mut counted, mut open_epochs) = (Joined::default(), BTreeSet::new(), 0_u64);
+        if let Ok((head, validators)) = self.days.read(day, needs_validators)
+            && validators.is_some() == needs_validators
+            && head.epochs.iter().all(|epoch| (first..=last).contains(epoch))
+        {
+            all.add(filter.select(head.clusters, validators, self.times));
+            (counted, open_epochs) = (head.epochs, head.open);
+        }
+        for (epoch, _) in stored.range(Epoch(first)..=Epoch(last)) {
+            if !counted.contains(&epoch.get())
+                && let Ok((summary, validators, is_final)) = self.load(*epoch, needs_validators)
+            {
+                all.add(filter.select(summary.clusters, validators, self.times));
+                counted.insert(epoch.get());
+                open_epochs = open_epochs.saturating_add((!is_final).into());
+            }
+        }
+        let mut row = DayRewards {
+            day: day.to_string(),
+            time: times.of_epoch(first),
+            first_epoch: first,
+            last_epoch: last,
+            unknown_epochs: 0,
+            open_epochs,
+            sums: (!counted.is_empty()).then(|| all.total().clone()),
+        };
+        row.unknown_epochs = row.epochs().saturating_sub(u64::try_from(counted.len()).unwrap_or(u64::MAX));
+        let (time, end_time) = self.times_of(first, last);
+        Rewards { days: vec![row], time, end_time, ..all.finish() }
+    }
+}
