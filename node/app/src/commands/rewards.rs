@@ -1,24 +1,40 @@
 //! `capstan rewards`: what validators earned against the ideal, and what each failure cost.
 
-use api::{RewardTable, Rewards, ether};
+use anyhow::{Context, ensure};
+use api::RewardsQuery;
 use api_client::Method;
 use clap::{Args, ValueEnum};
+use common::time::iso8601;
+use rewards::{Amounts, Books, Day, Joined, REWARDS_DELAY, Range, RewardTable, Rewards, ether, ether_of_wei};
+use serde_json::json;
 
 use crate::exit::usage;
 use crate::ledger::source::{PlaceArgs, Source};
 use crate::output::Output;
 
+const USUAL_EPOCHS: u64 = 225;
+
 /// `capstan rewards`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Queries a running node or observer. Amounts are in ETH, and with --json in gwei. An epoch's rewards
-are available two epochs later. Epochs that no beacon node could serve are shown as unknown and
-excluded from totals.
+Queries a running node or observer, or reads the data directory of a stopped one. Amounts are in
+ETH, and with --json in gwei or wei. An epoch's rewards are available two epochs later.
+
+Income is `earned`, on the beacon chain, plus `received`: the fees and MEV that arrived at the fee
+recipient. `ideal`, `lost` and everything about missed blocks are estimates. Withdrawals, deposits
+and the penalties for a slashing itself are in no column.
+
+A figure that is missing, or that the balances contradict, is unknown and excluded from totals. One
+that could not be compared with a balance is included, and counted as unchecked.
+
+Single epochs are kept for weeks, and sums by day (UTC) for years. --by day and --by month read
+those sums, as does every grouping but --by epoch with --from-day.
 
 Examples:
   capstan rewards
   capstan rewards --by operator --epochs 1575
   capstan rewards --by epoch --owner 0xOWNER --from-epoch 400000 --csv
+  capstan rewards --by month --owner 0xOWNER --from-day 2026-01-01 --to-day 2026-12-31 --csv
 
 Exit codes:
   0 done   1 no node answers   2 command line or configuration")]
@@ -29,15 +45,21 @@ pub struct RewardsArgs {
     /// Print CSV; grouped by epoch unless --by is given
     #[arg(long)]
     csv: bool,
-    /// Number of epochs; 225 is one day
-    #[arg(long, value_name = "N", default_value_t = 225, conflicts_with = "from_epoch", value_parser = clap::value_parser!(u64).range(1..))]
-    epochs: u64,
+    /// Number of epochs [default: 225, which is one day; by day or month, all that have a record]
+    #[arg(long, value_name = "N", conflicts_with_all = ["from_epoch", "from_day", "to_day"], value_parser = clap::value_parser!(u64).range(1..))]
+    epochs: Option<u64>,
     /// The first epoch
     #[arg(long, value_name = "EPOCH")]
     from_epoch: Option<u64>,
     /// The last epoch [default: the latest available]
     #[arg(long, value_name = "EPOCH")]
     to_epoch: Option<u64>,
+    /// The first day, in UTC
+    #[arg(long, value_name = "YYYY-MM-DD", conflicts_with = "from_epoch")]
+    from_day: Option<Day>,
+    /// The last day, in UTC; needs --from-day
+    #[arg(long, value_name = "YYYY-MM-DD", conflicts_with = "to_epoch", requires = "from_day")]
+    to_day: Option<Day>,
     /// Only validators of these owners
     #[arg(long, value_name = "0xADDRESS,..", help_heading = "Filters")]
     owner: Option<String>,
@@ -59,17 +81,19 @@ enum By {
     Cause,
     Operator,
     Block,
+    Day,
+    Month,
 }
 
 /// Runs `capstan rewards`.
 ///
 /// # Errors
-/// No node can be asked, or it refuses the filters.
+/// No node can be asked and no books be read, or the filters are refused.
 pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     if args.csv && out.is_json() {
         return Err(usage("--csv and --json are mutually exclusive"));
     }
-    let all = ask(args, &Source::running(&args.place)?).await?;
+    let all = ask(args, &Keeper::find(&args.place, out).await?).await?;
     let table = |by| match by {
         By::Epoch => RewardTable::by_epoch(&all),
         By::Cluster => RewardTable::by_cluster(&all),
@@ -77,6 +101,8 @@ pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
         By::Cause => RewardTable::by_cause(&all),
         By::Operator => RewardTable::by_operator(&all),
         By::Block => RewardTable::by_block(&all),
+        By::Day => RewardTable::by_day(&all),
+        By::Month => RewardTable::by_month(&all),
     };
     if args.csv {
         out.note(headline(&all));
@@ -88,62 +114,171 @@ pub async fn run(args: &RewardsArgs, out: Output) -> anyhow::Result<()> {
     out.result(&all, format!("{}\n\n{}", headline(&all), tables.join("\n")))
 }
 
-/// The node answers for the newest epochs of a question, as many as it can at once.
-async fn ask(args: &RewardsArgs, source: &Source) -> anyhow::Result<Rewards> {
-    let (mut all, mut from, mut to) = (Rewards::default(), args.from_epoch, args.to_epoch);
-    if from.is_none() {
-        let status = source.status().await?;
-        let newest =
-            status.slot.checked_div(status.slots_per_epoch).unwrap_or(0).saturating_sub(api::REWARDS_DELAY);
-        let last = *to.insert(to.map_or(newest, |to| to.min(newest)));
-        from = Some(last.saturating_sub(args.epochs - 1));
-    }
-    let lists = [("owners", &args.owner), ("operators", &args.operator), ("indices", &args.validator)];
-    loop {
-        let (epochs, each) =
-            ([("from_epoch", from), ("to_epoch", to)], [("each_validator", args.by == Some(By::Validator))]);
-        let part: Rewards = source
-            .send(Method::GET, "/v1/rewards", |it| it.query(&epochs).query(&lists).query(&each))
-            .await?;
-        let first = part.epochs.first().map(|one| one.epoch);
-        anyhow::ensure!(
-            to.is_none() || first <= to,
-            "{} returned different epochs than requested",
-            source.name()
-        );
-        all = Rewards::joined([all, part]);
-        if first <= from {
-            return Ok(all);
+/// Who has the books.
+enum Keeper {
+    Node(Source),
+    /// A data directory, and its last epoch with a record.
+    Folder(Books, u64),
+}
+
+impl Keeper {
+    /// As for duties: the node, or else the data directory of its configuration.
+    async fn find(place: &PlaceArgs, out: Output) -> anyhow::Result<Self> {
+        let (url, folder) = place.resolve()?;
+        let Some(folder) = folder.filter(|_| place.api_url.is_none()) else {
+            return Ok(Self::Node(Source::running(place)?));
+        };
+        let (mut silence, shown) = (None, folder.display());
+        if url.is_some() {
+            let node = Source::running(place)?;
+            match node.status().await {
+                Ok(_) => return Ok(Self::Node(node)),
+                Err(error) => silence = Some(error),
+            }
         }
-        to = first.map(|first| first - 1);
+        let opened = Books::open(&folder).and_then(|books| Ok((books.recorded()?, books)));
+        let (recorded, books) = opened
+            .with_context(|| format!("cannot read the rewards in {shown}: run this as the node's user"))?;
+        let Some((_, last)) = recorded else {
+            return Err(
+                silence.unwrap_or_else(|| usage(format!("no rewards in {shown}: check the data directory")))
+            );
+        };
+        if let Some(error) = silence {
+            out.note(format_args!("{error:#}; reading the rewards in {shown}"));
+        }
+        Ok(Self::Folder(books, last))
+    }
+
+    async fn newest(&self) -> anyhow::Result<u64> {
+        match self {
+            Self::Folder(_, last) => Ok(*last),
+            Self::Node(node) => {
+                let status = node.status().await?;
+                Ok(status.slot.checked_div(status.slots_per_epoch).unwrap_or(0).saturating_sub(REWARDS_DELAY))
+            }
+        }
+    }
+
+    /// The newest epochs of a range, as many as can be had at once.
+    async fn part(&self, args: &RewardsArgs, range: &Range) -> anyhow::Result<Rewards> {
+        let mut query = json!({
+            "from_epoch": range.from_epoch,
+            "to_epoch": range.to_epoch,
+            "from_day": range.from_day.map(|day| day.to_string()),
+            "to_day": range.to_day.map(|day| day.to_string()),
+            // An older node refuses a parameter that it does not know.
+            "by_day": range.by_day.then_some(true),
+            "owners": args.owner,
+            "operators": args.operator,
+            "indices": args.validator,
+            "each_validator": args.by == Some(By::Validator),
+        });
+        query.as_object_mut().into_iter().for_each(|all| all.retain(|_, value| !value.is_null()));
+        match self {
+            Self::Node(node) => node.send(Method::GET, "/v1/rewards", |it| it.query(&query)).await,
+            Self::Folder(books, last) => {
+                let query: RewardsQuery =
+                    serde_json::from_value(query).map_err(|error| usage(error.to_string()))?;
+                if let Some(problem) = range.problem() {
+                    return Err(usage(problem));
+                }
+                ensure!(
+                    books.has_times() || !(range.by_day || range.from_day.is_some()),
+                    "an earlier version wrote these rewards without their dates: start the node once, or select epochs"
+                );
+                books.answer(*last, range, &query.filter()).context("cannot read the rewards directory")
+            }
+        }
+    }
+}
+
+async fn ask(args: &RewardsArgs, keeper: &Keeper) -> anyhow::Result<Rewards> {
+    let is_by_period = matches!(args.by, Some(By::Day | By::Month));
+    let is_by_epoch = args.by.map_or(args.csv, |by| by == By::Epoch);
+    let mut range = Range {
+        from_epoch: args.from_epoch,
+        to_epoch: args.to_epoch,
+        from_day: args.from_day,
+        to_day: args.to_day,
+        by_day: is_by_period || (args.from_day.is_some() && !is_by_epoch),
+    };
+    let is_open = args.from_epoch.is_none() && args.from_day.is_none() && !is_by_period;
+    if let Some(epochs) = args.epochs.or(is_open.then_some(USUAL_EPOCHS)) {
+        let (_, last) = range.epochs(keeper.newest().await?);
+        (range.from_epoch, range.to_epoch) = (Some(last.saturating_sub(epochs - 1)), Some(last));
+    }
+    let mut all = Joined::default();
+    loop {
+        let part = keeper.part(args, &range).await?;
+        // An older node tells that there is more only by beginning later.
+        let first = part.span().map(|(first, _)| first);
+        let later = first.filter(|first| range.from_epoch.is_some_and(|from| from < *first));
+        let rest = part.rest_to_epoch.or(later.map(|first| first - 1));
+        ensure!(
+            range.to_epoch.is_none_or(|to| first <= Some(to) && rest < Some(to)),
+            "the node returned different epochs than requested"
+        );
+        all.add(part);
+        if rest.is_none() {
+            return Ok(all.finish());
+        }
+        range.to_epoch = rest;
     }
 }
 
 fn headline(all: &Rewards) -> String {
-    let Some((first, last)) = all.epochs.first().zip(all.epochs.last()) else {
+    let Some((first, last)) = all.span() else {
         return "rewards for these epochs are not available yet: they lag by two epochs".to_owned();
     };
-    let mut text = format!("epochs {} to {}: ", first.epoch, last.epoch);
-    text += &match &all.total.gwei {
+    let (total, payments) = (&all.total, all.total.parts.payments);
+    let mut text = format!("epochs {first} to {last}: ");
+    text += &match &total.gwei {
+        Some(_) if total.validators().has_only_unknown() => {
+            "no validator's rewards are wholly known".to_owned()
+        }
         Some(it) => {
             format!("earned {} of {} ETH, lost {}", ether(it.earned), ether(it.ideal), ether(it.lost()))
         }
         None => "no rewards are known".to_owned(),
     };
-    let missed = all.total.gwei.as_ref().map(api::Amounts::missed_payloads).unwrap_or_default();
+    if let Some(times) = all.time.zip(all.end_time) {
+        let [from, to] = <[u64; 2]>::from(times).map(|seconds| iso8601(seconds.saturating_mul(1_000)));
+        text += &format!("\nfrom {from} to {to}");
+    }
+    if let Some(wei) = total.received() {
+        text +=
+            &format!("\nin addition, the fee recipients received {} ETH in fees and MEV", ether_of_wei(wei));
+    }
+    if payments.unknown > 0 {
+        text += &format!(
+            "\nunknown payments of fees and MEV: {}; --by block has what was offered",
+            payments.unknown
+        );
+    }
+    let missed = total.gwei.as_ref().map(Amounts::missed_payloads).unwrap_or_default();
     if let Some(gwei) = missed.gwei {
         text += &format!("\nin addition, the payloads of missed blocks would have paid {} ETH", ether(gwei));
     }
     if missed.unknown > 0 {
         text += &format!("\nmissed blocks with unknown payload value: {}", missed.unknown);
     }
-    let unknown =
-        all.epochs.iter().filter(|one| one.sums.as_ref().is_none_or(|sums| sums.unknown > 0)).count();
-    if unknown > 0 {
+    if total.unchecked > 0 || payments.unchecked > 0 {
         text += &format!(
-            "\nunknown, wholly or in part: {unknown} of {} epochs; --by epoch says why",
-            all.epochs.len()
+            "\nunchecked against balances, but included: {} rewards and {} payments, counted by validator and epoch",
+            total.unchecked, payments.unchecked
         );
+    }
+    let (epochs, days) = (all.epochs.iter(), all.days.iter());
+    let partly = epochs.filter(|one| one.sums.as_ref().is_some_and(|sums| sums.unknown > 0)).count();
+    let unknown = all.unknown_epochs().saturating_add(u64::try_from(partly).unwrap_or(u64::MAX));
+    if unknown > 0 {
+        let of = last.saturating_sub(first).saturating_add(1);
+        text += &format!("\nunknown, wholly or in part: {unknown} of {of} epochs; --by epoch says why");
+    }
+    let partly = days.filter(|one| one.sums.as_ref().is_some_and(|sums| sums.unknown > 0)).count();
+    if partly > 0 {
+        text += &format!("\nunknown for some validators: {partly} of {} days", all.days.len());
     }
     text
 }

@@ -29,14 +29,14 @@ pub struct PlaceArgs {
     /// API URL of a running node [default: http://127.0.0.1:16000]
     #[arg(long, value_name = "URL", help_heading = "Node selection", conflicts_with = "data_dir")]
     pub api_url: Option<String>,
-    /// Data directory of a stopped node; only `duty`, `duties` and `events` can read it
+    /// Data directory of a stopped node; only `duty`, `duties`, `events` and `rewards` can read it
     #[arg(long, value_name = "DIR", help_heading = "Node selection")]
     pub data_dir: Option<PathBuf>,
 }
 
 impl PlaceArgs {
     /// The address of the node's API and its data folder, as far as they are known.
-    fn resolve(&self) -> anyhow::Result<(Option<String>, Option<PathBuf>)> {
+    pub(crate) fn resolve(&self) -> anyhow::Result<(Option<String>, Option<PathBuf>)> {
         let mut folder = self.data_dir.clone();
         let mut url = self.api_url.clone();
         if let Some(file) = &self.config {
