@@ -13,6 +13,7 @@ use crypto::keystore::OperatorKeyFile;
 use daemon::config::Loaded;
 use daemon::databases;
 use daemon::keys::operator_key;
+use rewards::DAYS_FOLDER;
 use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, JournalDb, StoreError};
 use vault::HistoryBackup;
@@ -188,6 +189,8 @@ impl Restored {
             unpacked.push(JOURNAL);
         }
 
+        let has_rewards = archive.unpack(DAYS_FOLDER, work)?;
+
         let _locked = self.history(archive, folder, out)?;
         // A newer registry would never tell the restored history of the shares and exits in between.
         if exists(&folder.join(REGISTRY))? {
@@ -199,6 +202,11 @@ impl Restored {
                     .with_context(|| format!("cannot write {file} in {shown}"))?;
             }
             self.written.push(folder.join(name));
+        }
+        if has_rewards {
+            rewards::restore_days(work, folder)
+                .with_context(|| format!("cannot write {DAYS_FOLDER} in {shown}"))?;
+            self.written.push(folder.join(DAYS_FOLDER));
         }
         Ok(fs::File::open(folder)?.sync_all()?)
     }

@@ -14,6 +14,7 @@ use daemon::control::client::Control;
 use daemon::databases;
 use daemon::keys::operator_key;
 use registry::HistoryMark;
+use rewards::{Books, DAYS_FOLDER};
 use serde::Serialize;
 use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
 use tempfile::NamedTempFile;
@@ -34,10 +35,10 @@ const WORK_PREFIX: &str = ".capstan-backup-";
 /// `capstan backup`
 #[derive(Debug, Args)]
 #[command(after_long_help = "\
-Writes one tar file that only its owner can read: slashing protection database, registry and
-journal, and with --config also the configuration, the operator key and the network key. The node
-may be running. The key's password, tokens and other secret files are not included: back them up
-separately.
+Writes one tar file that only its owner can read: slashing protection database, registry,
+journal and rewards by day, and with --config also the configuration, the operator key and the
+network key. The node may be running. The key's password, tokens and other secret files are not
+included: back them up separately.
 
 Example:
   capstan backup --config capstan.toml --out capstan-backup.tar")]
@@ -91,6 +92,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
 
     // The history comes last: it must know every share and exit that the saved registry has read.
     let mut contents = Vec::new();
+    contents.extend(add_rewards(&mut writer, &folder, out)?.then_some(DAYS_FOLDER));
     contents.extend(add_database::<JournalTable>(&mut writer, &folder, work.path(), out)?.map(|_| JOURNAL));
     let registry = add_database::<RegistryTable>(&mut writer, &folder, work.path(), out)?;
     contents.extend(registry.as_ref().map(|_| REGISTRY));
@@ -199,6 +201,28 @@ fn add_database<T: Table + Ord>(
         }
         Err(error) => Err(error.into()),
     }
+}
+
+/// Adds the sums by day, and tells whether there are any. A day that cannot be read does not stop the backup of the rest.
+fn add_rewards(writer: &mut Writer<impl Write>, folder: &Path, out: Output) -> anyhow::Result<bool> {
+    let left_out = |what: &str, error: &std::io::Error| {
+        out.note(format_args!("warning: {what} cannot be read and is not in the backup: {error}"));
+    };
+    let Ok(books) = Books::open(folder).inspect_err(|error| left_out(DAYS_FOLDER, error)) else {
+        return Ok(false);
+    };
+    let Ok(files) = books.backup().inspect_err(|error| left_out(DAYS_FOLDER, error)) else {
+        return Ok(false);
+    };
+    let mut has_any = false;
+    for (name, content) in files {
+        let name = format!("{DAYS_FOLDER}/{name}");
+        if let Ok(content) = content.inspect_err(|error| left_out(&name, error)) {
+            writer.add(name, Cursor::new(content)).context("cannot write the backup")?;
+            has_any = true;
+        }
+    }
+    Ok(has_any)
 }
 
 impl fmt::Display for Saved<'_> {
