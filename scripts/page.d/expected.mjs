@@ -54,7 +54,7 @@ export const EXPECTED = {
     await demandChart(page, "latency-chart", { unit: /ms/, columns: 14, unknown: 0, marked: 0 });
     assert.doesNotMatch(await page.locator("#rewards").innerText(), /known/);
     await demandText(page, "#upcoming", /Proposal in 2 min.*9123474.*Sync committeevalidator 1200001 until/s);
-    await demandText(page, "#blocks-table", /9123443.*in the chain, by a builder0\.052700 ETHnot read yet.*9123163.*0\.046000 ETH/s);
+    await demandText(page, "#blocks-table", /9123443.*in the chain, by a builder0\.052700 ETH offerednot read yet.*9123163.*0\.046000 ETH/s);
     assert.equal(await page.locator("#blocks-table tr").count(), 6, "the blocks of days are shown under a range of hours");
     await demandText(page, "#beacon-nodes", /127\.0\.0\.1:5052 in use · relay working.*192\.0\.2\.7:5051 ready · no relay/s);
     await demandText(page, "#facts", /143 GiB free of 220 GiB/);

@@ -175,7 +175,11 @@ export function submittedDuty(slot, millis) {
 const usualLatency = (slot) => 150 + 130 * noise(slot) ** 2;
 
 /** @param {number} slot @param {Partial<RewardedBlock>} [changes] @returns {RewardedBlock} */
-const block = (slot, changes = {}) => ({ slot, validator_index: 1_200_000 + (slot % 200), missed_because: null, reward_gwei: 46_000_000, value_wei: `${Math.round(5 + 60 * noise(slot))}400000000000000`, origin: slot % 4 ? "builder" : "local", ...changes });
+function block(slot, changes = {}) {
+  /** @type {RewardedBlock} */
+  const told = { slot, validator_index: 1_200_000 + (slot % 200), missed_because: null, reward_gwei: 46_000_000, value_wei: `${Math.round(5 + 60 * noise(slot))}400000000000000`, origin: slot % 4 ? "builder" : "local", ...changes };
+  return { received_wei: told.missed_because ? "0" : told.value_wei, ...told };
+}
 
 /** @param {string} why */
 const unknownEpoch = (why = "this node has no account of it") => ({ sums: null, unknown_because: why });

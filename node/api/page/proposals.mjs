@@ -9,11 +9,18 @@ const ofWei = (wei) => (wei == null ? "not known" : eth(Number(wei) / 1e9));
 /** @param {string | null | undefined} origin */
 const builtBy = (origin) => (origin === "builder" ? ", by a builder" : origin === "local" ? ", built locally" : "");
 
+/** @param {string | undefined} state */
+const doubt = (state) => (state === "unchecked" ? ", unchecked" : "");
+
+/** An offer must not read as a payment. @param {string | null | undefined} wei */
+const offered = (wei) => (wei == null ? "not known" : `${ofWei(wei)} offered`);
+
 /** The amounts of a missed block were not earned, and must not read as if they were. @param {RewardedBlock} block @returns {BlockRow} */
-export function rewardedRow({ slot, validator_index: validator, missed_because: why, reward_gwei: gwei, value_wei: wei, promised_wei: promised, origin }) {
+export function rewardedRow({ slot, validator_index: validator, missed_because: why, reward_gwei: gwei, value_wei: wei, promised_wei: promised, origin, reward_state, received_wei, received_state }) {
   const reward = gwei == null ? "not known" : eth(gwei);
   if (why) return { slot, validator, level: "bad", outcome: `missed: ${plain(why)}`, value: wei == null ? "lost" : `${ofWei(wei)} lost`, reward: gwei == null ? "lost" : `${reward} lost` };
-  return { slot, validator, level: "none", outcome: `in the chain${builtBy(origin)}`, value: `${ofWei(wei)}${Number(promised) ? ` + ${ofWei(promised)} promised` : ""}`, reward };
+  const value = received_wei == null ? `${offered(wei)}${Number(promised) ? ` + ${ofWei(promised)} promised` : ""}` : `${ofWei(received_wei)}${doubt(received_state)}`;
+  return { slot, validator, level: "none", outcome: `in the chain${builtBy(origin)}`, value, reward: `${reward}${doubt(reward_state)}` };
 }
 
 // Another operator may have published a block that failed here.
@@ -23,7 +30,7 @@ export function recordedRow({ slot, validator_index: validator, outcome, reason,
   if (warnings.includes("not_canonical")) return { ...row, level: "bad", outcome: "submitted, but not in the chain" };
   if (outcome === "failed" && !included) return { ...row, level: "watch", outcome: `failed here: ${plain(reason ?? "not known")}` };
   if (outcome === "running") return { ...row, level: "none", outcome };
-  return { ...row, level: "none", outcome: `${included ? "in the chain" : "submitted"}${builtBy(block?.origin)}`, value: ofWei(block?.value_wei), reward: "not read yet" };
+  return { ...row, level: "none", outcome: `${included ? "in the chain" : "submitted"}${builtBy(block?.origin)}`, value: offered(block?.value_wei), reward: "not read yet" };
 }
 
 /** Validators that are named at most. */

@@ -50,6 +50,15 @@ export function latencyColumn(epochs, times) {
 /** @param {Epoch} one */
 const isKnown = ({ sums }) => sums?.unknown === 0;
 
+/** Such an epoch has all its amounts, but no balance confirms them. @param {Epoch} one */
+const isUnchecked = (one) => isKnown(one) && Boolean(one.sums?.unchecked);
+
+/** What some epochs lack, to follow their amounts. @param {Epoch[]} epochs */
+function flaws(epochs) {
+  const [unknown, unchecked] = [epochs.filter((one) => !isKnown(one)).length, epochs.filter(isUnchecked).length];
+  return `${unknown ? `; ${unknown} not fully known` : ""}${unchecked ? `; ${unchecked} not checked against balances` : ""}`;
+}
+
 // No fault of the node: the time before its first record, and the newest epoch while it has yet to be read.
 /** The epochs that the node can answer for. @param {Epoch[]} epochs oldest first */
 export function accountable(epochs) {
@@ -82,8 +91,8 @@ export function rewardColumn(stretch, epochs) {
   if (!gwei) return stretch;
   const { earned, ideal } = gwei;
   const lost = earned >= ideal ? 0 : earned > 0 ? 100 - (100 * earned) / ideal : 100;
-  const lacking = epochs.length - known.length;
-  return { ...stretch, values: [100 - lost, lost], isPartial: lacking > 0, text: `${eth(earned)} earned, ${eth(ideal - earned)} lost${lacking ? `; ${lacking} not fully known` : ""}` };
+  const lacking = flaws(epochs);
+  return { ...stretch, values: [100 - lost, lost], isPartial: lacking !== "", text: `${eth(earned)} earned, ${eth(ideal - earned)} lost${lacking}` };
 }
 
 /** An outage of this node leaves no failed duties, only a loss. @param {Epoch[]} epochs @returns {Finding[]} */
@@ -103,20 +112,21 @@ function partly(amounts, unknown) {
 export function rewardWords(asked, blocks) {
   const epochs = accountable(asked);
   const gwei = total(epochs);
-  if (!gwei) {
+  if (!gwei || !epochs.some(({ sums }) => sums?.known || sums?.unchecked)) {
     const last = asked.findLast((one) => !one.is_pending);
-    return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? ""), rows: [] };
+    return { headline: "Not known", summary: asked.length && !last ? "no epoch has been read yet" : (last?.unknown_because ?? last?.unknown_parts?.[0]?.why ?? ""), rows: [] };
   }
   const { earned, ideal, missed } = gwei;
-  const unknown = epochs.filter((one) => !isKnown(one)).length;
   const causes = Object.entries(gwei.lost_by_cause).sort((a, b) => b[1] - a[1]);
-  const paid = blocks.filter((one) => !one.missed_because).map(({ value_wei: wei }) => (wei === null ? null : Number(wei) / 1e9));
+  const proposed = blocks.filter((one) => !one.missed_because);
+  const paid = proposed.map(({ received_wei: wei }) => (wei == null ? null : Number(wei) / 1e9));
+  const unchecked = proposed.filter((one) => one.received_state === "unchecked").length;
   /** @type {[string, string][]} */
   const rows = [["Lost", eth(ideal - earned)]];
   for (const [cause, lost] of causes.slice(0, 3)) rows.push([`– ${plain(cause)}`, eth(lost)]);
-  if (paid.length) rows.push(["MEV and fees, on top", partly(paid, paid.filter((one) => one === null).length)]);
+  if (paid.length) rows.push(["MEV and fees, on top", `${partly(paid, paid.filter((one) => one === null).length)}${unchecked ? `, ${unchecked} unchecked` : ""}`]);
   if (missed.length) rows.push(["MEV and fees missed", partly(missed.map((one) => one.gwei), missed.reduce((all, one) => all + one.unknown, 0))]);
   const begun = epochs[0] === asked[0] ? "" : ", all that are on record";
-  const summary = `${ideal > 0 ? `${percent(earned, ideal)} of the ideal in ` : ""}${plural(epochs.length, "epoch")}${begun}${unknown ? `; ${unknown} not fully known` : ""}`;
+  const summary = `${ideal > 0 ? `${percent(earned, ideal)} of the ideal in ` : ""}${plural(epochs.length, "epoch")}${begun}${flaws(epochs)}`;
   return { headline: `${eth(earned)} earned`, summary, rows };
 }

@@ -145,6 +145,7 @@ export interface Amounts {
 export interface Sums {
   known: number;
   unknown: number;
+  unchecked?: number;
   gwei: Amounts | null;
 }
 
@@ -152,6 +153,7 @@ export interface Epoch {
   epoch: number;
   sums: Sums | null;
   unknown_because: string | null;
+  unknown_parts?: { part: string; why: string }[];
   is_pending?: boolean;
 }
 
@@ -162,6 +164,9 @@ export interface RewardedBlock {
   reward_gwei: number | null;
   value_wei: string | null;
   promised_wei?: string | null;
+  reward_state?: "known" | "unchecked" | "unknown";
+  received_wei?: string | null;
+  received_state?: "known" | "unchecked" | "unknown";
   origin: string | null;
 }
 

@@ -4,17 +4,18 @@ import { recordedRow, rewardedRow, validatorWords } from "../proposals.mjs";
 
 const cells = ({ level, outcome, value, reward }) => [level, outcome, value, reward];
 
-test("a block's value is told as earned, promised, lost or not known", () => {
+test("a block's value is told as received, offered, promised, lost or not known", () => {
   const told = (changes) => cells(rewardedRow({ slot: 1, validator_index: 2, missed_because: null, reward_gwei: 4e7, value_wei: "20000000000000000", origin: "builder", ...changes }));
-  assert.deepEqual(told({}), ["none", "in the chain, by a builder", "0.020000 ETH", "0.040000 ETH"]);
-  assert.equal(told({ promised_wei: "1000000000000000" })[2], "0.020000 ETH + 0.001000 ETH promised");
+  assert.deepEqual(told({ received_wei: "19000000000000000", received_state: "known" }), ["none", "in the chain, by a builder", "0.019000 ETH", "0.040000 ETH"]);
+  assert.deepEqual(told({ received_wei: "0", received_state: "unchecked", reward_state: "unchecked" }).slice(2), ["0 ETH, unchecked", "0.040000 ETH, unchecked"]);
+  assert.equal(told({ promised_wei: "1000000000000000" })[2], "0.020000 ETH offered + 0.001000 ETH promised");
   assert.deepEqual(told({ value_wei: null, origin: null }), ["none", "in the chain", "not known", "0.040000 ETH"]);
   assert.deepEqual(told({ missed_because: "not_decided" }), ["bad", "missed: not decided", "0.020000 ETH lost", "0.040000 ETH lost"]);
 });
 
 test("a new block is in the chain only once it was seen there", () => {
   const told = (changes) => cells(recordedRow({ slot: 1, validator_index: 2, outcome: "submitted", block: { origin: "local", value_wei: "0" }, ...changes }));
-  assert.deepEqual(told({}), ["none", "submitted, built locally", "0 ETH", "not read yet"]);
+  assert.deepEqual(told({}), ["none", "submitted, built locally", "0 ETH offered", "not read yet"]);
   assert.equal(told({ included: { slot: 1 } })[1], "in the chain, built locally");
   assert.deepEqual(told({ included: { slot: 1 }, warnings: ["not_canonical"] }), ["bad", "submitted, but not in the chain", "", ""]);
   assert.deepEqual(told({ outcome: "failed", reason: "not_decided" }), ["watch", "failed here: not decided", "", ""]);

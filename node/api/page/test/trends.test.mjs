@@ -49,7 +49,7 @@ test("rewards that are not known have a reason and no amount", () => {
 test("what was earned and lost is told with its causes, and with what is not known", () => {
   const missed_payloads_by_cause = { not_decided: { gwei: null, unknown: 1 } };
   const total = sums({ earned: 9e6, ideal: 12e6, lost_by_cause: { wrong_head: 5e5, not_decided: 25e5 }, missed_payloads_by_cause });
-  const blocks = [[null, "20000000000000000"], [null, null], ["not_decided", "70000000000000000"]].map(([missed_because, value_wei]) => ({ missed_because, value_wei }));
+  const blocks = [[null, "20000000000000000"], [null, null], ["not_decided", "0"]].map(([missed_because, received_wei]) => ({ missed_because, value_wei: "70000000000000000", received_wei }));
   assert.deepEqual(rewardWords([epoch(1, total), epoch(2, null)], blocks), {
     headline: "0.009000 ETH earned",
     summary: "75 % of the ideal in 2 epochs; 1 not fully known",
@@ -61,6 +61,16 @@ test("what was earned and lost is told with its causes, and with what is not kno
       ["MEV and fees missed", "not known"],
     ],
   });
+});
+
+test("what no balance confirms says so, and parts of unknown validators are no income", () => {
+  const unchecked = epoch(1, { ...sums({ earned: 100, ideal: 100 }), known: 0, unchecked: 1 });
+  const told = rewardWords([unchecked], [{ missed_because: null, received_wei: "0", received_state: "unchecked" }]);
+  assert.equal(told.summary, "100 % of the ideal in 1 epoch; 1 not checked against balances");
+  assert.deepEqual(told.rows.at(-1), ["MEV and fees, on top", "0 ETH, 1 unchecked"]);
+  assert.equal(rewardColumn(SEVENTH, [unchecked]).isPartial, true);
+  const lacking = { ...epoch(1, { ...sums({ earned: 0, ideal: 0 }, 1), known: 0 }), unknown_parts: [{ part: "attestations", why: "node 1 is contradicted" }] };
+  assert.deepEqual(rewardWords([lacking], []), { headline: "Not known", summary: "node 1 is contradicted", rows: [] });
 });
 
 test("a loss of over a tenth in the newest known epoch is a finding", () => {
