@@ -90,8 +90,12 @@ async function claimAccounts(net, node, balances) {
   /** @type {Map<number, Rewards>} */
   const accounts = new Map();
   for (const epoch of range({ ...JUDGED, first: JUDGED.first - 2 })) accounts.set(epoch, await ask(net, node, epoch, epoch));
-  const unknown = [...accounts].flatMap(([epoch, { epochs }]) => epochs.flatMap((one) => (one.unknown_because ? [`[${epoch}: ${one.unknown_because}]`] : [])));
-  report.check(`${name} knows every epoch`, unknown.length === 0, `${unknown.length} unknown${examples(unknown)}`);
+  // Payments are unknown here: anvil does not have the payloads of this beacon node.
+  const unknown = [...accounts].flatMap(([epoch, { total, epochs }]) => {
+    const reasons = epochs.flatMap((one) => [one.unknown_because ?? [], one.unknown_parts.filter(({ part }) => part !== "payments").map(({ why }) => why)].flat());
+    return reasons.length > 0 || total.unknown !== 0 || total.unchecked !== 0 ? `[${epoch}: ${total.unknown} unknown, ${total.unchecked} unchecked; ${reasons.join("; ")}]` : [];
+  });
+  report.check(`${name} knows every epoch, and has checked it`, unknown.length === 0, `${unknown.length} are not${examples(unknown)}`);
   const { compared, wrong } = compareBalances({ validators: clusterValidators(plan), epochs: range(JUDGED), balances, accounts });
   report.check(`${name}: what was earned is the change of each balance in each epoch, to the gwei`, wrong.length === 0, `${compared - wrong.length} of ${compared}${examples(wrong)}`);
   const rows = [...accounts.values()].flatMap(({ validators }) => validators.map(({ sums }) => sums));
