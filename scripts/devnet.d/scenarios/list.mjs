@@ -29,6 +29,8 @@ import { planOf as mixedPlanOf, readSettings } from "./go-node/plan.mjs";
 import { needsGoNode, runGoNode, startMixed } from "./go-node/run.mjs";
 import { FULL as GO_PEERS, SHORT as GO_PEERS_IN_SHORT } from "./go-peers/plan.mjs";
 import { goPeersScenario, needsGo } from "./go-peers/run.mjs";
+import { INCOME } from "./income/plan.mjs";
+import { runIncome, startIncome } from "./income/run.mjs";
 import { INSTALL, beforeInstall, needsContainers, runInstall } from "./install/run.mjs";
 import { KILLS, runKills } from "./kills/run.mjs";
 import { LARGE } from "./large/plan.mjs";
@@ -43,6 +45,7 @@ import { PRYSM } from "./prysm/plan.mjs";
 import { needsPrysm, runPrysm, startPrysm } from "./prysm/run.mjs";
 import { runRelay } from "./relay/run.mjs";
 import { RETH, needsReth, runReth, startReth } from "./reth/run.mjs";
+import { REWARDS_COST, needsRewardsCost, runRewardsCost } from "./rewards-cost/run.mjs";
 import { REWARDS, lostSlots as slotsLostForRewards, runRewards } from "./rewards/run.mjs";
 import { SIGNER, runSigner } from "./signer/run.mjs";
 import { runSlow } from "./slow/run.mjs";
@@ -154,6 +157,9 @@ export const SCENARIOS = {
   large: { plan: LARGE, needs: needsGeth, run: runLarge, secondsPerSlot: 2, isOnRequest: true },
   moves: { plan: MOVES, run: runMoves, isOnRequest: true },
   rewards: { plan: REWARDS, beaconOptions: () => ({ lostSlots: slotsLostForRewards() }), run: runRewards, isOnRequest: true },
+  income: { plan: INCOME, needs: needsGeth, start: startIncome, run: runIncome, isOnRequest: true },
+  // It starts what it needs by itself.
+  "rewards-cost": { plan: REWARDS_COST, needs: needsRewardsCost, start: async () => {}, run: runRewardsCost, isIsolated: true, isOnRequest: true, isOpenEnded: true },
   peers: { plan: PEERS, run: runPeers, isOnRequest: true },
   // A round lasts a sixth of a slot, and has three steps over four hops.
   "go-peers": { ...goPeersScenario(GO_PEERS), short: goPeersScenario(GO_PEERS_IN_SHORT), needs: needsGo, minSecondsPerSlot: 4, isOnRequest: true },
