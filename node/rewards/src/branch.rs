@@ -5,10 +5,12 @@
 use anyhow::{Context, ensure};
 use beacon::{BeaconNodes, BlockHeader, RewardSource};
 use futures::future::join_all;
-use types::{Root, Slot};
+use types::{Root, Slot, ValidatorIndex};
 
 /// Empty slots in a row that are searched for the next block.
 const SEARCHED_SLOTS: u64 = 128;
+/// In slots, of any preset.
+const SHORTEST_EPOCH: u64 = 8;
 
 /// The branch that duties follow, up to some slot.
 pub(crate) struct Branch {
@@ -88,6 +90,11 @@ pub(crate) async fn since(
 /// The block before this one.
 pub(crate) async fn parent_of(source: &RewardSource, block: &BlockHeader) -> anyhow::Result<BlockHeader> {
     let parent = source.header(block.parent.to_string()).await?;
+    // Not every node stores the genesis block, and none begins at a checkpoint this early. Its state goes by its slot.
+    if parent.is_none() && (1..SHORTEST_EPOCH).contains(&block.slot.get()) {
+        let (root, proposer) = (block.parent, ValidatorIndex(0));
+        return Ok(BlockHeader { root, slot: Slot(0), parent: Root::ZERO, proposer, state: Root::ZERO });
+    }
     let parent = parent.filter(|parent| parent.root == block.parent && parent.slot < block.slot);
     parent.with_context(|| format!("missing the block before slot {}", block.slot))
 }

@@ -317,6 +317,18 @@ async fn a_node_that_lacks_states_leaves_a_gap_and_one_that_lacks_blocks_gives_n
 }
 
 #[tokio::test]
+async fn the_first_epoch_needs_no_genesis_block() {
+    let world = World::new().await;
+    let (own, proposers, pace) = (&[ValidatorIndex(9)].into(), &BTreeMap::new(), &world.pace());
+    let inquiry = Inquiry { epoch: Epoch(0), slots_per_epoch: 8, voters: &[], own, proposers, pace };
+    for slots in [[1, 7, 8], [3, 7, 8]] {
+        world.chain(&slots);
+        let blocks = inquiry.blocks(&world.beacon).await.unwrap().proposed;
+        assert_eq!(blocks.iter().map(|it| it.header.slot.get()).collect::<Vec<_>>(), [slots[0].into(), 7]);
+    }
+}
+
+#[tokio::test]
 async fn an_account_is_dropped_with_its_branch_and_final_with_its_last_block() {
     let world = World::new().await;
     world.rewards().await;
