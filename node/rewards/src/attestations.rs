@@ -80,6 +80,9 @@ impl Nodes<'_> {
                 opening.ask(self, source).await;
                 check.ask(source, &node, &mut opening, voters).await;
             }
+            if let Some(gwei) = opening.confirmed_reward() {
+                self.first_blocks.note(check.after, gwei);
+            }
             check.take_from_balances(&opening, voters).await;
             uncompared.retain(|index| opening.net(*index).is_none());
         }

@@ -65,8 +65,10 @@ impl Nodes<'_> {
         own: &BTreeSet<ValidatorIndex>,
         voters: &[ValidatorIndex],
     ) -> Pay {
-        let pay = Pay { sync: BTreeMap::new(), not_in_sync: Figure::Known(()), rewards: BTreeMap::new() };
+        let mut pay = Pay { sync: BTreeMap::new(), not_in_sync: Figure::Known(()), rewards: BTreeMap::new() };
         let Some((first, last)) = blocks.first().zip(blocks.last()) else { return pay };
+        let confirmed = self.first_blocks.reward(first).filter(|_| own.contains(&first.proposer));
+        pay.rewards.extend(confirmed.map(|gwei| (first.slot, Figure::Known(gwei))));
         let everybody: Vec<_> = own.iter().copied().collect();
         let changes = self.changes(first, last, &everybody).await.ok();
         let committee = self.committee(last).await;
@@ -197,12 +199,10 @@ impl Check<'_> {
         }
     }
 
-    /// What a node says of a validator's blocks, while one of them has no figure.
+    /// What a node says of those of a validator's blocks that are open.
     async fn claimed_rewards(&mut self, source: &RewardSource, index: ValidatorIndex) -> BySlot {
-        let (blocks, mut rewards) = (self.blocks_of(index), BySlot::new());
-        if !blocks.iter().any(|block| self.is_open(self.pay.rewards.get(&block.slot))) {
-            return rewards;
-        }
+        let (mut blocks, mut rewards) = (self.blocks_of(index), BySlot::new());
+        blocks.retain(|block| self.is_open(self.pay.rewards.get(&block.slot)));
         for block in blocks {
             match self.nodes.pace.ask(source, Question::Block, source.block_reward(&block)).await {
                 Ok(gwei) => rewards.extend([(block.slot, gwei)]),

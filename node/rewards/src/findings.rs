@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
+use std::sync::{Mutex, PoisonError};
 
 use beacon::{BlockHeader, NodeName, Payment};
 use types::text::printable;
@@ -184,6 +185,27 @@ impl Blocks {
             Some(figure) => figure.clone(),
             None => self.not_in_sync.with(Synced::default()),
         }
+    }
+}
+
+/// The confirmed rewards for our blocks that began an epoch. They come with the transition before them; when their epoch has ended, a node would
+/// replay all of the one before to tell them again.
+///
+/// **Bound**: the newest 16.
+#[derive(Debug, Default)]
+pub(crate) struct FirstBlocks(Mutex<BTreeMap<(Slot, Root), i64>>);
+
+impl FirstBlocks {
+    pub(crate) fn note(&self, block: &BlockHeader, gwei: i64) {
+        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        all.insert((block.slot, block.root), gwei);
+        if all.len() > 16 {
+            all.pop_first();
+        }
+    }
+
+    pub(crate) fn reward(&self, block: &BlockHeader) -> Option<i64> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&(block.slot, block.root)).copied()
     }
 }
 

@@ -9,7 +9,7 @@ use types::{Epoch, Slot, ValidatorIndex};
 use crate::REWARDS_DELAY;
 use crate::branch::{self, Branch};
 use crate::entry::Figure;
-use crate::findings::{Blocks, Findings, Proposed, reason};
+use crate::findings::{Blocks, Findings, FirstBlocks, Proposed, reason};
 use crate::nodes::{Failures, Nodes};
 use crate::pace::{Pace, Question};
 
@@ -27,6 +27,8 @@ pub(crate) struct Inquiry<'a> {
     /// Who of ours was to propose, in the slots of which this node knows that by itself.
     pub proposers: &'a BTreeMap<Slot, Option<ValidatorIndex>>,
     pub pace: &'a Pace<'a>,
+    /// The same for all epochs.
+    pub first_blocks: &'a FirstBlocks,
 }
 
 /// The first slot of the epoch that is so many later.
@@ -89,7 +91,12 @@ impl<'a> Inquiry<'a> {
             !is_spared
         });
         ensure!(!sources.is_empty(), failures.error());
-        let nodes = Nodes { sources, pace: self.pace, slots_per_epoch: self.slots_per_epoch };
+        let nodes = Nodes {
+            sources,
+            pace: self.pace,
+            first_blocks: self.first_blocks,
+            slots_per_epoch: self.slots_per_epoch,
+        };
         let around = self.around(&nodes, later).await?;
         ensure!(around[0].root == last, "a reorg happened during the query");
         Ok((nodes, around))

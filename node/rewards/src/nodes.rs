@@ -6,7 +6,7 @@ use anyhow::anyhow;
 use beacon::{BlockHeader, CallError, NodeName, RewardSource};
 use types::{Epoch, ValidatorIndex};
 
-use crate::findings::reason;
+use crate::findings::{FirstBlocks, reason};
 use crate::pace::{Pace, Question};
 use crate::rates::ether_of;
 
@@ -15,6 +15,7 @@ pub(crate) struct Nodes<'a> {
     /// The one that duties need least is first.
     pub sources: Vec<RewardSource>,
     pub pace: &'a Pace<'a>,
+    pub first_blocks: &'a FirstBlocks,
     pub slots_per_epoch: u64,
 }
 

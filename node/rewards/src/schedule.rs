@@ -17,7 +17,7 @@ use types::{Epoch, Slot, ValidatorIndex};
 use crate::account::claims;
 use crate::branch::{self, Branch};
 use crate::entry::Account;
-use crate::findings::{Blocks, Findings};
+use crate::findings::{Blocks, Findings, FirstBlocks};
 use crate::inquiry::{Inquiry, NEEDED_LOOK_BACK, first_slot};
 use crate::ledger::Ledger;
 use crate::pace::{Calendar, Pace};
@@ -53,7 +53,13 @@ pub async fn run(host: Arc<dyn Host>, books: Books, stop: CancellationToken) -> 
 async fn keep(host: &Arc<dyn Host>, books: &Books) {
     let (network, calendar) = (host.network(), Duties(&**host));
     let pace = Pace::new(&calendar, network.slot_millis(), network.slots_per_epoch(), host.has_duties());
-    let mut keeper = Keeper { host, books, pace: &pace, statuses: Statuses::default() };
+    let mut keeper = Keeper {
+        host,
+        books,
+        pace: &pace,
+        statuses: Statuses::default(),
+        first_blocks: FirstBlocks::default(),
+    };
     // A slot later, so that the block which closes an epoch has a successor.
     let epoch_now = || network.epoch_of(host.slot().saturating_sub(1)).get();
     let mut work = BTreeMap::<Epoch, Work>::new();
@@ -177,6 +183,7 @@ struct Keeper<'a> {
     books: &'a Books,
     pace: &'a Pace<'a>,
     statuses: Statuses,
+    first_blocks: FirstBlocks,
 }
 
 impl Keeper<'_> {
@@ -189,8 +196,15 @@ impl Keeper<'_> {
         let proposers = work.proposers.iter().map(|(slot, index)| (*slot, own.get(index).copied()));
         let proposers = proposers.chain(ledger.proposers()).collect();
         let (slots_per_epoch, pace) = (times.slots_per_epoch, self.pace);
-        let inquiry =
-            Inquiry { epoch, slots_per_epoch, voters: &voters, own: &own, proposers: &proposers, pace };
+        let inquiry = Inquiry {
+            epoch,
+            slots_per_epoch,
+            voters: &voters,
+            own: &own,
+            proposers: &proposers,
+            pace,
+            first_blocks: &self.first_blocks,
+        };
         let claims = |blocks: &Blocks| {
             claims(subjects, blocks, &ledger, |owner, slot| history.owed(times, owner, slot))
         };

@@ -23,7 +23,7 @@ use types::{
 
 use crate::causes::Cause;
 use crate::entry::Account;
-use crate::findings::Blocks;
+use crate::findings::{Blocks, FirstBlocks};
 use crate::inquiry::Inquiry;
 use crate::ledger::Ledger;
 use crate::pace::{Calendar, Pace};
@@ -219,6 +219,7 @@ impl World {
             own: &own,
             proposers: &foreign.iter().map(|slot| (Slot(*slot), None)).chain(ledger.proposers()).collect(),
             pace,
+            first_blocks: &FirstBlocks::default(),
         };
         let findings = inquiry.findings(&self.beacon, age, earlier).await?;
         Ok((Account::of(&subjects, &findings, &ledger), findings.blocks))
@@ -320,7 +321,15 @@ async fn a_node_that_lacks_states_leaves_a_gap_and_one_that_lacks_blocks_gives_n
 async fn the_first_epoch_needs_no_genesis_block() {
     let world = World::new().await;
     let (own, proposers, pace) = (&[ValidatorIndex(9)].into(), &BTreeMap::new(), &world.pace());
-    let inquiry = Inquiry { epoch: Epoch(0), slots_per_epoch: 8, voters: &[], own, proposers, pace };
+    let inquiry = Inquiry {
+        epoch: Epoch(0),
+        slots_per_epoch: 8,
+        voters: &[],
+        own,
+        proposers,
+        pace,
+        first_blocks: &FirstBlocks::default(),
+    };
     for slots in [[1, 7, 8], [3, 7, 8]] {
         world.chain(&slots);
         let blocks = inquiry.blocks(&world.beacon).await.unwrap().proposed;
@@ -432,7 +441,15 @@ async fn an_outage_of_many_validators_takes_the_balances_of_few() {
     world.votes(&[[14, 26, 14, 0]], &[[-15, -28, 0, 0]; 2_000]);
     let voters: Vec<_> = (1..=2_000).map(ValidatorIndex).collect();
     let (own, proposers, pace) = (&BTreeSet::new(), &BTreeMap::new(), &world.pace());
-    let inquiry = Inquiry { epoch: EPOCH, slots_per_epoch: 8, voters: &voters, own, proposers, pace };
+    let inquiry = Inquiry {
+        epoch: EPOCH,
+        slots_per_epoch: 8,
+        voters: &voters,
+        own,
+        proposers,
+        pace,
+        first_blocks: &FirstBlocks::default(),
+    };
     let votes = inquiry.findings(&world.beacon, 0, None).await.unwrap().votes;
     assert!(
         votes.len() == 2_000 && votes.values().all(|paid| paid.value().unwrap().ideal == Some(54)),

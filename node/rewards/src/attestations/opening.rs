@@ -150,6 +150,15 @@ impl Opening {
         paid
     }
 
+    /// The proposer's reward, if that alone was claimed and is confirmed.
+    pub(super) fn confirmed_reward(&self) -> Option<i64> {
+        let proposer = self.block.proposer;
+        self.confirmed
+            .get(&proposer)
+            .copied()
+            .filter(|_| self.has_committee && !self.members.contains(&proposer))
+    }
+
     fn has_claim(&self, index: ValidatorIndex) -> bool {
         index == self.block.proposer || self.members.contains(&index)
     }

@@ -1,4 +1,4 @@
-//! A chain that pays by the formulas of the specification, from slot 52 to 84, and remembers what it paid for epoch 8 (slots 64 to 71).
+//! A chain that pays by the formulas of the specification, from slot 48 to 84, and remembers what it paid for epoch 8 (slots 64 to 71).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -70,8 +70,8 @@ impl Chain {
         let balances =
             (0..own + OTHERS).map(|index| chain.ether[index] * ETHER + chain.gwei(index, 9_000_000));
         let mut block = Block { balances: balances.collect(), payload: Some(Vec::new()), ..Block::default() };
-        let (mut last, mut unpaid) = (51, Vec::new());
-        for slot in 52..85 {
+        let (mut last, mut unpaid) = (47, Vec::new());
+        for slot in 48..85 {
             if slot % 8 == 0 {
                 chain.transition(slot / 8 - 2, &mut block.balances);
             }

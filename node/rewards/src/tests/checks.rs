@@ -14,7 +14,7 @@ use super::chain::{Chain, EPOCH, Story};
 use super::client::{Habits, Lie, named, serve};
 use super::{Clock, SLOT_MILLIS, connect};
 use crate::entry::Figure;
-use crate::findings::Findings;
+use crate::findings::{Findings, FirstBlocks};
 use crate::inquiry::Inquiry;
 use crate::pace::Pace;
 
@@ -50,6 +50,17 @@ impl Lab {
     }
 
     async fn ask(&self, chain: &Arc<Chain>, first: Habits, second: Option<Habits>) -> Findings {
+        self.ask_about(EPOCH, &FirstBlocks::default(), chain, first, second).await
+    }
+
+    async fn ask_about(
+        &self,
+        epoch: u64,
+        first_blocks: &FirstBlocks,
+        chain: &Arc<Chain>,
+        first: Habits,
+        second: Option<Habits>,
+    ) -> Findings {
         serve(&self.first, chain, first);
         let beacon = second.map_or(&self.alone, |habits| {
             serve(&self.second, chain, habits);
@@ -62,8 +73,15 @@ impl Lab {
         let (own, pace) =
             (&(0..chain.story.own).map(index).collect(), &Pace::new(&clock, SLOT_MILLIS, 8, true));
         let proposers = &BTreeMap::new();
-        let inquiry =
-            Inquiry { epoch: Epoch(EPOCH), slots_per_epoch: 8, voters: &voters, own, proposers, pace };
+        let inquiry = Inquiry {
+            epoch: Epoch(epoch),
+            slots_per_epoch: 8,
+            voters: &voters,
+            own,
+            proposers,
+            pace,
+            first_blocks,
+        };
         let findings = inquiry.findings(beacon, 0, None).await.unwrap();
         assert_eq!(findings.votes.len(), voters.len());
         findings
@@ -273,6 +291,19 @@ async fn a_missing_route_spoils_no_other_part() {
     let chain = busy(&eventful());
     let outcome = lab.outcome(&chain, lacking(&["rewards/attestations"]), None).await;
     assert!(outcome.unknown[0] <= 2, "that proposer, and who may have had one deposit or two: {outcome:?}");
+}
+
+#[tokio::test]
+async fn an_epoch_s_first_block_is_asked_for_only_while_it_is_fresh() {
+    let (lab, chain) = (Lab::new().await, busy(&Story { own: 40, ..Story::default() }));
+    for (lie, is_kept) in [(Lie::Plus(7), false), (Lie::None, true)] {
+        let first_blocks = FirstBlocks::default();
+        lab.ask_about(EPOCH - 2, &first_blocks, &chain, lying([Lie::None, Lie::None, lie]), None).await;
+        let refusing = lying([Lie::None, Lie::None, Lie::Refuses(500)]);
+        let findings = lab.ask_about(EPOCH, &first_blocks, &chain, refusing, None).await;
+        let known = findings.blocks.proposed[0].reward.known().copied();
+        assert_eq!(known, is_kept.then_some(chain.blocks[&64].reward));
+    }
 }
 
 #[tokio::test]
