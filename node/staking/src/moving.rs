@@ -92,9 +92,13 @@ impl Moved {
 
     /// After a removal that somebody else will send.
     fn unsent(self) -> Self {
+        let is_unknown = self.cost.as_ref().is_some_and(|cost| cost.proposals_known_until.is_none());
         match self.cost.as_ref().and_then(|cost| cost.proposals.last()).map(|last| last.slot) {
             Some(slot) => self.unfinished(format!(
                 "execute the calls after the proposal of slot {slot}, then run the same command again"
+            )),
+            None if is_unknown => self.unfinished(format!(
+                "the proposers are not known, so a block may be lost: look again with --calldata, or accept that and {EXECUTE}"
             )),
             None => self.unfinished(EXECUTE),
         }

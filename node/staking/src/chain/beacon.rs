@@ -234,10 +234,15 @@ impl Beacon {
         Ok(self.nodes.balances(&[key]).await?.first().map(|balance| balance.withdrawal_credentials))
     }
 
+    /// The slot of its head, by its last report.
+    pub(crate) fn head_slot(&self) -> Slot {
+        self.nodes.status().nodes.first().and_then(|node| node.head_slot).unwrap_or_default()
+    }
+
     /// The time of its head, in Unix seconds.
     pub(crate) async fn head_time(&self) -> Result<u64, BeaconFailure> {
         let spec = self.spec().await?;
-        let head = self.nodes.status().nodes.first().and_then(|node| node.head_slot).unwrap_or_default();
+        let head = self.head_slot();
         Ok(spec.genesis.genesis_time.saturating_add(head.get().saturating_mul(spec.seconds_per_slot)))
     }
 

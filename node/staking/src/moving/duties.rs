@@ -49,6 +49,14 @@ impl Mover<'_> {
             return Err(OPTIMISTIC.to_owned());
         }
         let rules = &self.registry.rules;
+        // A node that lacks the blocks which fix the proposers names others, without an error.
+        let fixed_by = rules.first_slot(epoch.saturating_sub(1)).saturating_sub(1);
+        let head = self.beacon.head_slot();
+        if head < fixed_by {
+            return Err(format!(
+                "the beacon node's head is at slot {head}, and they depend on slot {fixed_by}"
+            ));
+        }
         let of = |slot| {
             let duty = answer.duties.iter().find(|duty| duty.slot == Slot(slot));
             duty.copied().ok_or_else(|| format!("the beacon node names none for slot {slot}"))

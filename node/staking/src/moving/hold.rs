@@ -37,13 +37,28 @@ pub struct Hold {
     /// When this run's time is over.
     stop_at: Slot,
     unknown_since: Option<Slot>,
+    /// The proposals of the last look.
+    known: Vec<beacon::ProposerDuty>,
 }
 
 impl Hold {
     /// For waits that begin in this slot.
     pub fn new(now: Slot, slots_per_epoch: u64, how: &Move) -> Self {
         let after = |epochs: u32| now.saturating_add(slots_per_epoch.saturating_mul(epochs.into()));
-        Self { go_at: after(how.proposal_epochs), stop_at: after(how.max_epochs), unknown_since: None }
+        Self {
+            go_at: after(how.proposal_epochs),
+            stop_at: after(how.max_epochs),
+            unknown_since: None,
+            known: Vec::new(),
+        }
+    }
+
+    /// A proposal that was named stays due while the beacon node fails. Only a whole answer for its epoch, as after a reorg, takes it back.
+    fn recall(&mut self, schedule: &mut Schedule) {
+        let is_untold = |slot: Slot| slot >= schedule.from && Some(slot) > schedule.known_until;
+        self.known.retain(|duty| is_untold(duty.slot));
+        schedule.proposals.append(&mut self.known);
+        self.known.clone_from(&schedule.proposals);
     }
 
     fn verdict(&mut self, schedule: &Schedule) -> Verdict {
@@ -74,6 +89,7 @@ impl Hold {
         schedule.proposals.retain(|duty| stopping.contains(&duty.public_key));
         let mut told = None;
         loop {
+            self.recall(&mut schedule);
             let verdict = self.verdict(&schedule);
             let Some(why) = obstacle(&schedule) else { break };
             if verdict == Verdict::Go {
@@ -152,6 +168,21 @@ mod tests {
         assert_eq!(verdicts(hold(2, 2)), [Wait, Wait, Go, Go, Go]);
         assert_eq!(verdicts(hold(0, 10)), [Go; 5]);
         assert_eq!(hold(4, 10).verdict(&known(80, 2)), Go);
+    }
+
+    #[test]
+    fn a_proposal_is_kept_until_it_has_passed_or_its_epoch_is_told_without_it() {
+        let counts = |looks: [(u64, u64); 3]| {
+            let mut hold = hold(4, 10);
+            hold.recall(&mut proposing(87));
+            looks.map(|(now, epochs)| {
+                let mut schedule = known(now, epochs);
+                hold.recall(&mut schedule);
+                schedule.proposals.len()
+            })
+        };
+        assert_eq!(counts([(87, 1), (88, 0), (89, 0)]), [1, 1, 0]);
+        assert_eq!(counts([(87, 0), (87, 2), (88, 0)]), [1, 0, 0]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! A move lets known proposals pass, and says what it costs.
 
 use test_support::beacon_chain::{PATH_PROPOSERS, PATH_SYNC_DUTIES};
+use test_support::beacon_node::{PATH_SYNCING, report};
 
 use super::*;
 use crate::staking::checkpoints::has;
@@ -86,6 +87,53 @@ fn a_run_without_time_for_a_proposal_removes_nothing_and_a_later_one_does_not_wa
         notes.contains(&format!("proposes in slot {slot}")) && !notes.contains("holding back"),
         "{notes}"
     );
+}
+
+#[test]
+fn a_known_proposal_outlasts_a_failure_of_the_beacon_node() {
+    let world = World::registered();
+    let attempt = |_| {
+        let epoch = world.beacon.config.epoch() + 1;
+        let proposal = epoch * 8 + 7;
+        world.beacon.state().proposers = [(proposal, 0)].into();
+        let mut command = world.chain.command(&world.with(&format!("{OUT} {SIGNER} --max-epochs 1")));
+        let mut run = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+        let (mut notes, mut has_held) = (String::new(), false);
+        let removes = BufReader::new(run.stderr.as_mut().unwrap()).lines().any(|line| {
+            notes += &line.unwrap();
+            if !has_held && notes.contains("holding back") {
+                has_held = true;
+                world.beacon.node.on(&format!("{PATH_PROPOSERS}{epoch}"), Answer::Json(400, "{}".to_owned()));
+            }
+            notes.ends_with("step: removing")
+        });
+        let slot = world.beacon.config.slot();
+        run.kill().unwrap();
+        run.wait().unwrap();
+        assert!(!removes || slot > proposal, "slot {slot}: {notes}");
+        has_held
+    };
+    assert!((0..world.chain.reruns).any(attempt), "no run held back");
+}
+
+#[test]
+fn a_beacon_node_that_stands_still_does_not_rule_out_a_proposal() {
+    let world = World::registered().with_long_slots();
+    let show = format!("{OUT} --calldata");
+    // The proposers of epoch 101 are fixed by slot 799, and those of epoch 100 by slot 791.
+    for (head, until) in [(799, json!(815)), (798, json!(807)), (790, Value::Null)] {
+        world.beacon.node.on(PATH_SYNCING, report(head, 0, &[]));
+        assert_eq!(world.looks(&show).0["cost"]["proposals_known_until"], until, "head {head}");
+    }
+    world.waits(&format!("{OUT} {SIGNER}"), "head is at slot 790");
+    assert_eq!(world.changes(), [Some(OWNER)]);
+}
+
+#[test]
+fn calls_for_a_safe_say_if_the_proposers_are_not_known() {
+    let world = World::registered().with_long_slots();
+    world.beacon.node.on(PATH_PROPOSERS, Answer::Json(400, "{}".to_owned()));
+    world.waits(&format!("{OUT} --safe-batch remove.json"), "a block may be lost");
 }
 
 #[test]
