@@ -8,6 +8,7 @@ use common::words::{by_count, plural};
 use keyshares::Item;
 use types::{OperatorId, PublicKeyBytes};
 
+use super::wait::HANDOVER_EPOCHS;
 use super::{Mover, count_done};
 use crate::chain::history::History;
 use crate::chain::{Asset, Caller};
@@ -73,7 +74,13 @@ impl Mover<'_> {
 
     /// A client that has the key of a pending validator is silent until the activation.
     async fn must_be_observable(&self, history: &History, done: usize) -> Result<()> {
-        let is_outside = |key: &&_| !history.claim(key).was_run && history.claim(key).holder.is_none();
+        let since =
+            history.last_block.saturating_sub(HANDOVER_EPOCHS * self.registry.rules.slots_per_epoch());
+        // A key that left its operators some time ago may have been given to a client since.
+        let is_outside = |key: &&_| {
+            let claim = history.claim(key);
+            claim.holder.is_none() && !(claim.was_run && claim.released >= Some(since))
+        };
         let outside: Vec<_> = self.keys[done..].iter().filter(is_outside).copied().collect();
         let pending = self.beacon.not_yet_active(&outside, self.beacon.epoch(&self.registry.rules)).await?;
         pending.first().filter(|_| !self.how.allow_pending).map_or(Ok(()), |first| {

@@ -373,6 +373,18 @@ fn a_validator_that_is_not_active_yet_cannot_be_seen_to_be_silent() {
     world.chain.ok(&format!("{} --allow-pending", world.with(words)));
 }
 
+#[test]
+fn nor_can_one_that_left_its_operators_some_time_ago() {
+    let world = World::registered().with_long_slots();
+    world.beacon.change(key(0), |one| (one.status, one.activation_epoch) = ("pending_queued", FAR_FUTURE));
+    world.chain.ok("validator remove --keyshares keys --signer-key-file owner");
+    world.split("new", OWNER, 1, OTHER);
+    world.chain.rpc.call("anvil_mine", &json!([33]));
+    let words = "move --keyshares new --days 30 --signer-key-file owner --max-epochs 0";
+    world.chain.refused(&world.with(words), "--allow-pending");
+    assert_eq!(world.changes(), [Some(OWNER), None]);
+}
+
 /// Its owner may have rescued it with a client of his own.
 #[test]
 fn a_validator_of_a_liquidated_cluster_takes_two_silent_epochs() {
