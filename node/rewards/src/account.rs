@@ -107,8 +107,10 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
     let missed: Vec<_> =
         findings.blocks.missed.iter().filter(|(_, proposer, _)| *proposer == index).collect();
     let is_idle = !subject.votes && sync.is_none() && proposed.is_empty() && missed.is_empty();
-    let is_elsewhere =
-        subject.gone_for > 0 && vote.and_then(Figure::value).is_some_and(|paid| paid.earned >= 0);
+    // Operators learn of a removal some blocks late, and sign until then.
+    let is_elsewhere = subject.gone_for > 0
+        && !ledger.has_served(index)
+        && vote.and_then(Figure::value).is_some_and(|paid| paid.earned >= 0);
     if is_idle || is_elsewhere {
         return None;
     }

@@ -1,6 +1,6 @@
 //! What is kept of an epoch's duty records, and which cause a loss gets from them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use journal::{BlockRecord, DutyRecord, DutyRole, Outcome};
@@ -15,6 +15,8 @@ pub(crate) struct Ledger {
     votes: BTreeMap<ValidatorIndex, Noted>,
     sync: BTreeMap<(ValidatorIndex, Slot), Noted>,
     proposals: BTreeMap<(Slot, ValidatorIndex), (Noted, BlockRecord)>,
+    /// The validators with a record in the epoch.
+    served: BTreeSet<ValidatorIndex>,
 }
 
 struct Noted {
@@ -37,7 +39,13 @@ impl Noted {
 impl Ledger {
     /// An empty one for the epoch of these slots.
     pub(crate) const fn of(slots: Range<Slot>) -> Self {
-        Self { slots, votes: BTreeMap::new(), sync: BTreeMap::new(), proposals: BTreeMap::new() }
+        Self {
+            slots,
+            votes: BTreeMap::new(),
+            sync: BTreeMap::new(),
+            proposals: BTreeMap::new(),
+            served: BTreeSet::new(),
+        }
     }
 
     /// Takes the records of a slot. Of the one before the epoch only sync messages count: the epoch's first block pays for them.
@@ -45,6 +53,7 @@ impl Ledger {
         for record in records {
             let (index, slot) = (record.validator_index, record.slot);
             let is_of_epoch = self.slots.contains(&slot);
+            self.served.extend(is_of_epoch.then_some(index));
             if record.role == DutyRole::SyncCommittee {
                 self.sync.insert((index, slot.next()), Noted::of(record, fork));
             } else if is_of_epoch && record.role == DutyRole::Proposer {
@@ -71,6 +80,11 @@ impl Ledger {
                 self.votes.entry(*index).or_insert_with(Noted::waiting);
             }
         }
+    }
+
+    /// Whether this node had a duty of the validator in the epoch.
+    pub(crate) fn has_served(&self, index: ValidatorIndex) -> bool {
+        self.served.contains(&index)
     }
 
     pub(crate) fn proposers(&self) -> impl Iterator<Item = (Slot, Option<ValidatorIndex>)> {

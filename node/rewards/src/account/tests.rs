@@ -85,6 +85,29 @@ fn what_a_removed_validator_earns_elsewhere_is_not_counted() {
 }
 
 #[test]
+fn what_this_node_did_before_it_learnt_of_a_removal_is_counted() {
+    let (subjects, mut findings) = (subjects(&history(vec![(79, removed(OURS))], None), 10), findings(4));
+    let header = BlockHeader {
+        root: Root::ZERO,
+        slot: Slot(81),
+        parent: Root::ZERO,
+        state: Root::ZERO,
+        proposer: ONE,
+    };
+    findings.blocks.proposed =
+        vec![Proposed { header, reward: Figure::Known(100), has_bid: false, payment: None }];
+    let earned = |role, slot| {
+        let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), ONE, Slot(slot));
+        let mut ledger = ledger(10);
+        ledger
+            .take(&[DutyRecord::open(Epoch(slot / 8), CommitteeId([2; 32]), &duty).unwrap()], SsvFork::Alan);
+        Some(Account::of(&subjects, &findings, &ledger).entries.first()?.sums().gwei?.earned)
+    };
+    assert_eq!([earned(BeaconRole::Proposer, 81), earned(BeaconRole::Attester, 82)], [Some(104); 2]);
+    assert_eq!(earned(BeaconRole::Attester, 79), None, "a duty of the epoch before");
+}
+
+#[test]
 fn a_missing_payment_spoils_nothing_else_and_is_entered_later() {
     let (subjects, mut findings) = (subjects(&history(Vec::new(), Some((OURS, false))), 10), findings(4));
     let block = |slot: u8| {
