@@ -75,10 +75,17 @@ pub(super) fn paid(
     let Some(rest) = rest(block, account, balances) else { return unknown("impossible amounts") };
     if rest == 0 {
         // A contract that sends everything on looks like one that got nothing.
+        let lacks_tips = is_coinbase
+            && offered.is_some_and(|offered| offered > shown)
+            && block.transactions.iter().any(|one| one.runs_code);
         let may_be_hidden =
-            balances.is_contract && forwarder.is_some_and(|last| last.value > 0 || names(last, account));
-        return if may_be_hidden {
+            lacks_tips || forwarder.is_some_and(|last| last.value > 0 || names(last, account));
+        return if balances.is_contract && may_be_hidden {
             unknown("the fee recipient may have sent the payment on")
+        } else if forwarder.is_some_and(|last| last.value > 0 && names(last, account)) {
+            unknown(
+                "the balance does not show what the last transaction sent a contract for the fee recipient",
+            )
         } else {
             Figure::Known(shown)
         };

@@ -161,6 +161,23 @@ async fn a_payment_is_told_from_all_else_that_a_block_does_to_the_account() {
 }
 
 #[tokio::test]
+async fn a_tip_that_the_recipient_sends_on_leaves_no_smaller_sum_known() {
+    let anvil = chain();
+    let tipped = mine(anvil.rpc, SPLITTER, &[(STRANGER, TIPPER, 500, None)]);
+    let fees = paid(&pruned(anvil.rpc), &claim(&[SPLITTER], None, tipped)).await.value().unwrap();
+    assert_eq!(paid(&anvil.url, &claim(&[SPLITTER], Some(fees + 500), tipped)).await, unknown());
+}
+
+#[tokio::test]
+async fn a_client_whose_balances_stand_still_hides_no_payment_through_a_contract() {
+    let anvil = chain();
+    let claim = claim(&[OWNER], None, mine(anvil.rpc, BUILDER, &[(BUILDER, FORWARDER, 500, Some(OWNER))]));
+    let still = but(anvil.rpc, "eth_getBalance", Ok(json!("0x5")));
+    assert_eq!(paid(&still, &claim).await, unknown());
+    assert_eq!(ask(&[&still, &anvil.url], &claim).await.unwrap().wei, Figure::Known(500));
+}
+
+#[tokio::test]
 async fn a_client_that_is_down_behind_or_wrong_gives_no_number_and_the_next_is_asked() {
     let anvil = chain();
     let (rpc, good) = (anvil.rpc, anvil.url.as_str());
@@ -243,7 +260,7 @@ async fn a_bid_counts_when_its_withdrawal_has_arrived() {
 }
 
 /// Stands in the quiet part of a slot.
-struct Quiet;
+pub(crate) struct Quiet;
 
 impl Calendar for Quiet {
     fn now(&self) -> u64 {
@@ -253,6 +270,15 @@ impl Calendar for Quiet {
     fn may_propose(&self, _: Slot) -> bool {
         false
     }
+}
+
+pub(crate) async fn connect(node: &FakeNode) -> BeaconNodes {
+    let budgets = Budgets::for_slot(Duration::from_secs(120));
+    let urls = vec![node.url.clone()];
+    let settings = Settings { urls, budgets, agreement: 1, spare_connections: 1, watches_relays: false };
+    let anything =
+        Expectations { preset: None, seconds_per_slot: None, chain_id: None, genesis_validators_root: None };
+    BeaconNodes::connect(&settings, anything).await.unwrap().0
 }
 
 #[tokio::test]
@@ -289,18 +315,7 @@ async fn a_payment_is_entered_into_a_final_epoch_after_a_restart_or_given_up() {
 
     let books = Books::new(folder.path(), true, TIMES);
     books.list().unwrap();
-    let budgets = Budgets::for_slot(Duration::from_secs(120));
-    let settings = Settings {
-        urls: vec![node.url.clone()],
-        budgets,
-        agreement: 1,
-        spare_connections: 1,
-        watches_relays: false,
-    };
-    let anything =
-        Expectations { preset: None, seconds_per_slot: None, chain_id: None, genesis_validators_root: None };
-    let (beacon, pace) =
-        (BeaconNodes::connect(&settings, anything).await.unwrap().0, Pace::new(&Quiet, 1_000, 8, true));
+    let (beacon, pace) = (connect(&node).await, Pace::new(&Quiet, 1_000, 8, true));
     // A long slot, so that no busy machine runs out of time.
     let times = Times { slot_millis: 120_000, ..TIMES };
     let payments = Payments { beacon: &beacon, urls: vec![url.parse().unwrap()], times, pace: &pace };
