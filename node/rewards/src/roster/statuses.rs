@@ -53,7 +53,8 @@ impl Statuses {
             pace.turn().await;
             match beacon.validators(keys).await {
                 Ok(found) => {
-                    self.0.extend(keys.iter().map(|key| (*key, (now, None))));
+                    // No validator leaves the chain's list, so an answer without one does not take it out of the books.
+                    keys.iter().for_each(|key| self.0.entry(*key).or_insert((now, None)).0 = now);
                     self.0.extend(found.into_iter().map(|one| (one.public_key, (now, Some(one)))));
                 }
                 // Activations and exits are known some epochs ahead.

@@ -1,9 +1,13 @@
 //! Epochs of 8 slots of one second, from time 0. Operator 1 is this node.
 
 use registry::{Entry, LogPlace};
+use serde_json::json;
+use test_support::beacon_node::{Answer, FakeNode, PATH_VALIDATORS};
 use types::{Root, ValidatorIndex};
 
 use super::*;
+use crate::pace::Pace;
+use crate::payments::tests::{Quiet, connect};
 
 pub(crate) const TIMES: Times = Times { genesis: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 const KEY: PublicKeyBytes = PublicKeyBytes([7; 48]);
@@ -146,4 +150,21 @@ fn a_block_may_pay_the_recipient_of_its_time_and_those_shortly_before() {
     assert_eq!(owed(&history, 1_001), (vec![second], false), "the registry is behind");
     history.activity.first_block = 50;
     assert_eq!(owed(&history, 101), (vec![first, OWNER], false), "an earlier change may have been dropped");
+}
+
+#[tokio::test]
+async fn a_validator_that_one_answer_leaves_out_stays_in_the_books() {
+    let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
+    let node = FakeNode::start().await;
+    let (beacon, pace) = (&connect(&node).await, &Pace::new(&Quiet, 1_000, 8, true));
+    let (history, mut statuses) = (history(Vec::new(), Some((OURS, true))), Statuses::default());
+    let validator = json!({ "pubkey": KEY, "withdrawal_credentials": Root::ZERO,
+        "effective_balance": "32000000000", "activation_epoch": "0", "exit_epoch": "99" });
+    let row = json!({ "index": "1", "status": "active_ongoing", "balance": "1", "validator": validator });
+    for (epoch, rows, count) in [(9, json!([]), 0), (10, json!([row]), 1), (11, json!([]), 1)] {
+        node.on(PATH_VALIDATORS, Answer::ok(&json!({ "data": rows }).to_string()));
+        let asking = Asking { beacon, pace, known: registry::SharedMap::default(), now: Epoch(epoch + 2) };
+        let candidates = history.subjects(TIMES, Epoch(epoch), |_| true);
+        assert_eq!(statuses.counted(asking, candidates, Epoch(epoch)).await.unwrap().len(), count, "{epoch}");
+    }
 }
