@@ -161,9 +161,12 @@ impl Books {
         self.index().claimed.iter().copied().collect()
     }
 
-    /// The last block that an epoch depends on. Blocks.
-    pub(crate) fn closing(&self, epoch: Epoch) -> io::Result<Root> {
-        Ok(self.load(epoch, false)?.0.closing)
+    /// The last block that an epoch depends on; `None` if its file is damaged or gone. Blocks.
+    pub(crate) fn closing(&self, epoch: Epoch) -> io::Result<Option<Root>> {
+        match self.load(epoch, false) {
+            Err(error) if is_damage(&error) || error.kind() == ErrorKind::NotFound => Ok(None),
+            loaded => Ok(Some(loaded?.0.closing)),
+        }
     }
 
     /// The blocks of an epoch whose payment is still looked for. Blocks.
@@ -179,7 +182,10 @@ impl Books {
     ) -> io::Result<(Summary, Option<Validators>, bool)> {
         // In the order of the rename.
         let open = |is_final| File::open(self.path(epoch, is_final)).map(|file| (file, is_final));
-        let (opened, is_final) = open(false).or_else(|_| open(true))?;
+        let (opened, is_final) = match open(false) {
+            Err(error) if error.kind() == ErrorKind::NotFound => open(true)?,
+            opened => opened?,
+        };
         let (summary, validators) = file::decode(opened, with_validators)?;
         Ok((summary, validators, is_final))
     }

@@ -36,10 +36,11 @@ pub(crate) async fn trusted(beacon: &BeaconNodes, slot: Slot) -> anyhow::Result<
     anyhow::bail!("too few beacon nodes agree on the last block before slot {slot} (see beacon.agreement)")
 }
 
-/// Whether this block is on the node's branch.
-pub(crate) async fn has(source: &RewardSource, root: Root) -> bool {
-    let Ok(Some(block)) = source.header(root.to_string()).await else { return false };
-    source.header(block.slot.to_string()).await.is_ok_and(|at_slot| at_slot == Some(block))
+/// Whether a checkpoint is on the node's branch, and no older than `last`, the last block before `end`.
+pub(crate) async fn settles(source: &RewardSource, checkpoint: Root, last: Root, end: Slot) -> bool {
+    let Ok(Some(block)) = source.header(checkpoint.to_string()).await else { return false };
+    (checkpoint == last || block.slot >= end)
+        && source.header(block.slot.to_string()).await.is_ok_and(|at_slot| at_slot == Some(block))
 }
 
 /// The last block before `slot`, as a later block names it.

@@ -295,13 +295,15 @@ pub(crate) async fn review(
         pace.turn().await;
         let end = first_slot(epoch, REWARDS_DELAY, slots_per_epoch);
         let Ok(Branch { last, sources }) = branch::trusted(beacon, end).await else { continue };
-        if blocking(books, move |books| books.closing(epoch)).await.ok() != Some(last) {
+        // A disk that fails for a moment must not cost an epoch that no beacon node can tell again.
+        let Ok(closing) = blocking(books, move |books| books.closing(epoch)).await else { continue };
+        if closing != Some(last) {
             blocking(books, move |books| books.remove(epoch)).await?;
             books.lacks(epoch, "a reorg happened after the rewards were fetched".to_owned());
         // The checkpoint may be another node's, on another branch.
         } else if let Some((checkpoint, source)) = settling(epoch).zip(sources.last())
             && !held.contains(&epoch)
-            && branch::has(source, checkpoint.root).await
+            && branch::settles(source, checkpoint.root, last, end).await
         {
             blocking(books, move |books| books.make_final(epoch)).await?;
         }

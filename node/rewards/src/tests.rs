@@ -351,6 +351,31 @@ async fn an_account_is_dropped_with_its_branch_and_final_with_its_last_block() {
 }
 
 #[tokio::test]
+async fn a_checkpoint_from_before_its_last_block_makes_no_account_final() {
+    let world = World::new().await;
+    world.rewards().await;
+    assert_eq!(world.reviewed(4, 24).await, (true, false));
+    assert_eq!(world.reviewed(5, 33).await, (true, true));
+}
+
+#[tokio::test]
+async fn an_account_that_cannot_be_opened_for_a_while_is_kept_and_a_damaged_one_is_dropped() {
+    let world = World::new().await;
+    world.rewards().await;
+    let (path, aside) = (world.books.path(EPOCH, false), world.folder.path().join("aside"));
+    std::fs::rename(&path, &aside).unwrap();
+    // Not even root opens a link to itself.
+    std::os::unix::fs::symlink(&path, &path).unwrap();
+    world.reviewed(3, 24).await;
+    assert!(path.is_symlink() && world.books.has(EPOCH));
+    std::fs::rename(&aside, &path).unwrap();
+    assert_eq!(world.reviewed(3, 24).await, (true, false));
+    std::fs::write(&path, "{").unwrap();
+    world.reviewed(3, 24).await;
+    assert!(!world.books.has(EPOCH));
+}
+
+#[tokio::test]
 async fn an_account_of_a_lost_branch_does_not_hide_behind_a_newer_one() {
     let world = World::new().await;
     let (mut account, _) = world.account(None).await.unwrap();

@@ -316,3 +316,16 @@ fn a_long_gap_is_one_row_and_a_short_one_keeps_its_epochs() {
     assert_eq!((earned(&all), all.unknown_epochs()), (4, far + 1 - 4));
     assert_eq!(all.epochs[261].unknown_because.as_deref(), Some("no state"));
 }
+
+#[test]
+fn a_file_that_cannot_be_opened_is_not_taken_for_one_that_is_gone() {
+    let folder = TempDir::new().unwrap();
+    let books = started(&folder);
+    books.write(Epoch(0), &account(0)).unwrap();
+    // Not even root opens a link to itself.
+    let path = books.path(Epoch(0), false);
+    fs::remove_file(&path).unwrap();
+    std::os::unix::fs::symlink(&path, &path).unwrap();
+    let row = books.read(Epoch(0), &Filter::default()).epochs.remove(0);
+    assert!(row.unknown_because.unwrap().starts_with("cannot read") && !row.is_pending);
+}
