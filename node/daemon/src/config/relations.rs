@@ -12,7 +12,7 @@ pub const MAX_GRAFFITI: usize = 32;
 const MAX_URLS: usize = 16;
 
 /// Parts of the node, as log lines name them.
-pub(super) const PARTS: [&str; 27] = [
+pub(super) const PARTS: [&str; 28] = [
     "api",
     "api-client",
     "app",
@@ -33,6 +33,7 @@ pub(super) const PARTS: [&str; 27] = [
     "operator",
     "qbft",
     "registry",
+    "rewards",
     "signer",
     "staking",
     "standby",
