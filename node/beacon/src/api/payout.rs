@@ -6,7 +6,7 @@
 
 use crate::http::call::Call;
 use crate::http::error::{BeaconError, CallError};
-use crate::http::json::{Data, read_json};
+use crate::http::json::{Data, Signed, read_json};
 use crate::http::quoted::Quoted;
 use crate::http::{MAX_BODY, Reply, Request};
 use crate::nodes::BeaconNodes;
@@ -65,11 +65,6 @@ impl BeaconNodes {
         let payload = self.read(call, request, read).await?;
         Ok(Payout { fee_recipient: payload.fee_recipient, paid: payload.pays(owed_to) })
     }
-}
-
-#[derive(Deserialize)]
-struct Signed<T> {
-    message: T,
 }
 
 #[derive(Deserialize)]

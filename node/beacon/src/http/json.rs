@@ -14,6 +14,12 @@ pub(crate) struct Data<T> {
     pub data: T,
 }
 
+/// A signed object, without its signature.
+#[derive(Deserialize)]
+pub(crate) struct Signed<T> {
+    pub message: T,
+}
+
 /// Reads a JSON answer.
 pub(crate) fn read_json<T: DeserializeOwned>(reply: &Reply) -> Result<T, CallError> {
     if reply.encoding != Encoding::Json {

@@ -3,6 +3,7 @@
 use super::states::amount;
 use super::{BlockHeader, RewardSource};
 use crate::http::error::CallError;
+use crate::http::json::Signed;
 use crate::http::quoted::Quoted;
 use crate::http::{MAX_BODY, Request};
 use alloy_primitives::Bytes;
@@ -21,7 +22,7 @@ impl RewardSource {
     /// See [`CallError`].
     pub async fn sync_bits(&self, block: &BlockHeader) -> Result<Vec<bool>, CallError> {
         let bytes =
-            self.body_without_payload(block.root).await?.of(block)?.sync_aggregate.sync_committee_bits;
+            self.body_without_payload(block.root).await?.body_of(block)?.sync_aggregate.sync_committee_bits;
         if bytes.len() > 64 {
             return Err(CallError::malformed("too many sync committee bits"));
         }
@@ -33,7 +34,7 @@ impl RewardSource {
     /// # Errors
     /// See [`CallError`].
     pub async fn withdrawals(&self, block: &BlockHeader) -> Result<Vec<(ValidatorIndex, i64)>, CallError> {
-        let body = self.body("v2/beacon/blocks", block.root).await?.of(block)?;
+        let body = self.body("v2/beacon/blocks", block.root).await?.body_of(block)?;
         let withdrawals = match (body.execution_payload, body.signed_execution_payload_bid) {
             (Some(payload), _) => payload.withdrawals,
             (None, Some(bid)) => self.withdrawals_of_bid(block, bid.message.parent_block_hash).await?,
@@ -76,7 +77,7 @@ impl RewardSource {
     }
 
     /// A blinded block is a tenth of the size, and most nodes need their execution client for a whole one.
-    async fn body_without_payload(&self, root: Root) -> Result<BlockJson, CallError> {
+    async fn body_without_payload(&self, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
         match self.body("v1/beacon/blinded_blocks", root).await {
             Err(CallError::Status { .. }) => {}
             block => return block,
@@ -84,27 +85,24 @@ impl RewardSource {
         self.body("v2/beacon/blocks", root).await
     }
 
-    async fn body(&self, form: &str, root: Root) -> Result<BlockJson, CallError> {
+    async fn body(&self, form: &str, root: Root) -> Result<BlockJson<BodyJson>, CallError> {
         // In hexadecimal a payload is twice as long.
         let request = Request::get(format!("/eth/{form}/{root}")).up_to(2 * MAX_BODY);
-        Ok(self.ask_briefly::<Signed<BlockJson>>(request).await?.message)
+        Ok(self.ask_briefly::<Signed<_>>(request).await?.message)
     }
 }
 
+/// A block with those fields of its body that the caller reads.
 #[derive(Deserialize)]
-struct Signed<T> {
-    message: T,
-}
-
-#[derive(Deserialize)]
-struct BlockJson {
+pub(super) struct BlockJson<B> {
     slot: Quoted,
     parent_root: Root,
-    body: BodyJson,
+    body: B,
 }
 
-impl BlockJson {
-    fn of(self, block: &BlockHeader) -> Result<BodyJson, CallError> {
+impl<B> BlockJson<B> {
+    /// The body, if this is the block that was asked for.
+    pub(super) fn body_of(self, block: &BlockHeader) -> Result<B, CallError> {
         let is_it = (self.slot.0, self.parent_root) == (block.slot.get(), block.parent);
         is_it
             .then_some(self.body)

@@ -1,8 +1,10 @@
 //! What a block of the chain says of its payload's price. Read from JSON, in which the few fields are the same in every fork.
 
+use super::bodies::BlockJson;
 use super::{BlockHeader, CALL, RewardSource};
 use crate::http::Request;
 use crate::http::error::CallError;
+use crate::http::json::Signed;
 use crate::http::quoted::Quoted;
 use serde::Deserialize;
 use types::beacon::gloas::SELF_BUILT;
@@ -53,11 +55,8 @@ impl RewardSource {
     pub async fn payment(&self, block: &BlockHeader) -> Result<Payment, CallError> {
         let form = if self.has_bid(block.slot) { "v2/beacon/blocks" } else { "v1/beacon/blinded_blocks" };
         let request = Request::get(format!("/eth/{form}/{}", block.root));
-        let Signed::<BlockJson> { message } = self.ask_briefly(request).await?;
-        if (Slot(message.slot.0), message.parent_root) != (block.slot, block.parent) {
-            return Err(CallError::Malformed(format!("a block other than {}", block.root)));
-        }
-        match (message.body.signed_execution_payload_bid, message.body.execution_payload_header) {
+        let body = self.ask_briefly::<Signed<BlockJson<BodyJson>>>(request).await?.message.body_of(block)?;
+        match (body.signed_execution_payload_bid, body.execution_payload_header) {
             (Some(Signed { message: bid }), _) => {
                 let bidder = Builder::Bidder {
                     index: bid.builder_index.0,
@@ -83,18 +82,6 @@ impl RewardSource {
             (None, None) => Err(CallError::malformed("a block without payload or bid")),
         }
     }
-}
-
-#[derive(Deserialize)]
-struct Signed<T> {
-    message: T,
-}
-
-#[derive(Deserialize)]
-struct BlockJson {
-    slot: Quoted,
-    parent_root: Root,
-    body: BodyJson,
 }
 
 #[derive(Deserialize)]
