@@ -164,7 +164,7 @@ impl Books {
     /// The last block that an epoch depends on; `None` if its file is damaged or gone. Blocks.
     pub(crate) fn closing(&self, epoch: Epoch) -> io::Result<Option<Root>> {
         match self.load(epoch, false) {
-            Err(error) if is_damage(&error) || error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) if is_lost(&error) => Ok(None),
             loaded => Ok(Some(loaded?.0.closing)),
         }
     }
@@ -204,7 +204,7 @@ impl Books {
     pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut Account)) -> anyhow::Result<()> {
         let _writing = self.writing();
         let (summary, validators, is_final) = self.load(epoch, true).inspect_err(|error| {
-            if is_damage(error) || error.kind() == ErrorKind::NotFound {
+            if is_lost(error) {
                 self.index().claimed.remove(&epoch);
             }
         })?;
@@ -314,7 +314,7 @@ impl Books {
                 continue;
             }
             let (summary, validators, is_final) = match self.load(epoch, true) {
-                Err(error) if is_damage(&error) || error.kind() == ErrorKind::NotFound => continue,
+                Err(error) if is_lost(&error) => continue,
                 loaded => loaded?,
             };
             let head =
@@ -393,6 +393,11 @@ impl Books {
     fn writing(&self) -> MutexGuard<'_, ()> {
         self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// Whether a file is damaged or gone, so that reading it again will not help.
+fn is_lost(error: &io::Error) -> bool {
+    is_damage(error) || error.kind() == ErrorKind::NotFound
 }
 
 impl Index {

@@ -9,18 +9,17 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use journal::Wei;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use types::text::printable;
 use types::{Address, Root};
 
 use crate::entry::{Account, Entry, Estimates, Figure};
+use crate::findings;
 use crate::payments::Claim;
 use crate::sums::{Amounts, BlockRewards, Part, Parts, Payloads, State, Sums, Tally, UnknownPart};
 
 /// Ten times a line of 130,000 validators that all lost something.
 const MAX_LINE: u64 = 128 << 20;
-/// Reasons that are kept for each part of an epoch, and the characters of one.
+/// Reasons that are kept for each part of an epoch.
 const MAX_REASONS: usize = 3;
-const MAX_REASON: usize = 400;
 const NOT_RECORDED: &str = "not recorded by the version that read this epoch";
 
 /// The first line.
@@ -167,7 +166,7 @@ pub(crate) fn encode(account: &Account, mut reasons: Vec<UnknownPart>) -> io::Re
         rows.push(Row::of(entry.index, sums));
         for (part, why) in entry.reasons() {
             if reasons.iter().filter(|one| one.part == part).count() < MAX_REASONS {
-                let reason = UnknownPart { part, why: printable(why, " ", MAX_REASON) };
+                let reason = UnknownPart { part, why: findings::reason(&why) };
                 if !reasons.contains(&reason) {
                     reasons.push(reason);
                 }

@@ -11,13 +11,12 @@ use beacon::BeaconNodes;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
-use types::text::printable;
 use types::{Epoch, Slot, ValidatorIndex};
 
 use crate::account::claims;
 use crate::branch::{self, Branch};
 use crate::entry::Account;
-use crate::findings::{Blocks, Findings, FirstBlocks};
+use crate::findings::{Blocks, Findings, FirstBlocks, reason};
 use crate::inquiry::{Inquiry, NEEDED_LOOK_BACK, first_slot};
 use crate::ledger::Ledger;
 use crate::pace::{Calendar, Pace};
@@ -32,8 +31,6 @@ const ATTEMPTS: u32 = 6;
 const ATTEMPTS_FOR_GAPS: u32 = 3;
 /// Open epochs that are compared with the chain at one time.
 const REVIEWED: usize = 32;
-/// Characters that are kept of why an epoch is not known.
-const MAX_REASON: usize = 400;
 
 /// Keeps the books until the node stops.
 ///
@@ -100,7 +97,7 @@ async fn keep(host: &Arc<dyn Host>, books: &Books) {
                     tracing::debug!(%epoch, %error, "block rewards are not known yet");
                 }
                 Err(error) if !books.has(epoch) => {
-                    let why = printable(&format!("{error:#}"), " ", MAX_REASON);
+                    let why = reason(&error);
                     if made == ATTEMPTS && !std::mem::replace(&mut has_failed, true) {
                         tracing::warn!(%epoch, why, "cannot fetch rewards: see REWARDS.md for the states that a beacon node must keep; duties continue");
                     }
