@@ -185,7 +185,7 @@ impl Keeper {
                 }
                 ensure!(
                     books.has_times() || !(range.by_day || range.from_day.is_some()),
-                    "an earlier version wrote these rewards without their dates: start the node once, or select epochs"
+                    "an earlier version wrote these rewards without their dates: start the node once, or use --by epoch without --from-day"
                 );
                 books.answer(*last, range, &query.filter()).context("cannot read the rewards directory")
             }
