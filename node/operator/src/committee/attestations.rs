@@ -1,0 +1,5 @@
+//! The committee duty: attestations and sync committee messages.
+
+pub(crate) mod batches;
+pub(crate) mod data;
+pub(crate) mod decided;
