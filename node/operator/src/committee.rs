@@ -9,41 +9,18 @@
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
 //! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
-pub(crate) mod block_check;
-pub(crate) mod block_record;
-pub(crate) mod block_times;
-pub(crate) mod block_watch;
-pub(crate) mod broadcast;
-pub(crate) mod cast_votes;
-pub(crate) mod consensus_starts;
+pub(crate) mod attestations;
+pub(crate) mod blocks;
+pub(crate) mod consensus;
 pub(crate) mod context;
-pub(crate) mod deadlines;
-pub(crate) mod direct_builders;
-pub(crate) mod early;
+pub(crate) mod duties;
+pub(crate) mod effects;
 pub(crate) mod fetch;
-pub(crate) mod first_round;
-pub(crate) mod gas_following;
-pub(crate) mod gas_poll;
-pub(crate) mod gas_search;
-pub(crate) mod interpret;
-pub(crate) mod machine;
-pub(crate) mod outbox;
-pub(crate) mod outcomes;
-pub(crate) mod patience;
-pub(crate) mod portions;
-pub(crate) mod precedence;
-pub(crate) mod proposals;
-pub(crate) mod recombiner;
-pub(crate) mod round_times;
+pub(crate) mod gas_limit;
+pub(crate) mod messages;
 pub(crate) mod routes;
-pub(crate) mod run;
-pub(crate) mod signer;
-pub(crate) mod silent_leaders;
-pub(crate) mod stopwatch;
+pub(crate) mod signing;
 pub(crate) mod submit;
-pub(crate) mod unfinished_exits;
-pub(crate) mod views;
-pub(crate) mod vote_batches;
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
@@ -59,16 +36,17 @@ use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
 use crate::batching::cohort::Expected;
 use crate::clock::unix_micros;
-use crate::committee::block_watch::BlockWatch;
-use crate::committee::broadcast::{Outgoing, Sent};
+use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::context::Context;
-use crate::committee::early::{Early, MOST_VALIDATORS};
-use crate::committee::gas_following::{GasFollowing, GasNews};
-use crate::committee::interpret::Interpreter;
-use crate::committee::outcomes::FailedDuties;
-use crate::committee::patience::can_wait;
-use crate::committee::run::{Assignment, Run, RunId};
-use crate::committee::unfinished_exits::UnfinishedExits;
+use crate::committee::duties::deferrable::can_wait;
+use crate::committee::duties::outcomes::FailedDuties;
+use crate::committee::duties::run::{Assignment, Run, RunId};
+use crate::committee::duties::{deadlines, run};
+use crate::committee::effects::Interpreter;
+use crate::committee::gas_limit::follow::{GasFollowing, GasNews};
+use crate::committee::messages::broadcast::{Outgoing, Sent};
+use crate::committee::messages::early::{Early, MOST_VALIDATORS};
+use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::drops::DropReason;
 
 /// Events a committee's mailbox holds: four operators may send a message for each validator of the largest committee at once.

@@ -10,7 +10,7 @@
 //! committee: one task, one bounded mailbox, one machine a duty
 //!          |  effects
 //!          v
-//! committee/interpret: stores, signs, publishes, sets timers and submits, in the order that the machine gave
+//! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the machine gave
 //! ```
 //!
 //! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes. An [`Observer`] keeps the same state and ledger without a key.
@@ -31,7 +31,7 @@ mod state;
 mod tasks;
 
 pub use clock::{SlotClock, unix_micros, unix_millis};
-pub use committee::proposals::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, Proposals};
+pub use committee::blocks::settings::{AuthData, DEFAULT_GAS_LIMIT, DirectBuilder, Proposals};
 pub use conductor::{Conductor, Parts, Safety, StartError};
 pub use health::LIVENESS_FLAGS;
 pub use intake::verdicts::GossipCounts;
@@ -66,8 +66,8 @@ pub use state::validator_statuses::Statuses;
 
 /// The pure rules of a block's rounds, for the model in `node/models`.
 pub mod block_rounds {
-    pub use crate::committee::block_check::Objection;
-    pub use crate::committee::deadlines::cut_off;
-    pub use crate::committee::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
-    pub use crate::committee::round_times::RoundTimes;
+    pub use crate::committee::blocks::check::Objection;
+    pub use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+    pub use crate::committee::blocks::round_times::RoundTimes;
+    pub use crate::committee::duties::deadlines::cut_off;
 }

@@ -21,14 +21,14 @@ use journal::StartCause;
 use tokio::sync::watch;
 use types::{BeaconRole, CommitteeId, Epoch, RunnerRole, Slot, ValidatorDuty};
 
-use crate::committee::consensus_starts::record_ahead;
+use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
+use crate::committee::consensus::starts::record_ahead;
 use crate::committee::context::Context;
-use crate::committee::deadlines;
-use crate::committee::portions;
-use crate::committee::proposals::REGISTRATION_EPOCHS;
+use crate::committee::duties::deadlines;
+use crate::committee::duties::run::RunId;
+use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
-use crate::committee::run::RunId;
-use crate::committee::signer::ShareMarks;
+use crate::committee::signing::signer::ShareMarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
 use crate::safety::used_slots::UsedSlots;
@@ -321,7 +321,7 @@ impl Schedule {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
-            let name = |assignment: &crate::committee::run::Assignment| assignment.id();
+            let name = |assignment: &crate::committee::duties::run::Assignment| assignment.id();
             let begin: Vec<_> = at_once.iter().map(name).collect();
             let waits = vote.as_ref().map(|vote| (vote.id(), vote.rank));
             let duties: Vec<_> = at_once.into_iter().chain(vote).collect();
@@ -333,7 +333,8 @@ impl Schedule {
             let mailbox = self.routes.mailbox(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
-                portions::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis()).await;
+                staggered_start::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis())
+                    .await;
             }
             votes.extend(waits.map(|(id, rank)| WaitingVote { mailbox, id, rank }));
         }

@@ -34,7 +34,7 @@ pub struct Switch {
 /// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block.
 pub const GO_SWITCHES: &[Switch] = &[
     Switch {
-        file: "operator/src/committee/interpret.rs",
+        file: "operator/src/committee/effects.rs",
         capstan: "self.context.clock.rules().round_end(id.slot, id.role(), round)",
         go: "self.context.clock.rules().round_end(id.slot, id.role(), round).map(crate::probes::go_round)",
     },
@@ -93,7 +93,7 @@ pub const PROBES: &[Probe] = &[
         call: "messages_wait(\"a duty\", self.messages.iter(), MESSAGES)",
     },
     Probe {
-        file: "operator/src/committee/early.rs",
+        file: "operator/src/committee/messages/early.rs",
         after: "self.messages.push_back((id, message));",
         call: "early_messages_wait(&id.message_id, self.messages.iter().map(|held| &held.1), QUOTA.messages, FOLLOWING.messages)",
     },
@@ -305,7 +305,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "speaks-after-failed-write",
         rule: "durability",
-        file: "operator/src/committee/consensus_starts.rs",
+        file: "operator/src/committee/consensus/starts.rs",
         sound: "begun == Some(Consensus::Started)",
         broken: "begun.is_none_or(|begun| begun == Consensus::Started)",
         is_masked: false,
@@ -378,7 +378,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "exit-not-repeated",
         rule: "liveness",
-        file: "operator/src/committee/unfinished_exits.rs",
+        file: "operator/src/committee/messages/unfinished_exits.rs",
         sound: "is_wanted(id)",
         broken: "false",
         is_masked: false,
@@ -386,7 +386,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "replays-hold-an-exit-back",
         rule: "liveness",
-        file: "operator/src/committee/unfinished_exits.rs",
+        file: "operator/src/committee/messages/unfinished_exits.rs",
         sound: "exit.sent + OVERDUE",
         broken: "exit.last + OVERDUE",
         is_masked: false,
@@ -402,7 +402,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "exit-repeated-too-soon",
         rule: "gossip",
-        file: "operator/src/committee/unfinished_exits.rs",
+        file: "operator/src/committee/messages/unfinished_exits.rs",
         sound: "exit.last + PAUSE",
         broken: "exit.last + Duration::from_mins(8)",
         is_masked: false,
@@ -458,7 +458,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "optimistic-head-signed",
         rule: "optimism",
-        file: "operator/src/committee/signer.rs",
+        file: "operator/src/committee/signing/signer.rs",
         sound: "beacon.is_unverified(head)",
         broken: "false",
         is_masked: false,
@@ -573,7 +573,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "refused-exit-not-signed-again",
         rule: "liveness",
-        file: "operator/src/committee/interpret.rs",
+        file: "operator/src/committee/effects.rs",
         sound: "signatures.iter().all(Result::is_ok)",
         broken: "true",
         is_masked: false,
@@ -685,7 +685,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "old-parent-signed",
         rule: "blocks",
-        file: "operator/src/committee/block_check.rs",
+        file: "operator/src/committee/blocks/check.rs",
         sound: "self.guards.heads.judge(parent, slot)",
         broken: "Parent::Plausible",
         is_masked: false,
@@ -693,7 +693,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "old-parent-signed",
         rule: "blocks",
-        file: "operator/src/committee/block_watch.rs",
+        file: "operator/src/committee/blocks/watch.rs",
         sound: "context.has_stalled_at(claims.parent, &self.committee.members, votes)",
         broken: "false",
         is_masked: false,
@@ -701,7 +701,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "wrong-payee-proposed",
         rule: "blocks",
-        file: "operator/src/committee/block_check.rs",
+        file: "operator/src/committee/blocks/check.rs",
         sound: "!owed_to.contains(payee)",
         broken: "false",
         is_masked: false,
@@ -725,7 +725,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "stranger-in-a-bid-signed",
         rule: "blocks",
-        file: "operator/src/committee/block_watch.rs",
+        file: "operator/src/committee/blocks/watch.rs",
         sound: "claims.stranger(&context.owed_to(&self.validator, slot))",
         broken: "None",
         is_masked: false,

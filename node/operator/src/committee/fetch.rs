@@ -21,15 +21,15 @@ use types::beacon::{AnyContribution, AttestationData};
 use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
 use crate::clock::unix_millis;
-use crate::committee::block_check::Claims;
-use crate::committee::block_record::note_offers;
-use crate::committee::block_times::BlockTimes;
-use crate::committee::cast_votes::{CastVote, CastVotes};
+use crate::committee::attestations::data::Note;
+use crate::committee::attestations::decided::{CastVote, CastVotes};
+use crate::committee::blocks::check::Claims;
+use crate::committee::blocks::record::note_offers;
+use crate::committee::blocks::request_times::BlockTimes;
+use crate::committee::blocks::round_times::RoundTimes;
 use crate::committee::context::Context;
-use crate::committee::deadlines;
-use crate::committee::round_times::RoundTimes;
-use crate::committee::run::warn;
-use crate::committee::views::Note;
+use crate::committee::duties::deadlines;
+use crate::committee::duties::run::warn;
 use crate::ledger::scope::Scope;
 use crate::state::directory::OwnValidator;
 

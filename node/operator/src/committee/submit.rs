@@ -22,9 +22,9 @@ use types::{BeaconRole, ChainRules, Root, RunnerRole, Slot, ValidatorIndex};
 use crate::batching::cohort::{Asked, Cohort, Expected};
 use crate::batching::submissions::{self, Refused};
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::block_record::note_signed;
+use crate::committee::blocks::record::note_signed;
 use crate::committee::context::Context;
-use crate::committee::deadlines;
+use crate::committee::duties::deadlines;
 use crate::ledger::scope::Scope;
 
 /// Milliseconds between two checks whether the chain has a block or a payload.

@@ -14,7 +14,7 @@ use types::{
 use validation::{Candidate, Content};
 
 use super::outcome;
-use crate::committee::proposals::Proposals;
+use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
 use crate::schedule::plan::{self, Known};
 use crate::state::directory::Directory;

@@ -16,10 +16,10 @@ use types::{
     RunnerRole, Slot, SsvFork, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 
-use crate::committee::deadlines;
-use crate::committee::gas_poll::{Draft, GasPoll};
-use crate::committee::machine::Machine;
-use crate::committee::run::Assignment;
+use crate::committee::duties::deadlines;
+use crate::committee::duties::run::Assignment;
+use crate::committee::duties::runner::Machine;
+use crate::committee::gas_limit::poll::{Draft, GasPoll};
 use crate::schedule::plan::Plan;
 use crate::state::directory::{Committee, OwnValidator};
 

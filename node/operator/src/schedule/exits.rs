@@ -9,8 +9,8 @@ use vault::PendingExit;
 
 use crate::committee::CommitteeEvent;
 use crate::committee::context::Context;
+use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
-use crate::committee::run::RunId;
 use crate::state::exits::ExitDuty;
 
 /// Ends the duties of cancelled requests and of exits that the chain knows of. The latter's requests are removed from the history by the

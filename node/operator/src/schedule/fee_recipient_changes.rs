@@ -6,7 +6,7 @@
 //!   before would be signed.
 //! * Peers hear of a validator's registrations in the order of their slots only. So of several changes of an owner that come due together
 //!   the newest counts, and none after it that has an earlier slot.
-//! * A change that waited until its registration expired ([`crate::committee::deadlines`]) is left to the validators' next turns.
+//! * A change that waited until its registration expired ([`crate::committee::duties::deadlines`]) is left to the validators' next turns.
 //!
 //! **Bounds**: [`WAITING`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered until it
 //! expires.
@@ -19,7 +19,7 @@ use types::rules::ChainRules;
 use types::{Address, RunnerRole, Slot};
 
 use crate::clock::slot_of_event;
-use crate::committee::deadlines;
+use crate::committee::duties::deadlines;
 
 /// Changes that wait.
 const WAITING: usize = 1024;

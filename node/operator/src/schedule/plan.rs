@@ -18,7 +18,7 @@ use types::{
 };
 use vault::PendingExit;
 
-use crate::committee::proposals::{AuthData, Proposals, REGISTRATION_EPOCHS};
+use crate::committee::blocks::settings::{AuthData, Proposals, REGISTRATION_EPOCHS};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;

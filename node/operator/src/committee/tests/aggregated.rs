@@ -6,7 +6,7 @@ use types::beacon::{AnyContribution, AttestationData};
 
 use super::promise::run;
 use super::*;
-use crate::committee::cast_votes::CastVotes;
+use crate::committee::attestations::decided::CastVotes;
 use crate::committee::fetch::aggregates;
 use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
 

@@ -5,7 +5,7 @@ use tokio::task::unconstrained;
 use types::Decode;
 
 use super::*;
-use crate::committee::early;
+use crate::committee::messages::early;
 use crate::committee::routes::Routes;
 
 fn read(letter: CommitteeEvent) -> SignedSsvMessage {

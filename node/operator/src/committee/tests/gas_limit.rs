@@ -81,7 +81,7 @@ async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_o
     let mut world = World::new().await;
     let run = register(&mut world, 0).await;
     let draft = world.committee.runs[&run].gas_poll.as_ref().unwrap().draft();
-    let search = crate::committee::gas_search::GasSearch::default();
+    let search = crate::committee::gas_limit::search::GasSearch::default();
     let find = |gas_limit| search.find(&world.context, draft, draft.root_with(gas_limit), Default::default());
     for gas_limit in [1 << 25, 1_000_000_000, 42_500_000, 12_340_000] {
         assert_eq!(find(gas_limit).await, Some(gas_limit));

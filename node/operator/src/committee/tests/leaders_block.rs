@@ -8,8 +8,8 @@ use types::{Address, BeaconFork, DataVersion, PresetName};
 
 use super::registered::own_validator;
 use super::*;
-use crate::committee::block_watch::Steering;
-use crate::committee::cast_votes::CastVotes;
+use crate::committee::attestations::decided::CastVotes;
+use crate::committee::blocks::watch::Steering;
 use crate::ledger::scope::Scope;
 use crate::state::recent_heads::RecentHead;
 

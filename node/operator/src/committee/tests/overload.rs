@@ -8,7 +8,7 @@ use types::{Address, Decode, RsaSignature};
 
 use super::registered::begin_signing;
 use super::*;
-use crate::committee::outbox::WAITING;
+use crate::committee::messages::outbox::WAITING;
 use crate::safety::identity::{MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::Plan;
 

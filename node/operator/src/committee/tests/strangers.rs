@@ -10,7 +10,7 @@ use super::registered::own_validator;
 use super::together::{COUNT, Slate, Voter};
 use super::unknown_fork::{AHEAD, schedule, world_under};
 use super::*;
-use crate::committee::broadcast::Broadcaster;
+use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
 use crate::pool::Priority;
 use crate::safety::doppelganger::Tick;

@@ -11,8 +11,8 @@ use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureT
 
 use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
 use super::*;
-use crate::committee::consensus_starts::record_ahead;
-use crate::committee::recombiner::Parts;
+use crate::committee::consensus::starts::record_ahead;
+use crate::committee::signing::recombiner::Parts;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
 use crate::state::ranks::Rank;

@@ -1,4 +1,4 @@
-//! Would this be signed? The checks of values are those of `duty`, and the guards those that [`crate::committee::signer`] asks.
+//! Would this be signed? The checks of values are those of `duty`, and the guards those that [`crate::committee::signing::signer`] asks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use super::hearing::{Decision, Statements};
 use super::tally::{Ending, Outcome, Why};
 use super::{Judge, Sheet, lock};
 use crate::clock::unix_millis;
-use crate::committee::signer::{LOOKS, LOOKS_A_SLOT};
+use crate::committee::signing::signer::{LOOKS, LOOKS_A_SLOT};
 use crate::observer::pending::has_waited;
 use crate::safety::clock_check::{ChainWitness, SigningHorizon};
 use crate::safety::registration_mismatch::Difference;

@@ -18,7 +18,7 @@ use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash}
 use super::tally::{Ending, Outcome, Question, Why};
 use super::{Judge, Sheet, lock};
 use crate::clock::unix_millis;
-use crate::committee::deadlines;
+use crate::committee::duties::deadlines;
 use crate::schedule::head_from;
 use crate::schedule::plan::Plan;
 

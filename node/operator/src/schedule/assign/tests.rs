@@ -27,8 +27,8 @@ use vault::{ArmShare, Floor, PendingExit, Vault};
 
 use super::*;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::run::RunId;
-use crate::committee::signer::Signer;
+use crate::committee::duties::run::RunId;
+use crate::committee::signing::signer::Signer;
 use crate::safety::doppelganger::Watch;
 use crate::safety::freshness::tests::read_until;
 use crate::safety::identity::Identity;

@@ -10,7 +10,7 @@ use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, Signed
 
 use crate::clock::unix_micros;
 use crate::committee::context::Context;
-use crate::committee::run::{Run, RunId, warn};
+use crate::committee::duties::run::{Run, RunId, warn};
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;

@@ -10,8 +10,8 @@ use beacon::{BuilderConfig, BuilderEntry, BuilderPreferences};
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 use types::{Slot, ValidatorIndex};
 
+use crate::committee::blocks::settings::Proposals;
 use crate::committee::context::Context;
-use crate::committee::proposals::Proposals;
 use crate::ledger::scope::Scope;
 
 /// By proposal. A reorganisation can give its slot to another validator.
@@ -116,7 +116,7 @@ mod tests {
     use types::{ByteList, SignatureBytes};
 
     use super::*;
-    use crate::committee::proposals::DirectBuilder;
+    use crate::committee::blocks::settings::DirectBuilder;
 
     fn builder(url: &str, data: u8) -> DirectBuilder {
         DirectBuilder {

@@ -8,8 +8,8 @@ use std::collections::BTreeSet;
 
 use types::{OperatorId, Thresholds};
 
-use crate::committee::block_check::Objection;
-use crate::committee::round_times::RoundTimes;
+use crate::committee::blocks::check::Objection;
+use crate::committee::blocks::round_times::RoundTimes;
 
 /// Who has said what about one block.
 #[derive(Debug, Default)]

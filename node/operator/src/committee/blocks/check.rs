@@ -1,5 +1,5 @@
 //! What can be known to be wrong with a block before it is signed: its parent, and whom it pays (`decisions/0144-the-leaders-block.md`).
-//! What follows from that is [`crate::committee::first_round`]'s.
+//! What follows from that is [`crate::committee::blocks::first_round`]'s.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +10,9 @@ use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{Address, OperatorId, Root, Round, Slot, Thresholds};
 
-use crate::committee::cast_votes::CastVotes;
+use crate::committee::attestations::decided::CastVotes;
+use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::context::Context;
-use crate::committee::proposals::REGISTRATION_EPOCHS;
 use crate::safety::clock_check::ChainWitness;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::Parent;

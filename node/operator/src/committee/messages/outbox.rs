@@ -11,12 +11,12 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use types::Round;
 
-use crate::committee::broadcast::{Broadcaster, JOB, Outgoing, Sent};
-use crate::committee::cast_votes::CastVotes;
+use crate::committee::attestations::decided::CastVotes;
 use crate::committee::context::Context;
-use crate::committee::deadlines::is_over;
-use crate::committee::early::MOST_VALIDATORS;
-use crate::committee::run::RunId;
+use crate::committee::duties::deadlines::is_over;
+use crate::committee::duties::run::RunId;
+use crate::committee::messages::broadcast::{Broadcaster, JOB, Outgoing, Sent};
+use crate::committee::messages::early::MOST_VALIDATORS;
 use crate::drops::DropReason;
 use crate::pool::Priority;
 use crate::state::ranks::Rank;

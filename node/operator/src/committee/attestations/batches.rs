@@ -13,9 +13,9 @@ use types::{PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::batching::cohort::{Asked, Cohort, Expected, Patience, in_order};
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::deadlines;
-use crate::committee::recombiner::{FEW_ROOTS, Parts, Worker};
-use crate::committee::signer::{Signer, VoteJob};
+use crate::committee::duties::deadlines;
+use crate::committee::signing::recombiner::{FEW_ROOTS, Parts, Worker};
+use crate::committee::signing::signer::{Signer, VoteJob};
 use crate::committee::submit::{VoteRequests, submit_together};
 use crate::pool::Priority;
 

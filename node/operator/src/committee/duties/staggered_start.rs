@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use types::RunnerRole;
 
-use crate::committee::run::RunId;
+use crate::committee::duties::run::RunId;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 
 /// Duties that begin together.

@@ -5,7 +5,7 @@ use types::rules::NetworkRules;
 
 use super::Verdict::{Leave, Release, Stay};
 use super::*;
-use crate::committee::block_check::Objection::{OldParent, Payee, UnknownParent};
+use crate::committee::blocks::check::Objection::{OldParent, Payee, UnknownParent};
 
 #[derive(Clone, Copy)]
 struct Scene {

@@ -13,8 +13,8 @@ use std::collections::{BTreeSet, VecDeque};
 use duty::{Quota, Quotas};
 use types::{SignedSsvMessage, Slot};
 
-use crate::committee::portions::follows_an_event;
-use crate::committee::run::RunId;
+use crate::committee::duties::run::RunId;
+use crate::committee::duties::staggered_start::follows_an_event;
 
 /// What is held of one operator: the first messages of a slot, which come before its duties are prepared, have one bundle of the largest size
 /// (5,048 signatures are 727 kB) or small ones for single validators.

@@ -13,7 +13,7 @@ use qbft::Unsigned;
 use tokio::time::Instant;
 use types::RunnerRole;
 
-use crate::committee::run::RunId;
+use crate::committee::duties::run::RunId;
 
 /// 100 slots of 12 s. The Go node remembers 34, Anchor 64.
 const FORGOTTEN: Duration = Duration::from_mins(20);

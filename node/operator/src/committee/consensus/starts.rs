@@ -10,8 +10,8 @@ use tokio::sync::{mpsc, oneshot};
 use types::{CommitteeId, MessageId, RunnerRole, Slot};
 use vault::Consensus;
 
-use crate::committee::run::Assignment;
-use crate::committee::signer::Signer;
+use crate::committee::duties::run::Assignment;
+use crate::committee::signing::signer::Signer;
 
 /// Requests that wait.
 const QUEUE: usize = 1024;

@@ -9,7 +9,7 @@ use types::rules::{ChainRules, RoundEnd};
 use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
 use crate::committee::context::Context;
-use crate::committee::deadlines::cut_off;
+use crate::committee::duties::deadlines::cut_off;
 use crate::state::directory::Committee;
 
 /// The part of a quick round by which two operators' clocks may differ: 1 s of 2 s.

@@ -8,7 +8,7 @@ use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 
 use crate::clock::unix_micros;
 use crate::committee::context::Context;
-use crate::committee::run::Run;
+use crate::committee::duties::run::Run;
 use crate::safety::results::Failure;
 use crate::safety::slowness::Slow;
 use crate::state::ranks::Rank;

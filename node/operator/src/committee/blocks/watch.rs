@@ -12,12 +12,12 @@ use qbft::Value;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
-use crate::committee::block_check::{Claims, Objection};
-use crate::committee::cast_votes::CastVotes;
+use crate::committee::attestations::decided::CastVotes;
+use crate::committee::blocks::check::{Claims, Objection};
+use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
+use crate::committee::blocks::round_times::RoundTimes;
+use crate::committee::consensus::silent_leaders::Leaders;
 use crate::committee::context::Context;
-use crate::committee::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
-use crate::committee::round_times::RoundTimes;
-use crate::committee::silent_leaders::Leaders;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 

@@ -9,7 +9,7 @@ use tokio::sync::Mutex;
 use types::{Root, Slot};
 
 use crate::committee::context::Context;
-use crate::committee::gas_poll::Draft;
+use crate::committee::gas_limit::poll::Draft;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::Rank;

@@ -10,7 +10,7 @@
 use types::BeaconFork;
 use types::rules::NetworkRules;
 
-use crate::committee::proposals::{LOCAL, Proposals};
+use crate::committee::blocks::settings::{LOCAL, Proposals};
 
 /// The part of a slot that consensus, the signatures and the block's way to the attesters need: 1.5 s of 12 s.
 const SPREADING: u64 = 8;

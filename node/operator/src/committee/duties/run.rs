@@ -15,11 +15,11 @@ use types::{
 };
 
 use crate::clock::{SlotClock, unix_micros};
-use crate::committee::block_watch::BlockWatch;
-use crate::committee::consensus_starts::Speaker;
-use crate::committee::gas_poll::GasPoll;
-use crate::committee::machine::Machine;
-use crate::committee::vote_batches::Places;
+use crate::committee::attestations::batches::Places;
+use crate::committee::blocks::watch::BlockWatch;
+use crate::committee::consensus::starts::Speaker;
+use crate::committee::duties::runner::Machine;
+use crate::committee::gas_limit::poll::GasPoll;
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;

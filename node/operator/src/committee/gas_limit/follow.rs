@@ -9,9 +9,9 @@ use tokio::sync::mpsc::WeakSender;
 use types::RunnerRole;
 
 use crate::clock::unix_millis;
-use crate::committee::gas_poll::{GasPoll, Next};
-use crate::committee::gas_search::GasSearch;
-use crate::committee::run::RunId;
+use crate::committee::duties::run::RunId;
+use crate::committee::gas_limit::poll::{GasPoll, Next};
+use crate::committee::gas_limit::search::GasSearch;
 use crate::committee::{Committee, CommitteeEvent};
 
 /// What a duty that waits for a gas limit is told.
