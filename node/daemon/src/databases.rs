@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use common::Reporter;
-use registry::{HistoryMark, RegistryError};
+use registry::{HistoryVersion, RegistryError};
 use store::{DatabaseFile, FileId, Generation, HistoryDb, RegistryDb, RegistryTable, StoreError};
 
 use crate::errors::decide;
@@ -27,14 +27,14 @@ pub fn note_migration(was_migrated: bool, file: DatabaseFile, folder: &Path, out
 }
 
 /// The signing history that the shares of this registry were armed in (layout: `migrations/registry`). `None` if it has no shares.
-pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryMark>> {
+pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryVersion>> {
     let Some(row) = registry.get(RegistryTable::Binding, b"history")? else { return Ok(None) };
     if registry.rows(RegistryTable::Shares, &[])?.is_empty() {
         return Ok(None);
     }
     let mark = row.split_first_chunk().and_then(|(id, generation)| {
         let generation = Generation(u64::from_le_bytes(generation.try_into().ok()?));
-        Some(HistoryMark { id: FileId(*id), generation })
+        Some(HistoryVersion { id: FileId(*id), generation })
     });
     Ok(Some(mark.ok_or(RegistryError::Layout { table: "binding" })?))
 }

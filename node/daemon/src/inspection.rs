@@ -11,7 +11,7 @@ use beacon::{BeaconNodes, Expectations};
 use common::Reporter;
 use crypto::rsa::{OperatorPrivateKey, OperatorPublicKey};
 use registry::{
-    ArmFailed, Armer, Arming, ExitRequest, Finding, HistoryMark, Nobody, Registry, RegistryConfig,
+    ArmFailed, Armer, Arming, ExitRequest, Finding, HistoryVersion, Nobody, Registry, RegistryConfig,
     ShareFault, ShareKey, ShareOpener, SharePlace, ShareToArm, Timing,
 };
 use store::{HistoryDb, JournalDb, RegistryDb, StoreError};
@@ -91,9 +91,10 @@ pub async fn inspect(
     let (from, to, signs) = (config.data_dir.clone(), scratch.to_owned(), keys.is_some());
     let (has_registry, history) = spawn_blocking(move || copy(&from, &to, signs)).await??;
     let rules = Arc::new(rules.clone());
-    let mark = history
-        .as_ref()
-        .map_or_else(|| Nobody.mark(), |db| HistoryMark { id: db.id(), generation: db.generation() });
+    let mark = history.as_ref().map_or_else(
+        || Nobody.history_version(),
+        |db| HistoryVersion { id: db.id(), generation: db.generation() },
+    );
     let brakes = match history {
         Some(history) => check_history(history, config, &rules, patience).await?,
         None => Vec::new(),
@@ -192,7 +193,7 @@ impl ShareOpener for Unopened {
 }
 
 /// Arms nothing, and names this history.
-struct Unarmed(HistoryMark);
+struct Unarmed(HistoryVersion);
 
 impl Armer for Unarmed {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
@@ -219,7 +220,7 @@ impl Armer for Unarmed {
         Nobody.keep_exits(requests)
     }
 
-    fn mark(&self) -> HistoryMark {
+    fn history_version(&self) -> HistoryVersion {
         self.0
     }
 }

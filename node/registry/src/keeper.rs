@@ -153,7 +153,7 @@ impl Keeper {
         if ours.is_empty() {
             return Ok(());
         }
-        binding::check_history(&self.db, self.setup.armer.mark())?;
+        binding::check_history(&self.db, self.setup.armer.history_version())?;
         let open = |place: &SharePlace| {
             let secret = self.open_share(place).ok_or(RegistryError::OperatorKey)?;
             Ok(ShareToArm { place: *place, secret, since: None })

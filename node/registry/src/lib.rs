@@ -69,7 +69,7 @@ pub use state::faults::ShareFault;
 pub use state::nobody::Nobody;
 pub use state::oddities::Oddities;
 pub use state::ports::{
-    ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
+    ArmFailed, Armer, Arming, HistoryVersion, ShareDecryptor, ShareKey, ShareOpener, SharePlace, ShareToArm,
 };
 pub use state::rows::{Member, OperatorRow, OwnerRow, ValidatorRow};
 pub use state::set::{ExitRequest, OwnShare, RecipientChange, ShareProofs, ValidatorSet};

@@ -28,7 +28,7 @@ use crypto::bls::SecretKey;
 use crypto::owner_nonce;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
 use registry::{
-    ArmFailed, Armer, Arming, ExitRequest, HistoryMark, Registry, RegistryConfig, SharePlace, ShareToArm,
+    ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, Registry, RegistryConfig, SharePlace, ShareToArm,
     Timing,
 };
 use serde_json::json;
@@ -71,8 +71,8 @@ impl Armer for Willing {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        HistoryMark { id: FileId([0; 16]), generation: Commit(0) }
+    fn history_version(&self) -> HistoryVersion {
+        HistoryVersion { id: FileId([0; 16]), generation: Commit(0) }
     }
 }
 

@@ -30,7 +30,7 @@ impl Replica {
         let vault = Arc::clone(&self.vault);
         Ok(spawn_blocking(move || {
             // Called only because it takes the lock of the writer.
-            let _written = vault.history_mark();
+            let _written = vault.history_version();
             group::position(vault.history())
         })
         .await??)

@@ -74,7 +74,7 @@ pub use request::{Message, Request, SigningRoots};
 pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
 pub use stopwatch::{Awaited, Stopwatch};
-pub use vault::{Consensus, HistoryMark, Vault};
+pub use vault::{Consensus, HistoryVersion, Vault};
 
 #[cfg(test)]
 mod tests;

@@ -42,7 +42,7 @@ pub enum Consensus {
 
 /// Which state of which history: lets the registry notice that the history is older than the one it armed its shares in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HistoryMark {
+pub struct HistoryVersion {
     /// Identity of the file.
     pub id: FileId,
     /// Number of its last commit.
@@ -339,8 +339,8 @@ impl Vault {
 
     /// The state of the history.
     #[must_use]
-    pub fn history_mark(&self) -> HistoryMark {
-        HistoryMark { id: self.history.id(), generation: self.history.generation() }
+    pub fn history_version(&self) -> HistoryVersion {
+        HistoryVersion { id: self.history.id(), generation: self.history.generation() }
     }
 
     /// The history, for export while the node runs.

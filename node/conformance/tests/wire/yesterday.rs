@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crypto::bls::SecretKey;
 use crypto::rsa::ShareError;
 use registry::{
-    ArmFailed, Armer, Arming, BlockRef, ExitRequest, HistoryMark, Member, OperatorRow, OwnShare, Registry,
+    ArmFailed, Armer, Arming, BlockRef, ExitRequest, HistoryVersion, Member, OperatorRow, OwnShare, Registry,
     RegistryConfig, RegistryError, ShareDecryptor, SharePlace, ShareToArm, Timing, ValidatorRow,
 };
 use sha2::{Digest, Sha256};
@@ -20,7 +20,7 @@ const RECIPIENT: [u8; 20] = [0x0b; 20];
 const VALIDATOR: [u8; 48] = [0xc2; 48];
 const BLOCK: u64 = 24_500_000;
 const HASH: [u8; 32] = [0xb1; 32];
-const HISTORY: HistoryMark = HistoryMark { id: FileId([0xe4; 16]), generation: Generation(7) };
+const HISTORY: HistoryVersion = HistoryVersion { id: FileId([0xe4; 16]), generation: Generation(7) };
 /// Where the table of `undo` rows begins, and a part of it that nobody can read.
 const UNDO: [u8; 4] = 36_u32.to_le_bytes();
 const NO_UNDO: [u8; 4] = 35_u32.to_le_bytes();
@@ -114,7 +114,7 @@ impl Armer for Hand {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
+    fn history_version(&self) -> HistoryVersion {
         HISTORY
     }
 }

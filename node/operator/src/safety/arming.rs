@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use beacon::{BeaconError, BeaconNodes};
-use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryMark, ShareKey, SharePlace, ShareToArm};
+use registry::{ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, ShareKey, SharePlace, ShareToArm};
 use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
@@ -271,9 +271,9 @@ impl Armer for Armory {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        let mark = self.vault.history_mark();
-        HistoryMark { id: mark.id, generation: mark.generation }
+    fn history_version(&self) -> HistoryVersion {
+        let mark = self.vault.history_version();
+        HistoryVersion { id: mark.id, generation: mark.generation }
     }
 }
 

@@ -13,7 +13,7 @@ use crate::follower::handle::{Registry, RegistryConfig};
 use crate::state::faults::ShareFault;
 use crate::state::nobody::Nobody;
 use crate::state::ports::{
-    ArmFailed, Armer, Arming, HistoryMark, ShareKey, ShareOpener, SharePlace, ShareToArm,
+    ArmFailed, Armer, Arming, HistoryVersion, ShareKey, ShareOpener, SharePlace, ShareToArm,
 };
 use crate::state::set::ExitRequest;
 use crate::state::word::UnprovenShares;
@@ -100,8 +100,8 @@ impl Armer for Stage {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        Nobody.mark()
+    fn history_version(&self) -> HistoryVersion {
+        Nobody.history_version()
     }
 }
 

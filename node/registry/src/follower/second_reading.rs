@@ -22,7 +22,7 @@ use crate::error::RegistryError;
 use crate::keeper::fetch;
 use crate::keeper::proofs::Verdicts;
 use crate::keeper::{Keeper, KeeperError, KeeperSetup, Other};
-use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, SharePlace, ShareToArm};
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryVersion, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 
 /// Blocks below the head that are left for the end: they may still be reorganised.
@@ -96,8 +96,8 @@ impl Armer for DeferredArmer {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        self.vault.mark()
+    fn history_version(&self) -> HistoryVersion {
+        self.vault.history_version()
     }
 }
 

@@ -178,7 +178,7 @@ impl Keeper {
             origin::put_milestone(&mut batch, milestone);
         }
         if has_shares {
-            binding::note_history(&mut batch, self.setup.armer.mark());
+            binding::note_history(&mut batch, self.setup.armer.history_version());
         }
         batch
     }

@@ -5,7 +5,7 @@ use crypto::rsa::ShareError;
 use store::{FileId, Generation};
 use types::PublicKeyBytes;
 
-use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryVersion, ShareDecryptor, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 
 /// Decrypts no share and arms none.
@@ -43,7 +43,7 @@ impl Armer for Nobody {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        HistoryMark { id: FileId([0; 16]), generation: Generation(0) }
+    fn history_version(&self) -> HistoryVersion {
+        HistoryVersion { id: FileId([0; 16]), generation: Generation(0) }
     }
 }

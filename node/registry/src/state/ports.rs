@@ -93,7 +93,7 @@ pub enum Arming {
 
 /// A state of the signing history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HistoryMark {
+pub struct HistoryVersion {
     /// Identity of the file.
     pub id: FileId,
     /// Number of its last commit.
@@ -147,5 +147,5 @@ pub trait Armer: Send + Sync {
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed>;
 
     /// The present state of the history, to be compared at the next start.
-    fn mark(&self) -> HistoryMark;
+    fn history_version(&self) -> HistoryVersion;
 }

@@ -5,7 +5,7 @@ use store::{Batch, FileId, Generation, RegistryDb, RegistryTable};
 use types::rules::NetworkRules;
 
 use crate::error::RegistryError;
-use crate::state::ports::HistoryMark;
+use crate::state::ports::HistoryVersion;
 
 pub(crate) const NETWORK: &[u8] = b"network";
 pub(crate) const CHAIN_ID: &[u8] = b"chain_id";
@@ -52,12 +52,12 @@ fn in_words(what: &str, bytes: &[u8]) -> String {
 }
 
 /// Compares the signing history with the one that the shares were armed in. Only asked when we have shares.
-pub(crate) fn check_history(db: &RegistryDb, found: HistoryMark) -> Result<(), RegistryError> {
+pub(crate) fn check_history(db: &RegistryDb, found: HistoryVersion) -> Result<(), RegistryError> {
     let Some(bytes) = db.get(RegistryTable::Binding, HISTORY)? else { return Ok(()) };
     let layout = RegistryError::Layout { table: "binding" };
     let Some((id, generation)) = bytes.split_first_chunk::<16>() else { return Err(layout) };
     let generation = <[u8; 8]>::try_from(generation).map_err(|_| layout)?;
-    let expected = HistoryMark { id: FileId(*id), generation: Generation(u64::from_le_bytes(generation)) };
+    let expected = HistoryVersion { id: FileId(*id), generation: Generation(u64::from_le_bytes(generation)) };
     if found.id != expected.id {
         return Err(RegistryError::HistoryMissing);
     }
@@ -93,7 +93,7 @@ pub(crate) fn note_removal(batch: &mut Batch<RegistryTable>, is_removed: bool) {
 }
 
 /// Notes the state of the signing history, to be compared at the next start.
-pub(crate) fn note_history(batch: &mut Batch<RegistryTable>, mark: HistoryMark) {
+pub(crate) fn note_history(batch: &mut Batch<RegistryTable>, mark: HistoryVersion) {
     let value = [&mark.id.0[..], &mark.generation.0.to_le_bytes()].concat();
     batch.put(RegistryTable::Binding, HISTORY, value);
 }

@@ -63,7 +63,8 @@ fn a_lost_or_older_history_is_refused_and_a_newer_one_is_fine() {
     let spy = Spy::new();
     written(folder.path(), &spy);
     let set_mark = |id, generation| {
-        *spy.mark.lock().unwrap() = HistoryMark { id: FileId([id; 16]), generation: Generation(generation) };
+        *spy.mark.lock().unwrap() =
+            HistoryVersion { id: FileId([id; 16]), generation: Generation(generation) };
     };
     set_mark(1, 4);
     let older = refused(&setup(folder.path(), 1, &spy));

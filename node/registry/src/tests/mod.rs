@@ -41,7 +41,7 @@ use test_support::execution::events::{
 use types::rules::NetworkRules;
 use types::{Address, OperatorId, PublicKeyBytes};
 
-use crate::state::ports::{ArmFailed, Armer, Arming, HistoryMark, ShareDecryptor, SharePlace, ShareToArm};
+use crate::state::ports::{ArmFailed, Armer, Arming, HistoryVersion, ShareDecryptor, SharePlace, ShareToArm};
 use crate::state::set::ExitRequest;
 
 fn place(validator: u8, operator: u64) -> SharePlace {
@@ -112,7 +112,7 @@ struct Spy {
     asked: Mutex<Vec<Asked>>,
     failing: AtomicBool,
     refuses_disarming: AtomicBool,
-    mark: Mutex<HistoryMark>,
+    mark: Mutex<HistoryVersion>,
     /// Since when each share is ours, as it was said at its arming.
     since: Mutex<Vec<Option<u64>>>,
     /// The first validator of each share.
@@ -125,7 +125,7 @@ type Watch = Box<dyn Fn(&[SharePlace]) + Send>;
 
 impl Spy {
     fn new() -> Arc<Self> {
-        let mark = HistoryMark { id: FileId([1; 16]), generation: Generation(5) };
+        let mark = HistoryVersion { id: FileId([1; 16]), generation: Generation(5) };
         Arc::new(Self {
             asked: Mutex::default(),
             failing: AtomicBool::new(false),
@@ -200,7 +200,7 @@ impl Armer for Spy {
         self.answer(Asked::KeepExits(requests.to_vec()))
     }
 
-    fn mark(&self) -> HistoryMark {
+    fn history_version(&self) -> HistoryVersion {
         *self.mark.lock().unwrap()
     }
 }

@@ -33,7 +33,7 @@ pub trait Armer {
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed>;
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed>;
     #[allow(dead_code, reason = "the product implements it")]
-    fn mark(&self) -> HistoryMark;
+    fn history_version(&self) -> HistoryVersion;
 }
 
 pub struct ValidatorSet {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use crypto::bls::SecretKey;
 use crypto::rsa::ShareError;
 use registry::{
-    ArmFailed, Armer, Arming, ExitRequest, HistoryMark, Registry, RegistryConfig, RegistryError,
+    ArmFailed, Armer, Arming, ExitRequest, HistoryVersion, Registry, RegistryConfig, RegistryError,
     ShareDecryptor, SharePlace, ShareToArm, Timing,
 };
 use store::{FileId, Generation, StoreError};
@@ -70,8 +70,8 @@ impl Armer for Vault {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        HistoryMark { id: FileId([7; 16]), generation: Generation(1) }
+    fn history_version(&self) -> HistoryVersion {
+        HistoryVersion { id: FileId([7; 16]), generation: Generation(1) }
     }
 }
 

@@ -13,12 +13,12 @@ const OTHER_ROLE: (CommitteeId, RunnerRole) = (CommitteeId([1; 32]), RunnerRole:
 fn a_slot_begins_once_per_committee_and_role() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    let before = vault.history_mark().generation;
+    let before = vault.history_version().generation;
     assert_eq!(
         vault.begin_consensus(&[ONE, TWO], Slot(5)).unwrap(),
         [Consensus::Started, Consensus::Started]
     );
-    assert_eq!(vault.history_mark().generation.0, before.0 + 1, "one commit for all committees of a slot");
+    assert_eq!(vault.history_version().generation.0, before.0 + 1, "one commit for all committees of a slot");
     let spoken = Consensus::AlreadyStarted { last: Slot(5) };
     assert_eq!(vault.begin_consensus(&[ONE], Slot(5)).unwrap(), [spoken]);
     assert_eq!(vault.begin_consensus(&[OTHER_ROLE, ONE], Slot(4)).unwrap(), [Consensus::Started, spoken]);

@@ -42,11 +42,11 @@ fn the_first_request_of_the_newest_epoch_counts() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     assert!(vault.put_exit(exit(1, 7)).unwrap());
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     assert!(!vault.put_exit(exit(1, 7)).unwrap(), "the event was read again");
     assert!(!vault.put_exit(exit(1, 6)).unwrap());
     assert!(!vault.put_exit(exit(1, 31)).unwrap(), "in the same epoch it is the same exit");
-    assert_eq!(vault.history_mark().generation, generation, "nothing was written");
+    assert_eq!(vault.history_version().generation, generation, "nothing was written");
     assert!(vault.put_exit(exit(1, 32)).unwrap());
     vault.end_exits(&[exit(1, 7)]).unwrap();
     assert_eq!(vault.pending_exits().unwrap(), [exit(1, 32)], "the end of the old one leaves the new one");
@@ -110,9 +110,9 @@ fn rows_of_another_layout_are_refused() {
 fn a_batch_of_requests_is_one_commit_with_an_answer_for_each() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
-    let (before, requests) = (vault.history_mark().generation, [exit(1, 7), exit(1, 8), exit(2, 7)]);
+    let (before, requests) = (vault.history_version().generation, [exit(1, 7), exit(1, 8), exit(2, 7)]);
     let answers: Vec<_> = vault.put_exits(&requests).unwrap().into_iter().map(Result::unwrap).collect();
     assert_eq!(answers, [true, false, true]);
     assert_eq!(requests.map(|request| vault.holds_exit(request).unwrap()), [true, false, true]);
-    assert_eq!(vault.history_mark().generation.0, before.0 + 1);
+    assert_eq!(vault.history_version().generation.0, before.0 + 1);
 }

@@ -138,11 +138,11 @@ fn what_names_its_slot_is_signed_under_the_fork_of_that_slot() {
 fn two_different_votes_on_one_payload_are_no_offence() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     let request = |seen| ObjectRequest { signer: signer(1), slot: SLOT, object: payload_attestation(seen) };
     let signed = vault.sign_objects(&[request(true), request(false)]);
     assert!(signed.iter().all(Result::is_ok));
-    assert_eq!(vault.history_mark().generation, generation);
+    assert_eq!(vault.history_version().generation, generation);
 }
 
 /// From Gloas on the index says whether the payload is there: another index is another vote, and two votes for a target are slashable.

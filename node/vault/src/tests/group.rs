@@ -67,12 +67,12 @@ fn what_the_fence_refuses_is_not_recorded_and_stops_no_share() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, shared) = member(folder.path());
     vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
-    let (before, rows) = (vault.history_mark(), shared.0.lock().unwrap().take());
+    let (before, rows) = (vault.history_version(), shared.0.lock().unwrap().take());
     let answer = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0);
     assert_eq!(answer.unwrap_err(), Refused::Fenced);
     let error = vault.begin_consensus(&[ONE], Slot(352)).unwrap_err();
     assert!(matches!(error, HistoryError::Fenced) && error.may_pass() && !error.operator_must_decide());
-    assert_eq!(vault.history_mark(), before);
+    assert_eq!(vault.history_version(), before);
 
     *shared.0.lock().unwrap() = rows;
     assert!(grants(&vault, vote(1, 9, 11, 2)));

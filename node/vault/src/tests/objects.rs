@@ -147,7 +147,7 @@ fn an_exit_is_signed_under_capella_and_a_registration_under_genesis_whatever_the
 fn a_batch_is_answered_in_order_and_needs_no_record() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 9);
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     // Enough of one root to share its hash, others in between, and shares that are not there.
     let object = |number: u8| {
         if number.is_multiple_of(4) {
@@ -168,5 +168,5 @@ fn a_batch_is_answered_in_order_and_needs_no_record() {
         let signed = answer.unwrap();
         assert_eq!(signed.signature, bls::sign(&secret(number), signed.root));
     }
-    assert_eq!(vault.history_mark().generation, generation, "nothing to record");
+    assert_eq!(vault.history_version().generation, generation, "nothing to record");
 }

@@ -15,11 +15,11 @@ fn refusal(answer: &Result<Permit, Refused>) -> Refused {
 fn a_committee_is_recorded_in_one_commit() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 20);
-    let before = vault.history_mark().generation;
+    let before = vault.history_version().generation;
     let requests: Vec<_> = (1..=20).map(|number| vote(number, 9, 11, 1)).collect();
     let permits = vault.permit_attestations(LATE, &requests);
     assert!(permits.iter().all(Result::is_ok));
-    assert_eq!(vault.history_mark().generation.0, before.0 + 1);
+    assert_eq!(vault.history_version().generation.0, before.0 + 1);
 }
 
 #[test]
@@ -43,10 +43,10 @@ fn the_same_vote_is_permitted_again_without_a_write_another_is_not() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     let first = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0).unwrap();
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     let again = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0).unwrap();
     assert_eq!(first.root(), again.root());
-    assert_eq!(vault.history_mark().generation, generation);
+    assert_eq!(vault.history_version().generation, generation);
     let double = vault.permit_attestations(LATE, &[vote(1, 9, 11, 2)]);
     let breach = Breach::TargetNotAbove { target: Epoch(11), highest: Epoch(11) };
     assert_eq!(refusal(&double[0]), Refused::Slashable(breach));
@@ -86,7 +86,7 @@ fn surrounding_votes_are_refused_either_way() {
 fn votes_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     let now = Slot(11 * 32 - 1);
     let future = vault.permit_attestations(now, &[vote(1, 9, 11, 1)]);
     assert_eq!(refusal(&future[0]), Refused::Future { slot: Slot(11 * 32), now });
@@ -94,7 +94,7 @@ fn votes_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
     crooked.data.target.epoch = Epoch(12);
     let answer = vault.permit_attestations(LATE, &[crooked]);
     assert_eq!(refusal(&answer[0]), Refused::TargetNotOfSlot { target: Epoch(12), slot: Slot(11 * 32) });
-    assert_eq!(vault.history_mark().generation, generation);
+    assert_eq!(vault.history_version().generation, generation);
 }
 
 #[test]

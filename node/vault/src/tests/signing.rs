@@ -53,7 +53,7 @@ fn votes_are_signed_in_order_under_the_attester_domain() {
 fn sync_messages_are_signed_over_the_block_root() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 3);
-    let generation = vault.history_mark().generation;
+    let generation = vault.history_version().generation;
     let root = Root::repeat_byte(5);
     let signed = vault.sign_sync_messages(Slot(352), root, &[signer(1), signer(9), signer(3)]);
     let domain = BeaconDomainType::SyncCommittee;
@@ -61,7 +61,7 @@ fn sync_messages_are_signed_over_the_block_root() {
         signed,
         [Ok(expected(1, root, domain)), Err(Refused::NotArmed), Ok(expected(3, root, domain))]
     );
-    assert_eq!(vault.history_mark().generation, generation, "nothing to record");
+    assert_eq!(vault.history_version().generation, generation, "nothing to record");
 }
 
 #[test]

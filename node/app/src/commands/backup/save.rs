@@ -13,7 +13,7 @@ use daemon::control::Request;
 use daemon::control::client::Control;
 use daemon::databases;
 use daemon::keys::operator_key;
-use registry::HistoryMark;
+use registry::HistoryVersion;
 use rewards::{Books, DAYS_FOLDER};
 use serde::Serialize;
 use store::{FileId, Generation, HistoryDb, JournalTable, RegistryTable, SledFile, StoreError, Table};
@@ -154,7 +154,7 @@ pub fn run(args: &BackupArgs, out: Output) -> anyhow::Result<()> {
 
 /// Why the history is not the one that the registry's shares were armed in, and what to do. A backup of it would push good ones out of a rotation.
 fn mismatch(
-    bound: HistoryMark,
+    bound: HistoryVersion,
     has_history: bool,
     last_commit: Option<(FileId, Generation)>,
 ) -> Option<String> {

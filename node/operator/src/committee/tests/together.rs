@@ -111,7 +111,7 @@ impl Slate {
         context.beacon.chain().await.unwrap();
         let mut voters: Vec<_> = (0..count).map(|number| Voter::new(&world, number)).collect();
         voters.iter_mut().filter(|voter| Some(voter.index) != unarmed).for_each(|voter| voter.arm(&world));
-        let before = world.vault.history_mark().generation.0;
+        let before = world.vault.history_version().generation.0;
         let mut duties: Vec<_> =
             voters.iter().map(|voter| Assignment { rank: rank(voter), ..voter.assignment(&world) }).collect();
         let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
@@ -171,7 +171,7 @@ impl Slate {
 
     /// Commits of the history, verified batches and requests.
     fn work(&self) -> (u64, usize, usize) {
-        let commits = self.world.vault.history_mark().generation.0 - self.before;
+        let commits = self.world.vault.history_version().generation.0 - self.before;
         (commits, self.world.worker.batches.lock().unwrap().len(), self.node.seen(PATH_ATTESTATIONS).len())
     }
 }
@@ -197,11 +197,11 @@ async fn the_votes_of_a_slot_cost_two_commits_one_verification_and_one_request()
 #[tokio::test(flavor = "multi_thread")]
 async fn the_schedule_records_a_slot_and_all_its_starts_in_one_commit() {
     let world = world_under(AHEAD).await;
-    let before = world.vault.history_mark().generation.0;
+    let before = world.vault.history_version().generation.0;
     prepare_a_vote(&world).await;
     assert_eq!(world.vault.last_slot().unwrap(), Some(world.slot));
     assert_eq!(world.vault.last_consensus_of(id(), RunnerRole::Committee).unwrap(), Some(world.slot));
-    assert_eq!(world.vault.history_mark().generation.0, before + 1);
+    assert_eq!(world.vault.history_version().generation.0, before + 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -146,7 +146,7 @@ async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_i
 async fn a_bulk_exit_takes_few_commits_of_the_history() {
     let clock = clock();
     let vault = sound(&clock);
-    let commits = || vault.history_mark().generation.0;
+    let commits = || vault.history_version().generation.0;
     let requests: Vec<_> = (0..200).map(|number| request(&clock, Slot(500), number, true)).collect();
     let before = commits();
     door(&vault, &clock).keep_exits(&requests).unwrap();

@@ -19,8 +19,9 @@ use crypto::{owner_nonce, shamir};
 use keyshares::ShareBlob;
 use rand::SeedableRng;
 use registry::{
-    ArmFailed, Armer, Arming, CheckpointSource, ExitRequest, Finding, Follower, HistoryMark, Nobody, Problem,
-    Registry, RegistryConfig, ShareDecryptor, ShareFault, SharePlace, ShareToArm, Timing, UnprovenShares,
+    ArmFailed, Armer, Arming, CheckpointSource, ExitRequest, Finding, Follower, HistoryVersion, Nobody,
+    Problem, Registry, RegistryConfig, ShareDecryptor, ShareFault, SharePlace, ShareToArm, Timing,
+    UnprovenShares,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -131,8 +132,8 @@ impl Armer for Vault {
         Ok(())
     }
 
-    fn mark(&self) -> HistoryMark {
-        Nobody.mark()
+    fn history_version(&self) -> HistoryVersion {
+        Nobody.history_version()
     }
 }
 
