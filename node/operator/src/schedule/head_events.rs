@@ -59,7 +59,7 @@ impl HeadEvents {
                         news
                     });
                     let stale =
-                        self.duty_cache.mark_stale(self.clock.rules().network.epoch_of(head.slot), &head);
+                        self.duty_cache.invalidate(self.clock.rules().network.epoch_of(head.slot), &head);
                     if !stale.is_empty() {
                         tracing::info!(epochs = ?stale, "duties changed after a reorg; refetching");
                         self.bell.notify_one();

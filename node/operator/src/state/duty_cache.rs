@@ -73,7 +73,7 @@ impl<T> Epochs<T> {
     }
 
     /// Marks the page of an epoch unless it depends on one of `roots`. True if that made it stale.
-    fn mark_stale(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
+    fn invalidate(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
         let page = self.0.get_mut(&epoch).filter(|page| !roots.contains(&page.dependent_root));
         page.is_some_and(|page| !std::mem::replace(&mut page.is_stale, true))
     }
@@ -131,16 +131,16 @@ impl DutyCache {
 
     /// Marks the pages that depend on another chain than this head's, which is of `epoch`; returns the epochs of those that were not
     /// marked before. A page that was asked for again after this head stays as it is: nodes that differ must not make us ask for ever.
-    pub(crate) fn mark_stale(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
+    pub(crate) fn invalidate(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
         let (previous, current) = (head.previous_duty_dependent_root, head.current_duty_dependent_root);
         let next = epoch.saturating_add(1);
         let mut pages = self.write();
         let mut stale = BTreeSet::new();
         for (epoch, root) in [(epoch, previous), (next, current)] {
             let marked = [
-                pages.attesters.mark_stale(epoch, &[root]),
-                pages.payloads.mark_stale(epoch, &[root]),
-                pages.preferences.mark_stale(epoch, &[root]),
+                pages.attesters.invalidate(epoch, &[root]),
+                pages.payloads.invalidate(epoch, &[root]),
+                pages.preferences.invalidate(epoch, &[root]),
             ];
             if marked.contains(&true) {
                 stale.insert(epoch);
@@ -149,11 +149,11 @@ impl DutyCache {
         // The next epoch's proposals may name whatever block was the head when they were asked for. What decides them is `current`.
         let is_reorg =
             pages.decisive.replace((epoch, current)).is_some_and(|(of, root)| of == epoch && root != current);
-        if (is_reorg || stale.contains(&next)) && pages.proposers.mark_stale(next, &[current]) {
+        if (is_reorg || stale.contains(&next)) && pages.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
         // From Fulu on a node may name the root that attestations depend on: proposals are known an epoch ahead.
-        if pages.proposers.mark_stale(epoch, &[previous, current]) {
+        if pages.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
         stale
@@ -349,9 +349,9 @@ mod tests {
             &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
             Fit::Exactly
         ));
-        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
-        assert_eq!(duty_cache.mark_stale(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
-        assert!(duty_cache.mark_stale(Epoch(1), &head(2, 2)).is_empty(), "told once");
+        assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
+        assert_eq!(duty_cache.invalidate(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
+        assert!(duty_cache.invalidate(Epoch(1), &head(2, 2)).is_empty(), "told once");
         assert!(!duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
         assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
         duty_cache.put_epoch(Epoch(1), asked.clone(), duties(2, &[8]));
@@ -379,9 +379,9 @@ mod tests {
         duty_cache.put_proposers(Epoch(1), proposals(1, 9));
         let proposes = |slot, index| duty_cache.proposes(Epoch(1), Slot(slot), ValidatorIndex(index));
         assert_eq!((proposes(9, 5), proposes(9, 6), proposes(10, 5)), (Some(true), Some(false), Some(false)));
-        assert!(duty_cache.mark_stale(Epoch(1), &head(7, 1)).is_empty());
-        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 7)).is_empty(), "the lookahead of Fulu");
-        assert_eq!(duty_cache.mark_stale(Epoch(1), &head(7, 8)), BTreeSet::from([Epoch(1)]));
+        assert!(duty_cache.invalidate(Epoch(1), &head(7, 1)).is_empty());
+        assert!(duty_cache.invalidate(Epoch(1), &head(1, 7)).is_empty(), "the lookahead of Fulu");
+        assert_eq!(duty_cache.invalidate(Epoch(1), &head(7, 8)), BTreeSet::from([Epoch(1)]));
         assert!(!duty_cache.has_proposers(Epoch(1)) && duty_cache.proposers(Epoch(1), Slot(9)).len() == 1);
     }
 
@@ -389,10 +389,10 @@ mod tests {
     #[test]
     fn the_next_epochs_proposals_go_stale_with_a_reorg_and_not_with_a_block() {
         let duty_cache = DutyCache::default();
-        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
+        assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
         duty_cache.put_proposers(Epoch(2), proposals(5, 16));
-        assert!(duty_cache.mark_stale(Epoch(1), &head(1, 2)).is_empty());
-        assert_eq!(duty_cache.mark_stale(Epoch(1), &head(1, 3)), BTreeSet::from([Epoch(2)]));
+        assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
+        assert_eq!(duty_cache.invalidate(Epoch(1), &head(1, 3)), BTreeSet::from([Epoch(2)]));
         assert!(!duty_cache.has_proposers(Epoch(2)));
     }
 

@@ -89,7 +89,7 @@ mod tests {
             current_duty_dependent_root: Root::repeat_byte(2),
             execution_optimistic: false,
         };
-        duty_cache.mark_stale(Epoch(1), &head);
+        duty_cache.invalidate(Epoch(1), &head);
         assert_eq!([tells(5), tells(6)], [DutyKnowledge::NotFetched; 2]);
     }
 

@@ -181,7 +181,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     };
     let reorganise = async || {
         // The answer is on its way into the book.
-        while duty_cache.mark_stale(clock.epoch(), &head).is_empty() {
+        while duty_cache.invalidate(clock.epoch(), &head).is_empty() {
             tokio::task::yield_now().await;
         }
         bell.notify_one();
