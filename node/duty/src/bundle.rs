@@ -7,7 +7,7 @@ use types::{
     SsvFork, SsvMessage,
 };
 
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::refusal::Refusal;
 
 /// Opens a message that carries partial signatures, by the rules that need no state (`ssv-spec ssv/validator.go`,
@@ -34,7 +34,7 @@ pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Resul
 /// One entry of a bundle.
 pub(crate) const fn entry(
     signer: OperatorId,
-    slot: SignatureSlot,
+    slot: SignatureId,
     partial_signature: SignatureBytes,
 ) -> PartialSignatureMessage {
     PartialSignatureMessage {
@@ -66,6 +66,6 @@ pub(crate) fn close(head: &Head, messages: Vec<PartialSignatureMessage>) -> Resu
 }
 
 /// What an entry is a signature of.
-pub(crate) fn slot_of(entry: &PartialSignatureMessage) -> SignatureSlot {
-    SignatureSlot { validator: entry.validator_index, root: entry.signing_root }
+pub(crate) fn slot_of(entry: &PartialSignatureMessage) -> SignatureId {
+    SignatureId { validator: entry.validator_index, root: entry.signing_root }
 }

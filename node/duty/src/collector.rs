@@ -16,7 +16,7 @@ use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
 /// What a signature in the collector belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct SignatureSlot {
+pub struct SignatureId {
     /// The validator that signs.
     pub validator: ValidatorIndex,
     /// The signing root, domain included.
@@ -43,10 +43,10 @@ pub enum Insert {
 pub struct Collector {
     quorum: usize,
     per_signer: usize,
-    held: BTreeMap<SignatureSlot, BTreeMap<OperatorId, SignatureBytes>>,
+    held: BTreeMap<SignatureId, BTreeMap<OperatorId, SignatureBytes>>,
     counts: BTreeMap<OperatorId, usize>,
     /// Quorums that made no signature although none of their parts is known to be bad.
-    unsolved: BTreeSet<SignatureSlot>,
+    unsolved: BTreeSet<SignatureId>,
 }
 
 impl Collector {
@@ -57,7 +57,7 @@ impl Collector {
     }
 
     /// Adds one operator's signature; the first one stays unless it is removed.
-    pub fn insert(&mut self, signer: OperatorId, slot: SignatureSlot, signature: SignatureBytes) -> Insert {
+    pub fn insert(&mut self, signer: OperatorId, slot: SignatureId, signature: SignatureBytes) -> Insert {
         if let Some(known) = self.signature(slot, signer) {
             return if known == signature { Insert::Same } else { Insert::Conflict };
         }
@@ -73,14 +73,14 @@ impl Collector {
     }
 
     /// This quorum made no signature, and nobody is to blame: the next part that comes to it is worth another try.
-    pub fn wait_for_more(&mut self, slot: SignatureSlot) {
+    pub fn wait_for_more(&mut self, slot: SignatureId) {
         if self.has_quorum(slot) {
             self.unsolved.insert(slot);
         }
     }
 
     /// Takes one operator's signature out, because it does not verify.
-    pub fn remove(&mut self, slot: SignatureSlot, signer: OperatorId) {
+    pub fn remove(&mut self, slot: SignatureId, signer: OperatorId) {
         let Some(signatures) = self.held.get_mut(&slot) else { return };
         if signatures.remove(&signer).is_some()
             && let Some(count) = self.counts.get_mut(&signer)
@@ -94,18 +94,18 @@ impl Collector {
 
     /// The signature an operator gave for this slot.
     #[must_use]
-    pub fn signature(&self, slot: SignatureSlot, signer: OperatorId) -> Option<SignatureBytes> {
+    pub fn signature(&self, slot: SignatureId, signer: OperatorId) -> Option<SignatureBytes> {
         self.held.get(&slot)?.get(&signer).copied()
     }
 
     /// All signatures held for this slot, by operator.
     #[must_use]
-    pub fn signatures(&self, slot: SignatureSlot) -> Vec<(OperatorId, SignatureBytes)> {
+    pub fn signatures(&self, slot: SignatureId) -> Vec<(OperatorId, SignatureBytes)> {
         self.held.get(&slot).into_iter().flatten().map(|(signer, signature)| (*signer, *signature)).collect()
     }
 
     /// Everything held, by slot and operator.
-    pub fn entries(&self) -> impl Iterator<Item = (SignatureSlot, OperatorId, SignatureBytes)> {
+    pub fn entries(&self) -> impl Iterator<Item = (SignatureId, OperatorId, SignatureBytes)> {
         self.held.iter().flat_map(|(slot, signatures)| {
             signatures.iter().map(|(signer, signature)| (*slot, *signer, *signature))
         })
@@ -113,13 +113,13 @@ impl Collector {
 
     /// Whether a quorum of signatures is held for this slot.
     #[must_use]
-    pub fn has_quorum(&self, slot: SignatureSlot) -> bool {
+    pub fn has_quorum(&self, slot: SignatureId) -> bool {
         self.held.get(&slot).is_some_and(|signatures| signatures.len() >= self.quorum)
     }
 
     /// How many operators signed this slot.
     #[must_use]
-    pub fn count(&self, slot: SignatureSlot) -> usize {
+    pub fn count(&self, slot: SignatureId) -> usize {
         self.held.get(&slot).map_or(0, BTreeMap::len)
     }
 }
@@ -128,8 +128,8 @@ impl Collector {
 mod tests {
     use super::*;
 
-    fn slot(validator: u64) -> SignatureSlot {
-        SignatureSlot { validator: ValidatorIndex(validator), root: Root::repeat_byte(7) }
+    fn slot(validator: u64) -> SignatureId {
+        SignatureId { validator: ValidatorIndex(validator), root: Root::repeat_byte(7) }
     }
 
     fn signature(byte: u8) -> SignatureBytes {

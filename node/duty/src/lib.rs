@@ -32,8 +32,8 @@ mod warning;
 
 pub use answer::{SubmitError, Withheld};
 pub use committee::{
-    AttestationIndex, CommitteeRunner, OwnView, Setup, SignRequest, Signed, SignedObject, SigningObject,
-    SigningTask, Vote, VoteCheck, VoteSubmission, Watermark,
+    AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSubmission, LocalAttestationData, Setup,
+    SignRequest, Signed, SignedObject, SigningObject, SigningTask, Vote, Watermark,
 };
 pub use quotas::{Quota, Quotas};
 pub use reason::{DutyPhase, FailureReason};

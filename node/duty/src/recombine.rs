@@ -11,7 +11,7 @@ use crypto::threshold::{CoefficientCache, Partial, Reconstructed, Reconstruction
 use rand::CryptoRng;
 use types::{OperatorId, PublicKeyBytes, Root, SignatureBytes, ValidatorIndex};
 
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 
 /// The parsed public keys of one validator.
 #[derive(Debug, Clone)]
@@ -90,7 +90,7 @@ impl FromIterator<(ValidatorIndex, Arc<ValidatorKeys>)> for CommitteeKeys {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecombineTask {
     /// Whose signature, over what.
-    pub slot: SignatureSlot,
+    pub slot: SignatureId,
     /// The parts held: a quorum, or more.
     pub parts: Vec<(OperatorId, SignatureBytes)>,
 }
@@ -99,7 +99,7 @@ pub struct RecombineTask {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recombined {
     /// Whose signature, over what.
-    pub slot: SignatureSlot,
+    pub slot: SignatureId,
     /// The verified signature, or the operators whose parts are bad (none named: the keys on record do not fit each other).
     pub result: Result<SignatureBytes, Vec<OperatorId>>,
 }

@@ -6,7 +6,7 @@ use qbft::Committee;
 use types::{OperatorId, PartialSignatureMessage, SignatureBytes, Thresholds};
 
 use crate::bundle::slot_of;
-use crate::collector::{Collector, Insert, SignatureSlot};
+use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::Effect;
 
@@ -19,11 +19,11 @@ pub(crate) fn quorum_of(committee: &Committee) -> usize {
 #[derive(Debug, Default)]
 pub(crate) struct Sorted {
     /// Verified signatures.
-    pub whole: Vec<(SignatureSlot, SignatureBytes)>,
+    pub whole: Vec<(SignatureId, SignatureBytes)>,
     /// Those that did not verify.
-    pub failed: Vec<SignatureSlot>,
+    pub failed: Vec<SignatureId>,
     /// Those of the failed ones that are worth another try at once.
-    pub retry: Vec<SignatureSlot>,
+    pub retry: Vec<SignatureId>,
 }
 
 /// The partial signatures of one phase.
@@ -31,7 +31,7 @@ pub(crate) struct Sorted {
 pub(crate) struct SignatureExchange {
     collector: Collector,
     /// How many parts the last try at each signature had.
-    tried: BTreeMap<SignatureSlot, usize>,
+    tried: BTreeMap<SignatureId, usize>,
 }
 
 impl SignatureExchange {
@@ -46,7 +46,7 @@ impl SignatureExchange {
 
     /// Holds one signature as it was held before.
     #[cfg(any(test, feature = "restore"))]
-    pub(crate) fn put_back(&mut self, slot: SignatureSlot, signer: OperatorId, signature: SignatureBytes) {
+    pub(crate) fn put_back(&mut self, slot: SignatureId, signer: OperatorId, signature: SignatureBytes) {
         let _ = self.collector.insert(signer, slot, signature);
     }
 
@@ -58,7 +58,7 @@ impl SignatureExchange {
         entries: &[PartialSignatureMessage],
         keys: &CommitteeKeys,
         out: &mut Vec<Effect>,
-    ) -> Vec<SignatureSlot> {
+    ) -> Vec<SignatureId> {
         let mut quorate = Vec::new();
         for entry in entries {
             let slot = slot_of(entry);
@@ -85,7 +85,7 @@ impl SignatureExchange {
     }
 
     /// The work that makes whole signatures of these.
-    pub(crate) fn tasks(&mut self, slots: Vec<SignatureSlot>) -> Vec<RecombineTask> {
+    pub(crate) fn tasks(&mut self, slots: Vec<SignatureId>) -> Vec<RecombineTask> {
         let task = |slot| RecombineTask { slot, parts: self.collector.signatures(slot) };
         let tasks: Vec<_> = slots.into_iter().map(task).collect();
         self.tried.extend(tasks.iter().map(|task| (task.slot, task.parts.len())));
@@ -114,7 +114,7 @@ impl SignatureExchange {
     }
 
     /// Drops bad parts; true if what is left is still a quorum and worth another try. Where nobody is named, one part more is.
-    fn drop_bad(&mut self, slot: SignatureSlot, liars: &[OperatorId]) -> bool {
+    fn drop_bad(&mut self, slot: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&slot).is_some_and(|tried| self.collector.count(slot) > *tried);
             if !has_more {
@@ -134,7 +134,7 @@ mod tests {
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_when_there_is_more() {
-        let slot = SignatureSlot { validator: ValidatorIndex(5), root: Root::repeat_byte(7) };
+        let slot = SignatureId { validator: ValidatorIndex(5), root: Root::repeat_byte(7) };
         let mut exchange = SignatureExchange::new(3, 8);
         let put = |exchange: &mut SignatureExchange, operator: u8| {
             exchange.put_back(slot, OperatorId(operator.into()), SignatureBytes([operator; 96]));

@@ -7,8 +7,8 @@ use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{BeaconRole, OperatorId, Round, SignatureBytes, SignedSsvMessage, ValidatorDuty, ValidatorIndex};
 
 use crate::answer::{SubmitError, Withheld};
-use crate::collector::SignatureSlot;
-use crate::committee::{OwnView, SignRequest, Signed, VoteSubmission};
+use crate::collector::SignatureId;
+use crate::committee::{CommitteeSubmission, LocalAttestationData, SignRequest, Signed};
 use crate::reason::FailureReason;
 use crate::recombine::{RecombineTask, Recombined};
 use crate::refusal::Refusal;
@@ -49,7 +49,7 @@ pub enum Input {
         round: Round,
     },
     /// This operator gives up the first round of a block and asks for the second, also if it has no block of its own yet.
-    Pass,
+    SkipFirstRound,
     /// The answer to [`Effect::Recombine`].
     Recombined {
         /// The stage of the tasks.
@@ -59,15 +59,15 @@ pub enum Input {
     },
     /// The duty has expired: everything open ends as failed.
     GiveUp,
-    /// The answer to [`Effect::FetchView`] is slow, and this is what the own beacon node said for an earlier slot of the same epoch, in which the
+    /// The answer to [`Effect::FetchAttestationData`] is slow, and this is what the own beacon node said for an earlier slot of the same epoch, in which the
     /// checkpoints do not change.
-    Foreseen(OwnView),
-    /// The answer to [`Effect::FetchView`]. `None`: no beacon node answered.
-    View(Option<OwnView>),
-    /// The answer to [`Effect::SignVotes`], in the order of the request.
-    VotesSigned(Vec<Signed>),
-    /// The answer to [`Effect::SubmitVotes`].
-    VotesSubmitted {
+    EarlierAttestationData(LocalAttestationData),
+    /// The answer to [`Effect::FetchAttestationData`]. `None`: no beacon node answered.
+    AttestationData(Option<LocalAttestationData>),
+    /// The answer to [`Effect::SignCommitteeDuty`], in the order of the request.
+    CommitteeDutySigned(Vec<Signed>),
+    /// The answer to [`Effect::SubmitCommitteeDuty`].
+    CommitteeDutySubmitted {
         /// Which objects this is about.
         objects: Vec<(ValidatorIndex, BeaconRole)>,
         /// How the beacon nodes answered.
@@ -75,8 +75,8 @@ pub enum Input {
     },
     /// The answer to [`Effect::Fetch`]. `None`: no beacon node answered.
     Fetched(Option<Fetched>),
-    /// The answer to [`Effect::Observe`]. `None`: the own beacon node saw no block.
-    Observed(Option<PayloadAttestationData>),
+    /// The answer to [`Effect::FetchPayloadAttestationData`]. `None`: the own beacon node saw no block.
+    PayloadAttestationData(Option<PayloadAttestationData>),
     /// The answer to [`Effect::Sign`]: one for each task in its order.
     Signed {
         /// The stage of the request.
@@ -89,7 +89,7 @@ pub enum Input {
     /// The answer to [`Effect::Submit`].
     Submitted {
         /// Which objects this is about.
-        slots: Vec<SignatureSlot>,
+        slots: Vec<SignatureId>,
         /// How the beacon nodes answered.
         result: Result<(), SubmitError>,
     },
@@ -100,12 +100,12 @@ pub enum Input {
 pub enum Effect {
     /// Write down that this node speaks in the consensus of this role and slot, durably, and answer with [`Input::ConsensusPermitted`].
     BeginConsensus,
-    /// Ask the beacon node what to vote for, and the vault for the watermarks; answer with [`Input::View`].
-    FetchView,
+    /// Ask the beacon node what to vote for, and the vault for the watermarks; answer with [`Input::AttestationData`].
+    FetchAttestationData,
     /// Ask the beacon node for a block or for aggregates; answer with [`Input::Fetched`].
     Fetch(Fetch),
-    /// Ask the beacon node what it saw of the slot's payload, when votes on it are due; answer with [`Input::Observed`].
-    Observe,
+    /// Ask the beacon node what it saw of the slot's payload, when votes on it are due; answer with [`Input::PayloadAttestationData`].
+    FetchPayloadAttestationData,
     /// Start the round timer anew, replacing the one that runs.
     ArmTimer {
         /// The round that begins.
@@ -115,8 +115,8 @@ pub enum Effect {
     Broadcast(Unsigned),
     /// Publish a decided message, which carries its signatures.
     PublishDecided(SignedSsvMessage),
-    /// Ask the vault for the partial signatures of decided votes; answer with [`Input::VotesSigned`].
-    SignVotes(SignRequest),
+    /// Ask the vault for the partial signatures of decided votes; answer with [`Input::CommitteeDutySigned`].
+    SignCommitteeDuty(SignRequest),
     /// Ask the vault for any other partial signatures; answer with [`Input::Signed`].
     Sign(ShareRequest),
     /// Recombine and verify on the crypto pool; answer with [`Input::Recombined`].
@@ -126,8 +126,8 @@ pub enum Effect {
         /// The work.
         tasks: Vec<RecombineTask>,
     },
-    /// Give votes or sync committee messages to the beacon nodes; answer with [`Input::VotesSubmitted`].
-    SubmitVotes(VoteSubmission),
+    /// Give votes or sync committee messages to the beacon nodes; answer with [`Input::CommitteeDutySubmitted`].
+    SubmitCommitteeDuty(CommitteeSubmission),
     /// Give anything else to the beacon nodes; answer with [`Input::Submitted`].
     Submit(Submission),
     /// Something the ledger notes the time of.
@@ -145,7 +145,7 @@ pub enum Effect {
         /// Who.
         operator: OperatorId,
         /// For which validator, and the signing root that we did not expect.
-        slot: SignatureSlot,
+        slot: SignatureId,
     },
     /// One entry of the duty ended.
     Ended(Outcome),

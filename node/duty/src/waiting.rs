@@ -49,7 +49,7 @@ impl Waiting {
     pub(crate) fn keep_if_early(&mut self, message: SignedSsvMessage, refusal: &Refusal, begun: bool) {
         let not_begun = !begun && refusal.code() == Some(RefusalCode::NoRunningDuty);
         if not_begun || refusal.is_retryable() {
-            self.keep(qbft::without_idle_data(message));
+            self.keep(qbft::without_unused_full_data(message));
         }
     }
 

@@ -100,7 +100,7 @@ impl World {
     /// Lets a node begin, for the first time or anew, with these objects; whether it was accepted.
     fn begin(&mut self, place: usize, objects: Vec<ShareObject>) -> bool {
         if let [ShareObject::PayloadAttestation(seen)] = objects.as_slice() {
-            return self.feed(place, Input::Observed(Some(*seen)));
+            return self.feed(place, Input::PayloadAttestationData(Some(*seen)));
         }
         let operators: Vec<_> = self.nodes.iter().map(|node| node.id).collect();
         let node = &mut self.nodes[place];
@@ -138,10 +138,10 @@ impl World {
             Effect::Ended(outcome) => node.ends.push(outcome.end),
             Effect::Disagrees { operator, .. } => node.disagreeing.push(operator),
             other @ (Effect::BeginConsensus
-            | Effect::FetchView
-            | Effect::Observe
-            | Effect::SignVotes(_)
-            | Effect::SubmitVotes(_)
+            | Effect::FetchAttestationData
+            | Effect::FetchPayloadAttestationData
+            | Effect::SignCommitteeDuty(_)
+            | Effect::SubmitCommitteeDuty(_)
             | Effect::PublishDecided(_)
             | Effect::Fetch(_)
             | Effect::ArmTimer { .. }
@@ -227,7 +227,7 @@ fn what_came_before_the_own_start_counts() {
 #[test]
 fn without_a_block_there_is_nothing_to_vote_on() {
     let mut world = World::new(BeaconRole::PayloadAttester);
-    world.feed(0, Input::Observed(None));
+    world.feed(0, Input::PayloadAttestationData(None));
     world.feed(0, Input::GiveUp);
     assert_eq!((world.nodes[0].ends.as_slice(), world.nodes[0].sent), (&[End::NotSelected][..], 0));
 }
@@ -236,7 +236,7 @@ fn without_a_block_there_is_nothing_to_vote_on() {
 fn a_payload_vote_without_an_answer_of_the_beacon_node_names_the_beacon_node() {
     let mut world = World::new(BeaconRole::PayloadAttester);
     let begun = world.nodes[0].machine.step(Input::Begin);
-    assert!(matches!(begun.effects.as_slice(), [Effect::Observe]));
+    assert!(matches!(begun.effects.as_slice(), [Effect::FetchPayloadAttestationData]));
     world.feed(0, Input::GiveUp);
     assert_eq!(world.nodes[0].ends, [End::Failed(FailureReason::NoAttestationData)]);
 

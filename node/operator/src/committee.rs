@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::{Effect, End, FailureReason, Input, Quota, Quotas, Warning};
 use journal::StartCause;
 use tokio::sync::mpsc;
@@ -127,7 +127,7 @@ impl Mailbox {
 
     /// Brings a message, without full data that mean nothing; false if there is no place for it.
     pub(crate) fn offer(&self, id: RunId, message: SignedSsvMessage) -> bool {
-        let message = qbft::without_idle_data(message);
+        let message = qbft::without_unused_full_data(message);
         if self.events.capacity() <= RESERVED || !self.unread.quotas().take(&message) {
             return false;
         }
@@ -472,20 +472,20 @@ fn log_outcome(slot: Slot, committee: CommitteeId, effect: &Effect) {
         Effect::BadPartialSignature { operator, validator } => {
             tracing::warn!(%slot, %committee, %operator, %validator, "invalid partial signature from an operator");
         }
-        Effect::Disagrees { operator, slot: SignatureSlot { validator, root } } => {
+        Effect::Disagrees { operator, slot: SignatureId { validator, root } } => {
             tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
         }
         Effect::BeginConsensus
-        | Effect::FetchView
+        | Effect::FetchAttestationData
         | Effect::Fetch(_)
-        | Effect::Observe
+        | Effect::FetchPayloadAttestationData
         | Effect::ArmTimer { .. }
         | Effect::Broadcast(_)
         | Effect::PublishDecided(_)
-        | Effect::SignVotes(_)
+        | Effect::SignCommitteeDuty(_)
         | Effect::Sign(_)
         | Effect::Recombine { .. }
-        | Effect::SubmitVotes(_)
+        | Effect::SubmitCommitteeDuty(_)
         | Effect::Submit(_)
         | Effect::Reached(_) => {}
     }

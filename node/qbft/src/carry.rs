@@ -32,7 +32,7 @@ pub(crate) fn check_round_change(round_change: &ProcessingMessage) -> Result<(),
 
 /// The message as it is worth keeping: a round change that has prepared nothing has no use for full data, and could bring megabytes.
 #[must_use]
-pub fn without_idle_data(message: SignedSsvMessage) -> SignedSsvMessage {
+pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
     if message.full_data.is_empty() {
         return message;
     }

@@ -56,7 +56,7 @@ mod round_change;
 mod state;
 mod timeout;
 
-pub use carry::without_idle_data;
+pub use carry::without_unused_full_data;
 pub use config::{CUT_OFF_ROUND, Committee, Config, INSTANCE_CAPACITY};
 pub use container::Container;
 pub use controller::Controller;

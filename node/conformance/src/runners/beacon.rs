@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, anyhow};
 use duty::runner::{Aggregate, Domains, Submission};
-use duty::{AttestationIndex, OwnView, SignedObject, SigningObject, Watermark};
+use duty::{AttestationIndex, LocalAttestationData, SignedObject, SigningObject, Watermark};
 use ssz::{BitList, BitVector};
 use tree_hash_derive::TreeHash;
 use types::beacon::{
@@ -30,10 +30,13 @@ fn test_root() -> Root {
 }
 
 /// What the beacon node votes for, whatever the slot. Nothing was signed before.
-pub(super) fn view(shares: usize) -> OwnView {
+pub(super) fn view(shares: usize) -> LocalAttestationData {
     let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: test_root() };
     let vote = BeaconVote { block_root: test_root(), source: checkpoint(0), target: checkpoint(1) };
-    OwnView::whole(vote, vec![Watermark { source: Epoch(0), target: Epoch(0) }; shares])
+    LocalAttestationData::with_all_watermarks(
+        vote,
+        vec![Watermark { source: Epoch(0), target: Epoch(0) }; shares],
+    )
 }
 
 /// Where the forks of the vectors' chain begin.

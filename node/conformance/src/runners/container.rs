@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
-use duty::collector::{Collector, SignatureSlot};
+use duty::collector::{Collector, SignatureId};
 use duty::{CommitteeKeys, RecombineTask, ValidatorKeys, recombine};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -36,7 +36,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let mut slot = None;
     for entry in &test.entries {
         let entry = entry.decode()?;
-        let this = SignatureSlot { validator: entry.validator_index, root: entry.signing_root };
+        let this = SignatureId { validator: entry.validator_index, root: entry.signing_root };
         collector.insert(entry.signer, this, entry.partial_signature);
         ensure!(slot.is_none_or(|slot| slot == this), "signatures of more than one object");
         slot = Some(this);

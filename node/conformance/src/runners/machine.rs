@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use duty::runner::{Past, Plan, Progress, Runner};
-use duty::{CommitteeRunner, Refusal, Stage, VoteCheck};
+use duty::{BeaconVoteCheck, CommitteeRunner, Refusal, Stage};
 use qbft::{Config, Controller, ValueCheck};
 use serde_json::{Value, json};
 use types::{CommitteeDuty, MessageId, RunnerRole, Slot, ValidatorDuty};
@@ -220,7 +220,8 @@ pub(super) fn past(env: &Env<'_>, runner: &BaseRunnerJson, duty: &Duty) -> Resul
 
 fn votes_controller(env: &Env<'_>, runner: &BaseRunnerJson, duty: &CommitteeDuty) -> Result<Controller> {
     let setup = env.committee_setup(duty.slot);
-    let check: Arc<dyn ValueCheck> = Arc::new(VoteCheck::new(&beacon::view(duty.validator_duties.len())));
+    let check: Arc<dyn ValueCheck> =
+        Arc::new(BeaconVoteCheck::new(&beacon::view(duty.validator_duties.len())));
     controller(runner.controller.as_ref(), setup.qbft_config(), setup.message_id(), &check)
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use duty::collector::{Collector, SignatureSlot};
+use duty::collector::{Collector, SignatureId};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::{
@@ -169,12 +169,12 @@ pub(super) struct ContainerJson {
 }
 
 impl ContainerJson {
-    pub(super) fn decode(&self) -> Result<Vec<(SignatureSlot, OperatorId, SignatureBytes)>> {
+    pub(super) fn decode(&self) -> Result<Vec<(SignatureId, OperatorId, SignatureBytes)>> {
         let mut held = Vec::new();
         for (validator, roots) in &self.signatures {
             for (root, signatures) in roots {
                 let root = Root::try_from(hex::decode(root)?.as_slice())?;
-                let slot = SignatureSlot { validator: ValidatorIndex(validator.parse()?), root };
+                let slot = SignatureId { validator: ValidatorIndex(validator.parse()?), root };
                 for (operator, signature) in signatures {
                     held.push((slot, operator.parse()?, SignatureBytes::try_from(signature.bytes())?));
                 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use duty::runner::{AggregationCheck, DutyCheck, Facts};
-use duty::{OwnView, VoteCheck, Watermark};
+use duty::{BeaconVoteCheck, LocalAttestationData, Watermark};
 use qbft::ValueCheck;
 use serde::Deserialize;
 use types::consensus_data::ProposerConsensusData;
@@ -84,7 +84,7 @@ fn watermark(test: &Test, share: &str) -> Watermark {
     Watermark { source: Epoch(0), target: epoch }
 }
 
-fn vote_check(vector: &Vector<'_>, test: &Test) -> Result<VoteCheck> {
+fn vote_check(vector: &Vector<'_>, test: &Test) -> Result<BeaconVoteCheck> {
     let mut shares: Vec<String> = test.shares.iter().map(|share| hex::encode(share.bytes())).collect();
     if shares.is_empty() {
         shares
@@ -96,7 +96,7 @@ fn vote_check(vector: &Vector<'_>, test: &Test) -> Result<VoteCheck> {
     let vote =
         BeaconVote { source: test.expected_source, target: test.expected_target, ..BeaconVote::default() };
     let watermarks = shares.iter().map(|share| watermark(test, share)).collect();
-    Ok(VoteCheck::new(&OwnView::whole(vote, watermarks)))
+    Ok(BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote, watermarks)))
 }
 
 fn run_test(vector: &Vector<'_>, test: &Test) -> Result<()> {

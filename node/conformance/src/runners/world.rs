@@ -120,14 +120,14 @@ impl<'a> World<'a> {
     fn answer(&mut self, effect: Effect) -> Result<Option<Input>> {
         Ok(match effect {
             Effect::BeginConsensus => Some(Input::ConsensusPermitted(true)),
-            Effect::FetchView => Some(Input::View(Some(beacon::view(1)))),
+            Effect::FetchAttestationData => Some(Input::AttestationData(Some(beacon::view(1)))),
             Effect::Fetch(fetch) => Some(Input::Fetched(Some(self.fetched(&fetch)?))),
-            Effect::SignVotes(request) => {
+            Effect::SignCommitteeDuty(request) => {
                 let signed = self.env.sign_votes(&request)?;
                 if signed.iter().any(|signed| signed.signature.is_err()) {
                     self.output.refuse(RefusalCode::SlashableAttestation);
                 }
-                Some(Input::VotesSigned(signed))
+                Some(Input::CommitteeDutySigned(signed))
             }
             Effect::Sign(request) => {
                 let signatures = self.env.sign_objects(&request)?;
@@ -138,13 +138,13 @@ impl<'a> World<'a> {
                 let results = recombine(&tasks, &keys, &mut self.cache, &mut self.rng);
                 Some(Input::Recombined { stage, results })
             }
-            Effect::SubmitVotes(submission) => {
+            Effect::SubmitCommitteeDuty(submission) => {
                 let mut objects = Vec::new();
                 for object in &submission.objects {
                     self.output.beacon_roots.push(beacon::submission_root(object)?);
                     objects.push((object.duty.validator_index, object.duty.role));
                 }
-                Some(Input::VotesSubmitted { objects, result: Ok(()) })
+                Some(Input::CommitteeDutySubmitted { objects, result: Ok(()) })
             }
             Effect::Submit(submission) => {
                 self.output.beacon_roots.extend(beacon::submission_roots(&submission));
@@ -159,7 +159,7 @@ impl<'a> World<'a> {
                 None
             }
             Effect::ArmTimer { .. }
-            | Effect::Observe
+            | Effect::FetchPayloadAttestationData
             | Effect::PublishDecided(_)
             | Effect::Reached(_)
             | Effect::BadPartialSignature { .. }

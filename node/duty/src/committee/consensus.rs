@@ -11,11 +11,11 @@ use types::{
 };
 
 use super::request::{SignRequest, SigningObject, SigningTask};
-use super::view::OwnView;
+use super::view::LocalAttestationData;
 use super::vote::Vote;
-use super::vote_check::VoteCheck;
+use super::vote_check::BeaconVoteCheck;
 use super::{CommitteeRunner, Decision};
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::consensus::{self, ConsensusStep, Decided};
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
@@ -23,17 +23,25 @@ use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
     /// Until the own view comes, its checkpoints are taken for those of an earlier slot.
-    pub(super) fn on_foreseen(&mut self, view: OwnView, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn on_foreseen(
+        &mut self,
+        view: LocalAttestationData,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal> {
         if self.view.is_some() {
             return Ok(());
         }
         self.fits(&view)?;
-        self.check = Some(Arc::new(VoteCheck::new(&view)));
+        self.check = Some(Arc::new(BeaconVoteCheck::new(&view)));
         self.foreseen = Some(view);
         self.start_if_ready(out)
     }
 
-    pub(super) fn on_view(&mut self, view: Option<OwnView>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn on_view(
+        &mut self,
+        view: Option<LocalAttestationData>,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal> {
         let Some(view) = view else {
             if !self.consensus.is_started() {
                 self.stuck.get_or_insert(FailureReason::NoAttestationData);
@@ -42,7 +50,7 @@ impl CommitteeRunner {
         };
         self.fits(&view)?;
         out.push(Effect::Reached(Milestone::Value));
-        let mut check = VoteCheck::new(&view);
+        let mut check = BeaconVoteCheck::new(&view);
         if self.consensus.is_started() {
             check = check.after_start(self.check.as_deref());
         }
@@ -58,7 +66,7 @@ impl CommitteeRunner {
     }
 
     /// A view has the vote of its slot, or is of no use.
-    fn fits(&self, view: &OwnView) -> Result<(), Refusal> {
+    fn fits(&self, view: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_decided();
         if view.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
@@ -73,7 +81,7 @@ impl CommitteeRunner {
         if check.judge(&view.vote).is_err() {
             self.stuck = Some(FailureReason::OwnValueRefused);
         }
-        let check: Arc<dyn ValueCheck> = Arc::<VoteCheck>::clone(check);
+        let check: Arc<dyn ValueCheck> = Arc::<BeaconVoteCheck>::clone(check);
         let may_propose = self.view.is_some() || !self.setup.attestation_index.is_decided();
         let step = if may_propose {
             self.consensus.start(own_value(view)?, check)
@@ -153,7 +161,7 @@ impl CommitteeRunner {
         }
         let request = self.expect(vote);
         self.stuck = None;
-        out.push(Effect::SignVotes(request));
+        out.push(Effect::SignCommitteeDuty(request));
         Ok(())
     }
 
@@ -197,11 +205,9 @@ impl CommitteeRunner {
         }
     }
 
-    fn expected(&self, request: &SignRequest) -> BTreeMap<SignatureSlot, usize> {
-        let slot = |task: &SigningTask| SignatureSlot {
-            validator: task.validator,
-            root: self.root_of(&task.object),
-        };
+    fn expected(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
+        let slot =
+            |task: &SigningTask| SignatureId { validator: task.validator, root: self.root_of(&task.object) };
         request.tasks.iter().enumerate().map(|(place, task)| (slot(task), place)).collect()
     }
 
@@ -217,6 +223,6 @@ impl CommitteeRunner {
     }
 }
 
-fn own_value(view: &OwnView) -> Result<Value, Refusal> {
+fn own_value(view: &LocalAttestationData) -> Result<Value, Refusal> {
     Ok(Value::new(view.vote.as_ssz_bytes()).map_err(|_| qbft::Refusal::TooLarge)?)
 }

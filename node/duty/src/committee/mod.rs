@@ -1,12 +1,12 @@
 //! Attestations and sync committee messages of one committee and one slot, decided together.
 //!
 //! ```text
-//!  Begin ─> BeginConsensus, FetchView ─> (permitted, view) ─> consensus on a BeaconVote
+//!  Begin ─> BeginConsensus, FetchAttestationData ─> (permitted, view) ─> consensus on a BeaconVote
 //!        ─> decided ─> Sign ─> Broadcast the bundle of partial signatures
 //!        ─> quorum of bundles ─> Recombine ─> Submit ─> Ended, once for each validator and kind of duty
 //! ```
 //!
-//! * The value in consensus is the vote of the leader's beacon node; every operator judges it with [`VoteCheck`].
+//! * The value in consensus is the vote of the leader's beacon node; every operator judges it with [`BeaconVoteCheck`].
 //! * A node whose beacon node is slow takes part in consensus all the same if it knows the checkpoints of the epoch from an earlier slot: it
 //!   judges votes by them, and leads from the second round on with the head of that slot if nothing newer has come. The leader of the first
 //!   round waits for the own view. The reference waits in every case.
@@ -47,7 +47,7 @@ use qbft::Controller;
 use types::{BeaconRole, CommitteeDuty, ValidatorIndex};
 
 use crate::answer::Withheld;
-use crate::collector::{Collector, SignatureSlot};
+use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
@@ -55,13 +55,13 @@ use crate::signature_exchange::{SignatureExchange, quorum_of};
 use crate::step::{Effect, Input, Stage, Step, entry_key};
 use crate::waiting::Waiting;
 
-pub use request::{SignRequest, Signed, SignedObject, SigningObject, SigningTask, VoteSubmission};
+pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, SigningObject, SigningTask};
 #[cfg(feature = "restore")]
 pub use restore::Progress;
 pub use setup::{AttestationIndex, Setup};
-pub use view::{OwnView, Watermark};
+pub use view::{LocalAttestationData, Watermark};
 pub use vote::Vote;
-pub use vote_check::VoteCheck;
+pub use vote_check::BeaconVoteCheck;
 
 /// What stands between an entry of the duty and its outcome.
 #[derive(Debug, Clone, Copy, Default)]
@@ -78,7 +78,7 @@ struct Open {
 #[derive(Debug)]
 struct Decision {
     vote: Vote,
-    expected: BTreeMap<SignatureSlot, usize>,
+    expected: BTreeMap<SignatureId, usize>,
 }
 
 /// The machine of one committee's duty.
@@ -88,9 +88,9 @@ pub struct CommitteeRunner {
     duty: CommitteeDuty,
     consensus: Consensus,
     begun: bool,
-    view: Option<OwnView>,
-    foreseen: Option<OwnView>,
-    check: Option<Arc<VoteCheck>>,
+    view: Option<LocalAttestationData>,
+    foreseen: Option<LocalAttestationData>,
+    check: Option<Arc<BeaconVoteCheck>>,
     decision: Option<Decision>,
     post: SignatureExchange,
     waiting: Waiting,
@@ -209,13 +209,13 @@ impl CommitteeRunner {
                 self.consensus.permit(permitted);
                 self.start_if_ready(out)
             }
-            Input::Foreseen(view) => self.on_foreseen(view, out),
-            Input::View(view) => self.on_view(view, out),
+            Input::EarlierAttestationData(view) => self.on_foreseen(view, out),
+            Input::AttestationData(view) => self.on_view(view, out),
             Input::Message(message) => self.on_message(message, out),
             Input::Timeout { round } => self.on_timeout(round, out),
-            Input::VotesSigned(signed) => self.on_signed(&signed, out),
+            Input::CommitteeDutySigned(signed) => self.on_signed(&signed, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_recombined(results, out),
-            Input::VotesSubmitted { objects, result } => {
+            Input::CommitteeDutySubmitted { objects, result } => {
                 self.on_submitted(&objects, result, out);
                 Ok(())
             }
@@ -224,9 +224,9 @@ impl CommitteeRunner {
                 Ok(())
             }
             Input::Recombined { stage: Stage::Pre, .. }
-            | Input::Pass
+            | Input::SkipFirstRound
             | Input::Fetched(_)
-            | Input::Observed(_)
+            | Input::PayloadAttestationData(_)
             | Input::Signed { .. }
             | Input::ObjectsSigned(_)
             | Input::Submitted { .. } => Ok(()),
@@ -238,7 +238,7 @@ impl CommitteeRunner {
             return Err(types::RefusalCode::DutyAlreadyPassed.into());
         }
         self.begun = true;
-        out.extend([Effect::BeginConsensus, Effect::FetchView]);
+        out.extend([Effect::BeginConsensus, Effect::FetchAttestationData]);
         Ok(())
     }
 }

@@ -3,10 +3,10 @@
 use types::{BeaconRole, PartialSignatureType, RefusalCode, SignedSsvMessage};
 
 use super::CommitteeRunner;
-use super::request::{Signed, SignedObject, VoteSubmission};
+use super::request::{CommitteeSubmission, Signed, SignedObject};
 use crate::answer::Withheld;
 use crate::bundle;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::signature_exchange::Sorted;
@@ -30,7 +30,7 @@ impl CommitteeRunner {
                 }
             };
             let root = self.root_of(&self.object(entry, &decision.vote));
-            let slot = SignatureSlot { validator: entry.validator_index, root };
+            let slot = SignatureId { validator: entry.validator_index, root };
             messages.push(bundle::entry(signer, slot, partial_signature));
         }
         if messages.is_empty() {
@@ -80,7 +80,7 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    fn recombine(&mut self, slots: Vec<SignatureSlot>, out: &mut Vec<Effect>) {
+    fn recombine(&mut self, slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if slots.is_empty() {
             return;
         }
@@ -110,7 +110,7 @@ impl CommitteeRunner {
         }
         for objects in [attestations, sync_messages] {
             if !objects.is_empty() {
-                out.push(Effect::SubmitVotes(VoteSubmission { slot: self.duty.slot, objects }));
+                out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.slot, objects }));
             }
         }
         self.recombine(retry, out);
@@ -118,11 +118,7 @@ impl CommitteeRunner {
     }
 
     /// The object with its whole signature, once.
-    fn signed_object(
-        &mut self,
-        slot: SignatureSlot,
-        signature: types::SignatureBytes,
-    ) -> Option<SignedObject> {
+    fn signed_object(&mut self, slot: SignatureId, signature: types::SignatureBytes) -> Option<SignedObject> {
         let decision = self.decision.as_ref()?;
         let duty = self.duty.validator_duties.get(*decision.expected.get(&slot)?)?.clone();
         let object = self.object(&duty, &decision.vote);
@@ -134,7 +130,7 @@ impl CommitteeRunner {
         Some(SignedObject { duty, object, signature })
     }
 
-    fn note_bad_parts(&mut self, slot: SignatureSlot) {
+    fn note_bad_parts(&mut self, slot: SignatureId) {
         let place = self.decision.as_ref().and_then(|d| d.expected.get(&slot).copied());
         if let Some(entry) = place.and_then(|place| self.duty.validator_duties.get(place))
             && let Some(open) = self.open.get_mut(&super::entry_key(entry))

@@ -36,7 +36,7 @@ pub enum SigningObject {
 
 /// Whole, verified signatures to be given to the beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct VoteSubmission {
+pub struct CommitteeSubmission {
     /// The slot of the duty.
     pub slot: Slot,
     /// The objects: all attestations, or all sync committee messages.

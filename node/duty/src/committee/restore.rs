@@ -7,9 +7,9 @@ use types::{CommitteeDuty, OperatorId, SignatureBytes};
 
 use super::CommitteeRunner;
 use super::setup::Setup;
-use super::view::OwnView;
-use super::vote_check::VoteCheck;
-use crate::collector::SignatureSlot;
+use super::view::LocalAttestationData;
+use super::vote_check::BeaconVoteCheck;
+use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
@@ -21,9 +21,9 @@ pub struct Progress {
     /// Whether consensus on this duty was started here.
     pub running: bool,
     /// The own view of the chain and of the signing history.
-    pub view: Option<OwnView>,
+    pub view: Option<LocalAttestationData>,
     /// Partial signatures.
-    pub post: Vec<(SignatureSlot, OperatorId, SignatureBytes)>,
+    pub post: Vec<(SignatureId, OperatorId, SignatureBytes)>,
     /// The decided vote that this operator accepted.
     pub decided_value: Option<Vec<u8>>,
     /// Whether everything was submitted.
@@ -39,7 +39,7 @@ impl CommitteeRunner {
         let mut runner = Self::new(setup, duty)?;
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, runner.duty.slot, progress.running);
-        runner.check = progress.view.as_ref().map(|view| Arc::new(VoteCheck::new(view)));
+        runner.check = progress.view.as_ref().map(|view| Arc::new(BeaconVoteCheck::new(view)));
         runner.view = progress.view;
         for (slot, signer, signature) in progress.post {
             runner.post.put_back(slot, signer, signature);

@@ -6,7 +6,7 @@ use super::vote::Vote;
 
 /// What the own beacon node says, and what the own signing history allows, at the start of the duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct OwnView {
+pub struct LocalAttestationData {
     /// The vote this operator proposes when it leads.
     pub vote: Vote,
     /// The watermark of each attesting validator's share.

@@ -12,23 +12,23 @@
 use qbft::{ValueCheck, ValueRefusal};
 use types::{CommitteeIndex, RefusalCode, Root};
 
-use super::view::{OwnView, Watermark};
+use super::view::{LocalAttestationData, Watermark};
 use super::vote::Vote;
 use crate::refusal::{refuse, unnumbered};
 
-impl OwnView {
+impl LocalAttestationData {
     /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
     /// voting; the vault refuses it by itself. Where no share may sign, all stay, and the vote is refused.
     #[must_use]
     pub fn new(vote: impl Into<Vote>, marks: Vec<Watermark>) -> Self {
         let vote = vote.into();
         let (idle, able): (Vec<_>, Vec<_>) = marks.into_iter().partition(|mark| is_slashable(&vote, *mark));
-        Self::whole(vote, if able.is_empty() { idle } else { able })
+        Self::with_all_watermarks(vote, if able.is_empty() { idle } else { able })
     }
 
     /// The view with all of these marks.
     #[must_use]
-    pub fn whole(vote: impl Into<Vote>, watermarks: Vec<Watermark>) -> Self {
+    pub fn with_all_watermarks(vote: impl Into<Vote>, watermarks: Vec<Watermark>) -> Self {
         Self { vote: vote.into(), watermarks, slot_block: None }
     }
 }
@@ -38,16 +38,16 @@ const FULL: CommitteeIndex = CommitteeIndex(1);
 
 /// The value check of one slot, with everything it needs inside.
 #[derive(Debug, Clone)]
-pub struct VoteCheck {
+pub struct BeaconVoteCheck {
     own: Vote,
     slot_block: Option<Root>,
     watermarks: Vec<Watermark>,
 }
 
-impl VoteCheck {
+impl BeaconVoteCheck {
     /// A check against the own view.
     #[must_use]
-    pub fn new(view: &OwnView) -> Self {
+    pub fn new(view: &LocalAttestationData) -> Self {
         Self { own: view.vote, slot_block: view.slot_block, watermarks: view.watermarks.clone() }
     }
 
@@ -98,7 +98,7 @@ impl VoteCheck {
     }
 }
 
-impl ValueCheck for VoteCheck {
+impl ValueCheck for BeaconVoteCheck {
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match Vote::decode(full_data, self.own.index.is_some()) {
             Some(vote) => self.judge(&vote),
@@ -128,7 +128,8 @@ mod tests {
 
     fn check(own: (u64, u64), mark: (u64, u64), judged: (u64, u64)) -> Option<RefusalCode> {
         let watermarks = vec![Watermark { source: Epoch(mark.0), target: Epoch(mark.1) }];
-        let check = VoteCheck::new(&OwnView::whole(vote(own.0, own.1), watermarks));
+        let check =
+            BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote(own.0, own.1), watermarks));
         check.check(&vote(judged.0, judged.1).as_ssz_bytes()).err().and_then(|refusal| refusal.code)
     }
 
@@ -146,7 +147,7 @@ mod tests {
     fn a_share_that_may_not_vote_keeps_no_other_from_voting() {
         let mark = |source, target| Watermark { source: Epoch(source), target: Epoch(target) };
         let judge = |marks: &[Watermark]| {
-            VoteCheck::new(&OwnView::new(vote(5, 11), marks.to_vec()))
+            BeaconVoteCheck::new(&LocalAttestationData::new(vote(5, 11), marks.to_vec()))
                 .judge(&vote(5, 11).into())
                 .map_err(|refusal| refusal.code)
         };
@@ -159,7 +160,7 @@ mod tests {
 
     #[test]
     fn what_is_no_vote_is_refused() {
-        let check = VoteCheck::new(&OwnView::whole(vote(1, 2), vec![]));
+        let check = BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote(1, 2), vec![]));
         for bytes in [vec![], vec![0; 111], vec![0; 113], vec![0; 120]] {
             assert_eq!(check.check(&bytes).unwrap_err().code, Some(RefusalCode::DecodeBeaconVote));
         }
@@ -173,10 +174,10 @@ mod tests {
     #[test]
     fn rules_of_gloas_in_their_order() {
         let watermarks = vec![Watermark { source: Epoch(4), target: Epoch(4) }];
-        let view = OwnView::whole(gloas(4, 5, 0), watermarks);
+        let view = LocalAttestationData::with_all_watermarks(gloas(4, 5, 0), watermarks);
         let own_block = Some(view.vote.beacon.block_root);
         let judge = |slot_block, vote: GloasBeaconVote| {
-            let check = VoteCheck::new(&OwnView { slot_block, ..view.clone() });
+            let check = BeaconVoteCheck::new(&LocalAttestationData { slot_block, ..view.clone() });
             check.check(&vote.as_ssz_bytes()).map_err(|refusal| refusal.code)
         };
         // What the payload status is, the leader says; without a view of the slot's block nobody contradicts.
@@ -189,7 +190,7 @@ mod tests {
         assert_eq!(judge(Some(Root::repeat_byte(1)), gloas(4, 5, 1)), Ok(()), "another block");
         assert_eq!(judge(None, gloas(3, 5, 1)), Err(Some(RefusalCode::CheckpointMismatch)));
         // A vote of the other length is none, on either side of the fork.
-        let check = VoteCheck::new(&view);
+        let check = BeaconVoteCheck::new(&view);
         for bytes in [vote(4, 5).as_ssz_bytes(), vec![0; 119], vec![0; 121]] {
             assert_eq!(check.check(&bytes).unwrap_err().code, Some(RefusalCode::DecodeBeaconVote));
         }
@@ -197,11 +198,11 @@ mod tests {
 
     #[test]
     fn whose_block_it_is_does_not_change_while_consensus_runs() {
-        let early = OwnView::whole(gloas(4, 5, 0), vec![]);
-        let late = OwnView { slot_block: Some(early.vote.beacon.block_root), ..early.clone() };
-        let begun = VoteCheck::new(&early);
+        let early = LocalAttestationData::with_all_watermarks(gloas(4, 5, 0), vec![]);
+        let late = LocalAttestationData { slot_block: Some(early.vote.beacon.block_root), ..early.clone() };
+        let begun = BeaconVoteCheck::new(&early);
         let full = Vote::from(gloas(4, 5, 1));
-        assert!(VoteCheck::new(&late).judge(&full).is_err());
-        assert!(VoteCheck::new(&late).after_start(Some(&begun)).judge(&full).is_ok());
+        assert!(BeaconVoteCheck::new(&late).judge(&full).is_err());
+        assert!(BeaconVoteCheck::new(&late).after_start(Some(&begun)).judge(&full).is_ok());
     }
 }

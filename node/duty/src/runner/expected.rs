@@ -6,18 +6,18 @@ use types::{PartialSignatureMessage, RefusalCode, Root, ValidatorIndex};
 
 use super::object::Domains;
 use super::request::ShareTask;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 
 /// The signatures of a stage, in the order in which they are signed. Two entries may be for the same slot.
 #[derive(Debug, Default)]
 pub(super) struct Expected {
     tasks: Vec<ShareTask>,
-    slots: Vec<SignatureSlot>,
+    slots: Vec<SignatureId>,
 }
 
 impl Expected {
     pub(super) fn new(tasks: Vec<ShareTask>, domains: &Domains) -> Self {
-        let slot = |task: &ShareTask| SignatureSlot {
+        let slot = |task: &ShareTask| SignatureId {
             validator: task.validator,
             root: domains.signing_root(&task.object),
         };
@@ -29,7 +29,7 @@ impl Expected {
         &self.tasks
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&ShareTask, SignatureSlot)> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&ShareTask, SignatureId)> {
         self.tasks.iter().zip(self.slots.iter().copied())
     }
 
@@ -38,20 +38,20 @@ impl Expected {
     }
 
     /// The first task of a slot.
-    pub(super) fn task(&self, slot: SignatureSlot) -> Option<&ShareTask> {
+    pub(super) fn task(&self, slot: SignatureId) -> Option<&ShareTask> {
         self.iter().find_map(|(task, other)| (other == slot).then_some(task))
     }
 
     /// The place of a slot among all.
-    pub(super) fn place(&self, slot: SignatureSlot) -> Option<usize> {
+    pub(super) fn place(&self, slot: SignatureId) -> Option<usize> {
         self.slots.iter().position(|other| *other == slot)
     }
 
-    pub(super) fn contains(&self, slot: SignatureSlot) -> bool {
+    pub(super) fn contains(&self, slot: SignatureId) -> bool {
         self.slots.contains(&slot)
     }
 
-    pub(super) fn distinct(&self) -> BTreeSet<SignatureSlot> {
+    pub(super) fn distinct(&self) -> BTreeSet<SignatureId> {
         self.slots.iter().copied().collect()
     }
 

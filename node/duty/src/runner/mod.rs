@@ -69,7 +69,7 @@ use types::beacon::AnyContribution;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
-use crate::collector::{Collector, SignatureSlot};
+use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
@@ -104,9 +104,9 @@ pub struct Runner {
     post: StageState,
     consensus: Consensus,
     /// Whole signatures from before consensus.
-    proofs: BTreeMap<SignatureSlot, SignatureBytes>,
+    proofs: BTreeMap<SignatureId, SignatureBytes>,
     /// Selection proofs that do not select their validator.
-    unselected: BTreeSet<SignatureSlot>,
+    unselected: BTreeSet<SignatureId>,
     selected: Vec<Selected>,
     fetching: bool,
     /// Requests for aggregates that have no answer yet.
@@ -264,7 +264,7 @@ impl Runner {
                 let step = self.consensus.on_timeout(round);
                 self.apply(step, out)
             }
-            Input::Pass => self.pass(out),
+            Input::SkipFirstRound => self.pass(out),
             Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
             Input::Submitted { slots, result } => {
@@ -275,11 +275,11 @@ impl Runner {
                 self.give_up(out);
                 Ok(())
             }
-            Input::Foreseen(_)
-            | Input::View(_)
-            | Input::VotesSigned(_)
-            | Input::VotesSubmitted { .. }
-            | Input::Observed(_)
+            Input::EarlierAttestationData(_)
+            | Input::AttestationData(_)
+            | Input::CommitteeDutySigned(_)
+            | Input::CommitteeDutySubmitted { .. }
+            | Input::PayloadAttestationData(_)
             | Input::ObjectsSigned(_) => Ok(()),
         }
     }

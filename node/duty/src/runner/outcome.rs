@@ -6,7 +6,7 @@ use types::{BeaconRole, ValidatorIndex};
 
 use super::Runner;
 use crate::answer::{SubmitError, Withheld};
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_of;
 use crate::step::{Effect, End, Outcome, Stage};
@@ -15,21 +15,21 @@ use crate::step::{Effect, End, Outcome, Stage};
 #[derive(Debug, Default)]
 pub(super) struct Open {
     /// Objects that the beacon nodes have not answered for, submitted or not.
-    pending: BTreeSet<SignatureSlot>,
+    pending: BTreeSet<SignatureId>,
     /// Objects that were submitted.
-    submitted: BTreeSet<SignatureSlot>,
+    submitted: BTreeSet<SignatureId>,
     /// The first submission that failed.
     failed: Option<FailureReason>,
 }
 
 impl Open {
     /// One more object belongs to this entry.
-    pub(super) fn expect(&mut self, slot: SignatureSlot) {
+    pub(super) fn expect(&mut self, slot: SignatureId) {
         self.pending.insert(slot);
     }
 
     /// True if the object was not submitted before.
-    pub(super) fn submit(&mut self, slot: SignatureSlot) -> bool {
+    pub(super) fn submit(&mut self, slot: SignatureId) -> bool {
         self.pending.insert(slot);
         self.submitted.insert(slot)
     }
@@ -38,7 +38,7 @@ impl Open {
 impl Runner {
     pub(super) fn on_submitted(
         &mut self,
-        slots: &[SignatureSlot],
+        slots: &[SignatureId],
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
@@ -122,7 +122,7 @@ impl Runner {
 
     /// Whether those who signed as we did and those who signed something else would have been a quorum together.
     fn disagreement_is_decisive(&self) -> bool {
-        let agreeing = |slot: SignatureSlot| self.pre.exchange.collector().count(slot);
+        let agreeing = |slot: SignatureId| self.pre.exchange.collector().count(slot);
         let fewest = self.pre.expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
             && fewest.saturating_add(self.disagreeing.len()) >= quorum_of(&self.setup.committee)

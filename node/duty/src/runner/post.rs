@@ -14,7 +14,7 @@ use super::own_block::OwnBlock;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
 use super::{Runner, entry_key};
 use crate::bundle;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::step::{Effect, Stage};
@@ -60,7 +60,7 @@ impl Runner {
     }
 
     /// The decided objects that the own duty asks for, in the order of the data.
-    pub(super) fn own_post_tasks(&self) -> Vec<(ShareTask, SignatureSlot)> {
+    pub(super) fn own_post_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
         let is_own = |task: &ShareTask, role: BeaconRole| {
@@ -146,7 +146,7 @@ impl Runner {
     }
 
     /// Aggregates first, contributions then, each slot once.
-    fn submit_post(&mut self, whole: &[(SignatureSlot, SignatureBytes)], out: &mut Vec<Effect>) {
+    fn submit_post(&mut self, whole: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
         for (slot, signature) in whole {

@@ -12,7 +12,7 @@ use super::setup::Plan;
 use super::value::{self, Selected};
 use super::{Runner, entry_key};
 use crate::bundle;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
@@ -71,7 +71,7 @@ impl Runner {
         };
         let validator = duty.validator_index;
         if self.disagreeing.insert(operator) {
-            out.push(Effect::Disagrees { operator, slot: SignatureSlot { validator, root } });
+            out.push(Effect::Disagrees { operator, slot: SignatureId { validator, root } });
         }
     }
 
@@ -83,7 +83,7 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (whole, all_whole) = self.sort_out(Stage::Pre, results, out);
-        let fresh: BTreeSet<SignatureSlot> = whole.iter().map(|(slot, _)| *slot).collect();
+        let fresh: BTreeSet<SignatureId> = whole.iter().map(|(slot, _)| *slot).collect();
         self.proofs.extend(whole);
         if !fresh.is_empty() {
             self.use_proofs(&fresh, out);
@@ -93,7 +93,7 @@ impl Runner {
     }
 
     /// Goes on with the new whole signatures: submits them, or asks the beacon node for a value.
-    fn use_proofs(&mut self, fresh: &BTreeSet<SignatureSlot>, out: &mut Vec<Effect>) {
+    fn use_proofs(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         match &self.plan {
             Plan::Registration(..) | Plan::Exit(..) => self.submit_pre(fresh, out),
             Plan::Proposal(duty) => {
@@ -114,7 +114,7 @@ impl Runner {
         }
     }
 
-    fn submit_pre(&mut self, fresh: &BTreeSet<SignatureSlot>, out: &mut Vec<Effect>) {
+    fn submit_pre(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let Some(key) = self.plan.validator().map(entry_key) else { return };
         let mut objects = Vec::new();
         for slot in fresh {
@@ -137,12 +137,12 @@ impl Runner {
     /// Asks for what the selected ones aggregate. A committee sorts by root first and by validator then, one validator keeps the
     /// order of its duty, as the reference does. When proofs of a committee become whole after the first (one bad part is enough for
     /// that), it asks again, for all.
-    fn select(&mut self, fresh: &BTreeSet<SignatureSlot>, out: &mut Vec<Effect>) {
+    fn select(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
             return;
         }
-        let mut order: Vec<SignatureSlot>;
+        let mut order: Vec<SignatureId>;
         if self.is_committee() {
             order = self.proofs.keys().copied().collect();
             order.sort_by_key(|slot| (slot.root, slot.validator));
@@ -172,7 +172,7 @@ impl Runner {
 
     /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
     /// subcommittee counts twice, as in the reference.
-    fn selected_by(&mut self, slot: SignatureSlot) -> Vec<Selected> {
+    fn selected_by(&mut self, slot: SignatureId) -> Vec<Selected> {
         let (Some(task), Some(proof)) = (self.pre.expected.task(slot), self.proofs.get(&slot).copied())
         else {
             return Vec::new();

@@ -6,12 +6,12 @@ use types::{OperatorId, SignatureBytes};
 use super::expected::Expected;
 use super::setup::{Past, Plan, RunnerSetup};
 use super::{Runner, decided, pre_tasks};
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
 /// One operator's partial signature.
-pub type Held = (SignatureSlot, OperatorId, SignatureBytes);
+pub type Held = (SignatureId, OperatorId, SignatureBytes);
 
 /// What a duty that began has done so far (`ssv-spec ssv/runner_state.go`).
 #[derive(Debug)]

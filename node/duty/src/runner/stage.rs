@@ -7,7 +7,7 @@ use super::expected::Expected;
 use super::setup::{Plan, RunnerSetup};
 use crate::answer::Withheld;
 use crate::bundle;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::signature_exchange::{SignatureExchange, Sorted, quorum_of};
@@ -50,11 +50,11 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let signer = self.setup.committee.own();
-        let tasks: Vec<SignatureSlot> = match stage {
+        let tasks: Vec<SignatureId> = match stage {
             Stage::Pre => self.pre.expected.iter().map(|(_, slot)| slot).collect(),
             Stage::Post => self.own_post_tasks().into_iter().map(|(_, slot)| slot).collect(),
         };
-        let entry = |(slot, signature): (&SignatureSlot, &Result<SignatureBytes, Withheld>)| {
+        let entry = |(slot, signature): (&SignatureId, &Result<SignatureBytes, Withheld>)| {
             Some(bundle::entry(signer, *slot, signature.ok()?))
         };
         let messages: Vec<_> = tasks.iter().zip(signatures).filter_map(entry).collect();
@@ -85,12 +85,12 @@ impl Runner {
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
-    ) -> Vec<SignatureSlot> {
+    ) -> Vec<SignatureId> {
         let keys = std::sync::Arc::clone(&self.setup.keys);
         self.state_mut(stage).exchange.count(signer, &bundle.messages, &keys, out)
     }
 
-    pub(super) fn recombine(&mut self, stage: Stage, slots: Vec<SignatureSlot>, out: &mut Vec<Effect>) {
+    pub(super) fn recombine(&mut self, stage: Stage, slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if slots.is_empty() {
             return;
         }
@@ -110,7 +110,7 @@ impl Runner {
         stage: Stage,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
-    ) -> (Vec<(SignatureSlot, SignatureBytes)>, bool) {
+    ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
         let state = self.state_mut(stage);
         state.recombining = state.recombining.saturating_sub(1);
         let Sorted { whole, failed, retry } = state.exchange.sort(results, out);

@@ -32,16 +32,16 @@ use types::{
 };
 
 use crate::answer::Withheld;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
 use crate::signature_exchange::{SignatureExchange, quorum_of};
 
 /// Different preferences that gossip takes of one operator for a proposal.
-pub const MOST_PREFERENCES: usize = 4;
+pub const MAX_PREFERENCES: usize = 4;
 /// The same for authorisations to ask builders.
-pub const MOST_AUTHORISATIONS: usize = 8;
+pub const MAX_AUTHORISATIONS: usize = 8;
 
 /// The fixed parameters of the duty.
 #[derive(Debug, Clone)]
@@ -64,7 +64,7 @@ struct Asked {
     object: ShareObject,
     kind: PartialSignatureType,
     /// What its signatures are held by.
-    slot: SignatureSlot,
+    slot: SignatureId,
 }
 
 /// The machine of one duty.
@@ -81,12 +81,12 @@ pub struct SignOnly {
     /// What is to be signed now, in order.
     asked: Vec<Asked>,
     /// What the own share signed, or is signing.
-    signed: BTreeMap<SignatureSlot, PartialSignatureType>,
+    signed: BTreeMap<SignatureId, PartialSignatureType>,
     /// What was handed to the beacon nodes.
-    submitted: BTreeSet<SignatureSlot>,
+    submitted: BTreeSet<SignatureId>,
     parts: SignatureExchange,
     /// The vote or the preferences that each operator signed last, to tell who disagrees.
-    seen: BTreeMap<OperatorId, SignatureSlot>,
+    seen: BTreeMap<OperatorId, SignatureId>,
     withheld: Option<Withheld>,
     bad_parts: bool,
     ended: bool,
@@ -103,7 +103,7 @@ impl SignOnly {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
             BeaconRole::ProposerPreferences => {
-                (RunnerRole::ProposerPreferences, const { MOST_PREFERENCES + MOST_AUTHORISATIONS })
+                (RunnerRole::ProposerPreferences, const { MAX_PREFERENCES + MAX_AUTHORISATIONS })
             }
             BeaconRole::Attester
             | BeaconRole::Aggregator

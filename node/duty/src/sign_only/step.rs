@@ -2,10 +2,10 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{Asked, MOST_PREFERENCES, SignOnly};
+use super::{Asked, MAX_PREFERENCES, SignOnly};
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
-use crate::collector::SignatureSlot;
+use crate::collector::SignatureId;
 use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
@@ -32,12 +32,14 @@ impl SignOnly {
         match input {
             Input::Begin if self.objects.is_empty() => {
                 self.observing = true;
-                out.push(Effect::Observe);
+                out.push(Effect::FetchPayloadAttestationData);
                 Ok(())
             }
             Input::Begin => self.begin(self.objects.clone(), out),
-            Input::Observed(Some(data)) => self.begin(vec![ShareObject::PayloadAttestation(data)], out),
-            Input::Observed(None) => {
+            Input::PayloadAttestationData(Some(data)) => {
+                self.begin(vec![ShareObject::PayloadAttestation(data)], out)
+            }
+            Input::PayloadAttestationData(None) => {
                 self.end(End::NotSelected, out);
                 Ok(())
             }
@@ -57,11 +59,11 @@ impl SignOnly {
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
-            | Input::Pass
-            | Input::Foreseen(_)
-            | Input::View(_)
-            | Input::VotesSigned(_)
-            | Input::VotesSubmitted { .. }
+            | Input::SkipFirstRound
+            | Input::EarlierAttestationData(_)
+            | Input::AttestationData(_)
+            | Input::CommitteeDutySigned(_)
+            | Input::CommitteeDutySubmitted { .. }
             | Input::Fetched(_)
             | Input::Signed { .. } => Ok(()),
         }
@@ -76,12 +78,12 @@ impl SignOnly {
         let asked = objects.into_iter().map(|object| {
             let kind = self.kind_of(&object).ok_or(Refusal::WrongPhase)?;
             let root = self.setup.domains.signing_root(&object);
-            Ok(Asked { object, kind, slot: SignatureSlot { validator, root } })
+            Ok(Asked { object, kind, slot: SignatureId { validator, root } })
         });
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
-        let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MOST_PREFERENCES;
+        let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
         let is_left_out = |asked: &Asked| {
             self.signed.contains_key(&asked.slot) || (is_spent && is_preferences(&asked.kind))
         };
@@ -110,7 +112,7 @@ impl SignOnly {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
                 // It began anew meanwhile. Should this object come back, it is signed then.
                 let root = self.setup.domains.signing_root(object);
-                self.signed.remove(&SignatureSlot { validator: self.duty.validator_index, root });
+                self.signed.remove(&SignatureId { validator: self.duty.validator_index, root });
                 continue;
             };
             match signature {
@@ -175,7 +177,7 @@ impl SignOnly {
     }
 
     /// Makes whole signatures of what is asked for, has a quorum, and was not handed in yet.
-    fn recombine(&mut self, mut slots: Vec<SignatureSlot>, out: &mut Vec<Effect>) {
+    fn recombine(&mut self, mut slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
         slots.retain(|slot| {
             self.asked.iter().any(|asked| asked.slot == *slot)
                 && self.parts.collector().has_quorum(*slot)
@@ -206,7 +208,7 @@ impl SignOnly {
     fn take(
         &mut self,
         kind: PartialSignatureType,
-        slot: SignatureSlot,
+        slot: SignatureId,
         signature: SignatureBytes,
     ) -> Option<SignedShareObject> {
         let asked = self.asked.iter().find(|asked| asked.slot == slot && asked.kind == kind)?;
@@ -219,12 +221,12 @@ impl SignOnly {
     /// Authorisations for builders are optional: the duty is done with its vote or its preferences.
     fn on_submitted(
         &mut self,
-        slots: &[SignatureSlot],
+        slots: &[SignatureId],
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
         let answered: Vec<_> = slots.iter().filter(|slot| self.submitted.contains(slot)).collect();
-        let is_extra = |slot: &SignatureSlot| {
+        let is_extra = |slot: &SignatureId| {
             let mut asked = self.asked.iter();
             asked.any(|a| a.slot == *slot && a.kind == PartialSignatureType::BuilderRequestAuth)
         };

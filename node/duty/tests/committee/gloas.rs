@@ -1,6 +1,6 @@
 //! The committee's vote at a slot of Gloas: longer by the payload status, which is decided and signed.
 
-use duty::{AttestationIndex, Input, OwnView, SigningObject};
+use duty::{AttestationIndex, Input, LocalAttestationData, SigningObject};
 use types::{CommitteeIndex, GloasBeaconVote};
 
 use crate::common::{Conduct, PAYLOAD_STATUS, Sim, vote};
@@ -45,10 +45,14 @@ fn who_only_foresees_proposes_nothing_and_takes_part() {
 #[test]
 fn a_view_without_payload_status_is_of_no_use() {
     let mut sim = Sim::with_index(1, VALIDATORS, &[Conduct::Honest; 4], AttestationIndex::Decided);
-    let step = sim.nodes[0].machine.step(Input::View(Some(OwnView::whole(vote(), vec![]))));
+    let step = sim.nodes[0]
+        .machine
+        .step(Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote(), vec![]))));
     assert!(step.refusal.is_some() && step.effects.is_empty());
     let mut sim = Sim::new(1, VALIDATORS, &[Conduct::Honest; 4]);
     let of_gloas = duty::Vote { beacon: vote(), index: Some(CommitteeIndex(0)) };
-    let step = sim.nodes[0].machine.step(Input::View(Some(OwnView::whole(of_gloas, vec![]))));
+    let step = sim.nodes[0]
+        .machine
+        .step(Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(of_gloas, vec![]))));
     assert!(step.refusal.is_some() && step.effects.is_empty());
 }

@@ -7,7 +7,7 @@ mod gloas;
 mod one_bad;
 
 use common::{Bundle, Conduct, SLOT, Sim, vote};
-use duty::{End, FailureReason, Input, OwnView, SubmitError, Watermark};
+use duty::{End, FailureReason, Input, LocalAttestationData, SubmitError, Watermark};
 use qbft::Controller;
 use types::{
     BeaconRole, CommitteeId, Epoch, List, MsgType, PartialSignatureType, RefusalCode, RunnerRole,
@@ -80,8 +80,8 @@ fn a_view_that_comes_late_is_what_is_proposed_from_then_on() {
     assert!(sim.published.is_empty(), "nobody proposes what it only foresees, in the first round");
     let watermarks = vec![Watermark { source: Epoch(3), target: Epoch(4) }];
     for place in 0..4 {
-        let view = OwnView::whole(vote(), watermarks.clone());
-        sim.feed(place, Input::View(Some(view)));
+        let view = LocalAttestationData::with_all_watermarks(vote(), watermarks.clone());
+        sim.feed(place, Input::AttestationData(Some(view)));
     }
     sim.deliver_all();
     (0..4).for_each(|place| assert_all_submitted(&sim, place));

@@ -13,8 +13,8 @@ use crypto::bls::{SecretKey, sign};
 use crypto::threshold::CoefficientCache;
 use duty::committee::Progress;
 use duty::{
-    AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, Input, Outcome, OwnView, Setup, SignRequest,
-    Signed, SignedObject, SigningObject, SubmitError, Vote, Watermark, Withheld, recombine,
+    AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, Input, LocalAttestationData, Outcome, Setup,
+    SignRequest, Signed, SignedObject, SigningObject, SubmitError, Vote, Watermark, Withheld, recombine,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
@@ -213,20 +213,28 @@ impl Sim {
             Effect::BeginConsensus => {
                 inputs.push_back(Input::ConsensusPermitted(node.conduct != Conduct::Muted));
             }
-            Effect::FetchView if node.conduct == Conduct::Blind => inputs.push_back(Input::View(None)),
-            Effect::FetchView if node.conduct == Conduct::Slow => {
+            Effect::FetchAttestationData if node.conduct == Conduct::Blind => {
+                inputs.push_back(Input::AttestationData(None))
+            }
+            Effect::FetchAttestationData if node.conduct == Conduct::Slow => {
                 let watermarks = vec![Watermark { source: Epoch(3), target: Epoch(4) }];
                 let vote = BeaconVote { block_root: Root::repeat_byte(0xaa), ..vote() };
-                inputs.push_back(Input::Foreseen(OwnView::whole(of_slot(vote), watermarks)));
+                inputs.push_back(Input::EarlierAttestationData(LocalAttestationData::with_all_watermarks(
+                    of_slot(vote),
+                    watermarks,
+                )));
             }
-            Effect::FetchView => {
+            Effect::FetchAttestationData => {
                 let mut vote = vote();
                 if node.conduct == Conduct::Elsewhere {
                     vote.target.epoch = Epoch(6);
                 }
                 let target = Epoch(if node.conduct == Conduct::Voted { 5 } else { 4 });
                 let watermarks = vec![Watermark { source: Epoch(3), target }];
-                inputs.push_back(Input::View(Some(OwnView::whole(of_slot(vote), watermarks))));
+                inputs.push_back(Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
+                    of_slot(vote),
+                    watermarks,
+                ))));
             }
             Effect::ArmTimer { round } => {
                 node.timers.insert(round.get());
@@ -239,23 +247,23 @@ impl Sim {
                 self.publish(&message);
             }
             Effect::PublishDecided(message) => self.publish(&message),
-            Effect::SignVotes(request) => {
+            Effect::SignCommitteeDuty(request) => {
                 if self.nodes[place].conduct == Conduct::Equivocating {
-                    let lie = Input::VotesSigned(self.sign(place, &request, true));
+                    let lie = Input::CommitteeDutySigned(self.sign(place, &request, true));
                     inputs.push_back(lie);
                 }
                 let lies = self.nodes[place].conduct == Conduct::BadShares;
-                inputs.push_back(Input::VotesSigned(self.sign(place, &request, lies)));
+                inputs.push_back(Input::CommitteeDutySigned(self.sign(place, &request, lies)));
             }
             Effect::Recombine { stage, tasks } => {
                 let results = recombine(&tasks, &self.keys, &mut CoefficientCache::default(), &mut self.rng);
                 inputs.push_back(Input::Recombined { stage, results });
             }
-            Effect::SubmitVotes(submission) => {
+            Effect::SubmitCommitteeDuty(submission) => {
                 let objects =
                     submission.objects.iter().map(|o| (o.duty.validator_index, o.duty.role)).collect();
                 node.submitted.extend(submission.objects);
-                inputs.push_back(Input::VotesSubmitted { objects, result: self.beacon });
+                inputs.push_back(Input::CommitteeDutySubmitted { objects, result: self.beacon });
             }
             Effect::Reached(_) => {}
             Effect::BadPartialSignature { operator, .. } => {
@@ -263,7 +271,7 @@ impl Sim {
             }
             Effect::Ended(outcome) => node.outcomes.push(outcome),
             other @ (Effect::Fetch(_)
-            | Effect::Observe
+            | Effect::FetchPayloadAttestationData
             | Effect::Sign(_)
             | Effect::Submit(_)
             | Effect::Disagrees { .. }) => panic!("{other:?}"),
@@ -316,7 +324,7 @@ impl Sim {
         let progress = Progress {
             controller: machine.controller().clone(),
             running: machine.controller().instance(SLOT).is_some(),
-            view: Some(OwnView::whole(vote(), watermarks)),
+            view: Some(LocalAttestationData::with_all_watermarks(vote(), watermarks)),
             post: machine.signatures().entries().collect(),
             decided_value: machine.decided_vote().map(|vote| vote.as_ssz_bytes()),
             finished: machine.is_finished(),

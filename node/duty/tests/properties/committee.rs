@@ -5,8 +5,8 @@ use std::sync::Arc;
 use duty::collector::Collector;
 use duty::committee::Progress;
 use duty::{
-    AttestationIndex, CommitteeRunner, Effect, Input, Milestone, OwnView, Setup, SignRequest, Signed,
-    SigningObject, Watermark,
+    AttestationIndex, CommitteeRunner, Effect, Input, LocalAttestationData, Milestone, Setup, SignRequest,
+    Signed, SigningObject, Watermark,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::signing::{BeaconDomain, signing_root};
@@ -23,7 +23,7 @@ const SYNC: BeaconDomain = BeaconDomain([7; 32]);
 
 pub struct Attesting {
     runner: CommitteeRunner,
-    view: Option<OwnView>,
+    view: Option<LocalAttestationData>,
 }
 
 fn setup(fork: SsvFork, own: Own) -> Setup {
@@ -53,7 +53,7 @@ fn duty() -> CommitteeDuty {
 }
 
 /// Some beacon nodes do not answer, some stand in another epoch, some histories forbid the vote.
-fn view(own: Own, rng: &mut Rng) -> Option<OwnView> {
+fn view(own: Own, rng: &mut Rng) -> Option<LocalAttestationData> {
     let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(own.head) };
     let mut vote =
         BeaconVote { block_root: Root::repeat_byte(own.head), source: checkpoint(4), target: checkpoint(5) };
@@ -64,7 +64,7 @@ fn view(own: Own, rng: &mut Rng) -> Option<OwnView> {
         2 => mark.target = Epoch(5),
         _ => {}
     }
-    Some(OwnView::whole(vote, vec![mark]))
+    Some(LocalAttestationData::with_all_watermarks(vote, vec![mark]))
 }
 
 fn root_of(object: &SigningObject) -> Root {
@@ -92,7 +92,7 @@ fn sign(request: &SignRequest, own: Own, rng: &mut Rng) -> Done {
         signature: vault(own, claim, rng),
     };
     let answers = claims.iter().map(answer).collect();
-    Done::Sign(claims, Input::VotesSigned(answers))
+    Done::Sign(claims, Input::CommitteeDutySigned(answers))
 }
 
 impl Machine for Attesting {
@@ -118,7 +118,7 @@ impl Machine for Attesting {
     }
 
     fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn {
-        if let Input::View(Some(view)) = &input {
+        if let Input::AttestationData(Some(view)) = &input {
             self.view = Some(view.clone());
         }
         let step = self.runner.step(input);
@@ -126,22 +126,25 @@ impl Machine for Attesting {
         for effect in step.effects {
             done.push(match effect {
                 Effect::BeginConsensus => Done::BeginConsensus,
-                Effect::FetchView => Done::Owed(Input::View(view(own, rng))),
+                Effect::FetchAttestationData => Done::Owed(Input::AttestationData(view(own, rng))),
                 Effect::ArmTimer { round } => Done::Timer(round),
                 Effect::Broadcast(message) => Done::Send(message),
                 Effect::PublishDecided(message) => Done::Publish(message),
-                Effect::SignVotes(request) => sign(&request, own, rng),
+                Effect::SignCommitteeDuty(request) => sign(&request, own, rng),
                 Effect::Recombine { stage, tasks } => {
                     Done::Owed(Input::Recombined { stage, results: recombine(&tasks) })
                 }
-                Effect::SubmitVotes(submission) => {
+                Effect::SubmitCommitteeDuty(submission) => {
                     for object in &submission.objects {
                         let expected = whole(object.duty.validator_index, root_of(&object.object));
                         assert!(object.signature == expected, "submitted what is not signed");
                     }
                     let objects = submission.objects.iter();
                     let objects = objects.map(|object| (object.duty.validator_index, object.duty.role));
-                    Done::Owed(Input::VotesSubmitted { objects: objects.collect(), result: beacon(rng) })
+                    Done::Owed(Input::CommitteeDutySubmitted {
+                        objects: objects.collect(),
+                        result: beacon(rng),
+                    })
                 }
                 Effect::Reached(Milestone::Decided { .. }) => Done::Decided,
                 Effect::Ended(outcome) => {
@@ -149,7 +152,7 @@ impl Machine for Attesting {
                 }
                 Effect::Reached(_) | Effect::BadPartialSignature { .. } => continue,
                 other @ (Effect::Fetch(_)
-                | Effect::Observe
+                | Effect::FetchPayloadAttestationData
                 | Effect::Sign(_)
                 | Effect::Submit(_)
                 | Effect::Disagrees { .. }) => panic!("{other:?}"),

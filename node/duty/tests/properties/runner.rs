@@ -214,10 +214,10 @@ impl Machine for Walking {
                 Effect::Ended(outcome) => {
                     Done::Ended { entry: (outcome.validator, outcome.role), end: outcome.end }
                 }
-                other @ (Effect::FetchView
-                | Effect::Observe
-                | Effect::SignVotes(_)
-                | Effect::SubmitVotes(_)) => panic!("{other:?}"),
+                other @ (Effect::FetchAttestationData
+                | Effect::FetchPayloadAttestationData
+                | Effect::SignCommitteeDuty(_)
+                | Effect::SubmitCommitteeDuty(_)) => panic!("{other:?}"),
                 Effect::Reached(_) | Effect::BadPartialSignature { .. } | Effect::Disagrees { .. } => {
                     continue;
                 }

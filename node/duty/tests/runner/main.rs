@@ -413,7 +413,7 @@ fn two_that_pass_bring_a_block_into_its_second_round() {
     [1, 2]
         .map(|round| world.leader(Round(round)))
         .into_iter()
-        .for_each(|place| world.feed(place, Input::Pass));
+        .for_each(|place| world.feed(place, Input::SkipFirstRound));
     world.deliver_all();
     world.answer_late();
     for place in 0..4 {

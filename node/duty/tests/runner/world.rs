@@ -296,7 +296,10 @@ impl World {
                 node.blamed.insert(operator);
             }
             Effect::Ended(outcome) => node.outcomes.push(outcome),
-            other @ (Effect::FetchView | Effect::Observe | Effect::SignVotes(_) | Effect::SubmitVotes(_)) => {
+            other @ (Effect::FetchAttestationData
+            | Effect::FetchPayloadAttestationData
+            | Effect::SignCommitteeDuty(_)
+            | Effect::SubmitCommitteeDuty(_)) => {
                 panic!("{other:?}")
             }
         }

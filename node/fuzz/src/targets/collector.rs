@@ -1,6 +1,6 @@
 //! The collector of partial signatures, against a plain list of what it should hold.
 
-use duty::collector::{Collector, Insert, SignatureSlot};
+use duty::collector::{Collector, Insert, SignatureId};
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
 use crate::tape::Tape;
@@ -9,10 +9,10 @@ pub fn run(bytes: &[u8]) {
     let tape = &mut Tape::of(bytes);
     let (quorum, per_signer) = (1 + tape.below(5), tape.below(6));
     let mut collector = Collector::with_limits(quorum, per_signer);
-    let mut held: Vec<(SignatureSlot, OperatorId, SignatureBytes)> = Vec::new();
+    let mut held: Vec<(SignatureId, OperatorId, SignatureBytes)> = Vec::new();
     let mut unsolved = std::collections::BTreeSet::new();
     while !tape.is_over() {
-        let slot = SignatureSlot {
+        let slot = SignatureId {
             validator: ValidatorIndex(tape.number(3)),
             root: Root::repeat_byte(tape.byte() % 2),
         };

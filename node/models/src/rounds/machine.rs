@@ -123,11 +123,11 @@ impl Machine {
         match input {
             Input::Begin => self.heard[own].add(Said::Randao),
             Input::Message { from, said } => self.heard[from].add(said),
-            Input::Fetched | Input::Timeout { .. } | Input::Pass if self.decided.is_some() => {}
+            Input::Fetched | Input::Timeout { .. } | Input::SkipFirstRound if self.decided.is_some() => {}
             Input::Fetched => (self.has_block, self.round) = (true, self.round.max(1)),
             Input::Timeout { round: 2 } if self.round == 2 => self.round = 3,
-            Input::Timeout { round: 1 } | Input::Pass if self.round <= 1 => self.leave(own),
-            Input::Timeout { .. } | Input::Pass => {}
+            Input::Timeout { round: 1 } | Input::SkipFirstRound if self.round <= 1 => self.leave(own),
+            Input::Timeout { .. } | Input::SkipFirstRound => {}
         }
         if self.decided.is_none() {
             self.decided = Said::DECISIONS.into_iter().find(|said| self.count(*said) > 0);

@@ -281,7 +281,7 @@ impl Turn<'_> {
         match first.verdict() {
             Verdict::Stay => None,
             Verdict::Release => self.release(),
-            Verdict::Leave => Some(Input::Pass),
+            Verdict::Leave => Some(Input::SkipFirstRound),
         }
     }
 }

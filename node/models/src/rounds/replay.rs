@@ -135,7 +135,7 @@ impl Operators {
             Input::Fetched => duty::Input::Fetched(Some(Fetched::Block(Box::new(block(own))))),
             Input::Message { from, said } => duty::Input::Message(self.messages[&(from, said)].clone()),
             Input::Timeout { round } => duty::Input::Timeout { round: Round(round.into()) },
-            Input::Pass => duty::Input::Pass,
+            Input::SkipFirstRound => duty::Input::SkipFirstRound,
         }]);
         while let Some(input) = inputs.pop_front() {
             for effect in self.all[own].runner.step(input).effects {
@@ -175,10 +175,10 @@ impl Operators {
             }
             Effect::Reached(_) => {}
             other @ (Effect::Submit(_)
-            | Effect::FetchView
-            | Effect::Observe
-            | Effect::SignVotes(_)
-            | Effect::SubmitVotes(_)
+            | Effect::FetchAttestationData
+            | Effect::FetchPayloadAttestationData
+            | Effect::SignCommitteeDuty(_)
+            | Effect::SubmitCommitteeDuty(_)
             | Effect::BadPartialSignature { .. }
             | Effect::Disagrees { .. }
             | Effect::Ended(_)) => panic!("{other:?}"),

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use duty::runner::{Fetch, ShareRequest};
 use duty::{
-    Effect, End, FailureReason, Input, Milestone, OwnView, RecombineTask, SignRequest, Stage, Vote, Withheld,
+    Effect, End, FailureReason, Input, LocalAttestationData, Milestone, RecombineTask, SignRequest, Stage,
+    Vote, Withheld,
 };
 use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
@@ -107,9 +108,9 @@ impl Interpreter {
                 }
                 self.begin_consensus(run);
             }
-            Effect::FetchView => self.fetch_view(run),
+            Effect::FetchAttestationData => self.fetch_view(run),
             Effect::Fetch(question) => self.fetch(run, question),
-            Effect::Observe => self.observe(run),
+            Effect::FetchPayloadAttestationData => self.observe(run),
             Effect::ArmTimer { round } => {
                 self.outbox.drop_rounds_before(id, round);
                 self.arm_timer(run, round);
@@ -126,13 +127,13 @@ impl Interpreter {
                 // Peers have their own.
                 let _is_out = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
-            Effect::SignVotes(request) => {
+            Effect::SignCommitteeDuty(request) => {
                 self.cast_votes.note(&request);
                 self.sign_vote(run, request);
             }
             Effect::Sign(request) => self.sign(run, request),
             Effect::Recombine { stage, tasks } => self.recombine(run, stage, tasks),
-            Effect::SubmitVotes(submission) => {
+            Effect::SubmitCommitteeDuty(submission) => {
                 self.context.guards.watch.saw_votes(&submission);
                 self.submit_votes(id, submission);
             }
@@ -277,7 +278,7 @@ impl Interpreter {
                 && let Some(vote) = context.views.foresee(id.slot)
             {
                 let view = own_view(&context, &shares, id.slot, vote).await;
-                answer(&mailbox, id, Input::Foreseen(view)).await;
+                answer(&mailbox, id, Input::EarlierAttestationData(view)).await;
             }
             let vote = match answered {
                 Ok(vote) => vote,
@@ -289,7 +290,7 @@ impl Interpreter {
                 Some(vote) => Some(own_view(&context, &shares, id.slot, vote).await),
                 None => None,
             };
-            answer(&mailbox, id, Input::View(view)).await;
+            answer(&mailbox, id, Input::AttestationData(view)).await;
         });
     }
 
@@ -323,7 +324,7 @@ impl Interpreter {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         self.answer_later(id, async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            Some(Input::Observed(observe(&context, scope, &note).await?))
+            Some(Input::PayloadAttestationData(observe(&context, scope, &note).await?))
         });
     }
 
@@ -387,7 +388,7 @@ impl Interpreter {
                     context.ledger.note_one(slot, (one.validator, one.role), |record| warn(record, warning));
                 }
             }
-            Some(Input::VotesSigned(signed))
+            Some(Input::CommitteeDutySigned(signed))
         });
     }
 
@@ -475,7 +476,7 @@ impl Interpreter {
         }
     }
 
-    fn submit_votes(&self, id: RunId, submission: duty::VoteSubmission) {
+    fn submit_votes(&self, id: RunId, submission: duty::CommitteeSubmission) {
         let (context, place) = (Arc::clone(&self.context), self.submitting.clone());
         let (mailbox, cast_votes) = (self.mailbox.clone(), Arc::clone(&self.cast_votes));
         tokio::spawn(async move {
@@ -485,7 +486,7 @@ impl Interpreter {
                 cast_votes.end(id.slot);
             }
             for (objects, result) in answers {
-                answer(&mailbox, id, Input::VotesSubmitted { objects, result }).await;
+                answer(&mailbox, id, Input::CommitteeDutySubmitted { objects, result }).await;
             }
         });
     }
@@ -502,12 +503,17 @@ impl Interpreter {
 }
 
 /// A vote, with what these shares have signed so far, and whether its head is the block of the vote's own slot.
-async fn own_view(context: &Context, shares: &[PublicKeyBytes], slot: Slot, vote: Vote) -> OwnView {
+async fn own_view(
+    context: &Context,
+    shares: &[PublicKeyBytes],
+    slot: Slot,
+    vote: Vote,
+) -> LocalAttestationData {
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
     // Without an answer the node stops, and the history has the last word in any case.
     let marks = context.votes.marks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
-    OwnView { slot_block, ..OwnView::new(vote, marks) }
+    LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, marks) }
 }
 
 /// An exit never expires, and a share that waits, a failed history and a remote signer's outage all pass. So a refused one is tried again in every
@@ -564,11 +570,11 @@ fn by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use duty::collector::SignatureSlot;
+    use duty::collector::SignatureId;
     use types::{Root, ValidatorIndex};
 
     fn task(validator: u64, root: u8) -> RecombineTask {
-        let slot = SignatureSlot { validator: ValidatorIndex(validator), root: Root::repeat_byte(root) };
+        let slot = SignatureId { validator: ValidatorIndex(validator), root: Root::repeat_byte(root) };
         RecombineTask { slot, parts: Vec::new() }
     }
 

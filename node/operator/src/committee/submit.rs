@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use beacon::{Attestations, BeaconError, BeaconNodes, Call, PayloadFacts};
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
 use duty::{SignedObject, SigningObject, SubmitError};
 use futures::future::join_all;
@@ -46,7 +46,7 @@ type VoteRequest = Asked<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 /// Submits all votes or all sync committee messages, with those of other committees; the answer says for each what became of it.
 pub(crate) async fn submit_votes(
     context: &Arc<Context>,
-    submission: duty::VoteSubmission,
+    submission: duty::CommitteeSubmission,
     place: Option<Expected>,
 ) -> Vec<Answer<Entry>> {
     let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
@@ -144,8 +144,8 @@ pub(crate) async fn submit(
     context: &Context,
     scope: Scope,
     submission: duty::runner::Submission,
-) -> Vec<Answer<SignatureSlot>> {
-    let note = |slot: SignatureSlot, said: &str| {
+) -> Vec<Answer<SignatureId>> {
+    let note = |slot: SignatureId, said: &str| {
         let one = Scope { validator: Some(slot.validator), ..scope };
         context.ledger.note(one, |record| record.note_answer(said));
     };
@@ -257,7 +257,7 @@ async fn objects_of_one_kind(
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
     let (mut votes, mut preferences, mut registrations) = (Vec::new(), Vec::new(), Vec::new());
-    for SignedShareObject { slot: SignatureSlot { validator, .. }, object, signature } in objects {
+    for SignedShareObject { slot: SignatureId { validator, .. }, object, signature } in objects {
         match object {
             ShareObject::Aggregate(AggregateObject::Phase0(message)) => {
                 aggregates.push(message.sign(signature));

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use qbft::{Effect, ProcessingMessage, Refusal, Step, Unsigned, Value, without_idle_data};
+use qbft::{Effect, ProcessingMessage, Refusal, Step, Unsigned, Value, without_unused_full_data};
 use types::message::{MAX_FULL_DATA_LEN, full_data_root};
 use types::{ByteList, Encode, List, OperatorId, QbftMessage, QbftMessageType, Round, SignedSsvMessage};
 
@@ -204,9 +204,9 @@ fn full_data_that_mean_nothing_are_not_held() {
 fn only_a_round_change_that_prepared_nothing_loses_its_full_data_while_it_waits() {
     let value = value_of(1);
     let idle = SignedSsvMessage { full_data: value.clone(), ..unprepared_change(3, 2) };
-    assert_eq!(without_idle_data(idle), unprepared_change(3, 2));
+    assert_eq!(without_unused_full_data(idle), unprepared_change(3, 2));
     for needed in [prepared_change(3, 2, 1, &value), proposal(1, 1, &value, &[], &[])] {
-        assert_eq!(without_idle_data(needed.clone()), needed);
+        assert_eq!(without_unused_full_data(needed.clone()), needed);
     }
 }
 

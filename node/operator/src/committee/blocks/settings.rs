@@ -59,7 +59,7 @@ pub struct DirectBuilder {
 
 impl DirectBuilder {
     /// How many a node can have: peers take no more authorisations for a proposal.
-    pub const MOST: usize = duty::sign_only::MOST_AUTHORISATIONS;
+    pub const MOST: usize = duty::sign_only::MAX_AUTHORISATIONS;
 }
 
 impl fmt::Debug for DirectBuilder {

@@ -171,7 +171,7 @@ impl BlockWatch {
                     tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
                 }
                 self.is_over = true;
-                Steering::Feed(Input::Pass)
+                Steering::Feed(Input::SkipFirstRound)
             }
         }
     }

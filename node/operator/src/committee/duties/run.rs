@@ -274,15 +274,15 @@ impl Run {
 
     pub(crate) fn step(&mut self, input: Input) -> Step {
         self.is_permit_known |= matches!(input, Input::ConsensusPermitted(_));
-        self.is_signing &= !matches!(input, Input::VotesSigned(_) | Input::GiveUp);
+        self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         // Without the own signatures this vote needs more of the others', so nobody waits for it.
-        if matches!(&input, Input::VotesSigned(all) if all.iter().all(|one| one.signature.is_err())) {
+        if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.places = Places::default();
         }
         if let (Some(poll), Input::Message(message)) = (&mut self.gas_poll, &input) {
             poll.hear(message);
         }
-        self.has_view |= matches!(input, Input::View(Some(_)));
+        self.has_view |= matches!(input, Input::AttestationData(Some(_)));
         let mut step = self.machine.step(input);
         for effect in &mut step.effects {
             if let Effect::Ended(duty::Outcome { end: End::Failed(reason), .. }) = effect {
@@ -352,7 +352,7 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
         Effect::Reached(Milestone::Quorum(Stage::Post)) => {
             ledger.note(scope, |record| record.micros.post_quorum = now);
         }
-        Effect::SubmitVotes(submission) => {
+        Effect::SubmitCommitteeDuty(submission) => {
             for object in &submission.objects {
                 let key = (object.duty.validator_index, object.duty.role);
                 ledger.note_one(slot, key, |record| record.micros.submit_start = now);
@@ -375,13 +375,13 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
             ledger.end(slot, outcome.validator, outcome.role, outcome.end);
         }
         Effect::BeginConsensus
-        | Effect::FetchView
+        | Effect::FetchAttestationData
         | Effect::Fetch(_)
-        | Effect::Observe
+        | Effect::FetchPayloadAttestationData
         | Effect::ArmTimer { .. }
         | Effect::Broadcast(_)
         | Effect::PublishDecided(_)
-        | Effect::SignVotes(_)
+        | Effect::SignCommitteeDuty(_)
         | Effect::Sign(_)
         | Effect::Recombine { .. }
         | Effect::Reached(Milestone::Recombined(_)) => {}

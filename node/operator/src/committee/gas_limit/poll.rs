@@ -4,11 +4,11 @@
 //! A gas limit is followed when f + 1 others have signed it *in this duty*. The first honest operator among them has followed nobody, so the
 //! value is that operator's own. Nothing that was signed in another duty counts.
 //!
-//! **Bound**: [`MOST_PREFERENCES`] roots of each member; further ones are not counted.
+//! **Bound**: [`MAX_PREFERENCES`] roots of each member; further ones are not counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use duty::sign_only::MOST_PREFERENCES;
+use duty::sign_only::MAX_PREFERENCES;
 use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;
@@ -127,7 +127,7 @@ impl GasPoll {
     }
 
     fn count(&mut self, signer: OperatorId, root: Root) {
-        if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MOST_PREFERENCES) {
+        if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MAX_PREFERENCES) {
             roots.insert(root);
         }
     }
@@ -264,6 +264,6 @@ mod tests {
     fn one_operator_cannot_fill_it() {
         let mut poll = begun(preferences(1), 4);
         (0..50).for_each(|byte| poll.count(OperatorId(2), Root::repeat_byte(byte)));
-        assert_eq!(poll.roots[&OperatorId(2)].len(), MOST_PREFERENCES);
+        assert_eq!(poll.roots[&OperatorId(2)].len(), MAX_PREFERENCES);
     }
 }

@@ -144,7 +144,7 @@ async fn data_that_are_refused_because_they_came_after_an_outage_are_the_outages
         let vote = world.vote();
         let mark = duty::Watermark { source: vote.target.epoch, target: vote.target.epoch.next() };
         world.committee.runs[&id].is_view_late.store(is_late, Ordering::Relaxed);
-        let input = Input::View(Some(OwnView::whole(vote, vec![mark])));
+        let input = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote, vec![mark])));
         world.committee.open(CommitteeEvent::Answer { id, input }).await;
         world.give_up().await;
         assert_eq!(record(&world).reason.as_deref(), Some(reason));

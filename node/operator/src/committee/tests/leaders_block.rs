@@ -122,7 +122,7 @@ impl Scene {
 async fn a_block_on_an_old_parent_is_refused_and_its_leader_is_named() {
     let mut scene = Scene::leading(2).await;
     assert!(!scene.hear_proposal(1, BEFORE_HEAD, OWNERS) && scene.steer().is_none());
-    assert!(scene.fetch(HEAD, OWNERS) && matches!(scene.steer(), Some(Input::Pass)));
+    assert!(scene.fetch(HEAD, OWNERS) && matches!(scene.steer(), Some(Input::SkipFirstRound)));
     assert!(scene.hear_proposal(2, HEAD, OWNERS));
     let block = scene.decide(HEAD, OWNERS);
     assert_eq!((block.proposed_by, block.owed_to), (Some(scene.world.own), vec![OWNERS]));
@@ -144,7 +144,7 @@ async fn a_block_that_pays_a_stranger_stays_the_fault_of_the_first_leader() {
     let mut scene = Scene::leading(2).await;
     assert!(scene.fetch(HEAD, OWNERS) && !scene.hear_proposal(1, HEAD, STRANGER));
     assert!(scene.hear(scene.leader(3), QbftMessageType::RoundChange, 2, Vec::new()));
-    assert!(matches!(scene.steer(), Some(Input::Pass)) && scene.hear_proposal(2, HEAD, STRANGER));
+    assert!(matches!(scene.steer(), Some(Input::SkipFirstRound)) && scene.hear_proposal(2, HEAD, STRANGER));
     let block = scene.decide(HEAD, STRANGER);
     assert_eq!(block.proposed_by, Some(scene.leader(1)));
     assert_eq!(block.faults, [scene.fault(Flaw::FeeRecipient, true, STRANGER)]);
@@ -186,5 +186,5 @@ async fn a_leader_keeps_its_own_block_back_if_that_pays_a_stranger() {
     let mut scene = Scene::leading(1).await;
     assert!(!scene.fetch(HEAD, STRANGER) && scene.steer().is_none());
     assert!(scene.hear(scene.leader(2), QbftMessageType::RoundChange, 2, Vec::new()));
-    assert!(matches!(scene.steer(), Some(Input::Pass)));
+    assert!(matches!(scene.steer(), Some(Input::SkipFirstRound)));
 }

@@ -1,7 +1,7 @@
 //! An exit that the others completed without this operator: the chain knows of it, and nobody sends partial signatures again.
 
 use beacon::{Validator, ValidatorStatus};
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::runner::{ShareObject, SignedShareObject, Submission};
 use registry::{BlockRef, ExitRequest};
 use types::beacon::VoluntaryExit;
@@ -110,7 +110,7 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
         validator: Some(VALIDATOR),
     };
     let exit = SignedShareObject {
-        slot: SignatureSlot { validator: VALIDATOR, root: Root::ZERO },
+        slot: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object: ShareObject::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
         signature: types::SignatureBytes([1; 96]),
     };

@@ -34,7 +34,7 @@ use std::time::Duration;
 use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
-use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, OwnView, Setup, ValidatorKeys};
+use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, LocalAttestationData, Setup, ValidatorKeys};
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic};
 use tempfile::TempDir;
@@ -350,8 +350,8 @@ impl World {
 
     async fn view(&self) -> CommitteeEvent {
         let watermarks = self.context.signer.watermarks(vec![vec![share(self.own).share]]).await.remove(0);
-        let view = OwnView::whole(self.vote(), watermarks);
-        CommitteeEvent::Answer { id: self.id(), input: Input::View(Some(view)) }
+        let view = LocalAttestationData::with_all_watermarks(self.vote(), watermarks);
+        CommitteeEvent::Answer { id: self.id(), input: Input::AttestationData(Some(view)) }
     }
 
     /// What the three others have decided.

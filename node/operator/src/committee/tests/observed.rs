@@ -1,6 +1,6 @@
 //! A validator under observation: the node follows its committee, withholds its own signature, and believes the committee's quorum.
 
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::{Recombined, Stage, Withheld};
 use types::beacon::AttestationData;
 use types::{SignatureBytes, TreeHash, signing};
@@ -52,7 +52,7 @@ async fn the_quorum_of_its_committee_clears_it() {
     let rules = world.context.clock.rules();
     let domain = rules.beacon.domain(BeaconDomainType::Attester, rules.network.epoch_of(world.slot));
     let root = signing::signing_root(data.tree_hash_root(), domain);
-    let slot = SignatureSlot { validator: VALIDATOR, root };
+    let slot = SignatureId { validator: VALIDATOR, root };
     let results = vec![Recombined { slot, result: Ok(SignatureBytes([1; 96])) }];
     let input = Input::Recombined { stage: Stage::Post, results };
     let id = world.id();

@@ -64,13 +64,16 @@ async fn after_the_first_round(epochs: u64) -> Vec<QbftMessageType> {
     let mut world = World::new().await;
     let mut peer = Witness::of(&mut world).await;
     world.slot = world.slot.saturating_sub(epochs * world.context.clock.rules().network.slots_per_epoch());
-    let view = OwnView::whole(world.vote(), vec![Watermark { source: Epoch(0), target: Epoch(0) }]);
+    let view = LocalAttestationData::with_all_watermarks(
+        world.vote(),
+        vec![Watermark { source: Epoch(0), target: Epoch(0) }],
+    );
     let answer = |input| CommitteeEvent::Answer { id: world.id(), input };
     let events = [
         world.assignment(),
         world.begin(),
         answer(Input::ConsensusPermitted(true)),
-        answer(Input::View(Some(view))),
+        answer(Input::AttestationData(Some(view))),
         CommitteeEvent::Timeout { id: world.id(), round: Round(1) },
     ];
     world.committee.handle_all(events).await;

@@ -17,7 +17,7 @@ pub(super) async fn run(world: &mut World) -> Vec<Signed> {
     let (view, decided) = (world.view().await, world.decided());
     world.committee.open(view).await;
     world.committee.open(decided).await;
-    let Input::VotesSigned(signed) = answer_but_a_view(world).await else {
+    let Input::CommitteeDutySigned(signed) = answer_but_a_view(world).await else {
         panic!("the decided vote is to be signed")
     };
     signed
@@ -27,7 +27,7 @@ pub(super) async fn run(world: &mut World) -> Vec<Signed> {
 async fn answer_but_a_view(world: &mut World) -> Input {
     loop {
         let answer = world.open_answer().await;
-        if !matches!(answer, Input::View(_) | Input::Foreseen(_)) {
+        if !matches!(answer, Input::AttestationData(_) | Input::EarlierAttestationData(_)) {
             return answer;
         }
     }

@@ -1,6 +1,6 @@
 //! What a beacon node may miss or forget is told again.
 
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::runner::{ShareObject, SignedShareObject, Submission};
 use test_support::beacon_node::Answer;
 use types::beacon::gloas::preferences::ProposerPreferences;
@@ -32,7 +32,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let scope =
         Scope { slot, committee: id(), role: RunnerRole::ProposerPreferences, validator: Some(VALIDATOR) };
     let signed = SignedShareObject {
-        slot: SignatureSlot { validator: VALIDATOR, root: Root::ZERO },
+        slot: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object,
         signature: SignatureBytes([1; 96]),
     };

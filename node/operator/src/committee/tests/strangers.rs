@@ -54,7 +54,7 @@ async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothin
     let task = |voter: &Voter, signed| {
         let parts =
             voter.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
-        let slot = SignatureSlot { validator: voter.index, root: Root::ZERO };
+        let slot = SignatureId { validator: voter.index, root: Root::ZERO };
         duty::RecombineTask { slot, parts: parts.take(3).collect() }
     };
     let tasks = vec![task(&host, Root::ZERO), task(&rider, Root::repeat_byte(1))];
@@ -297,7 +297,7 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         let object = duty::SigningObject::Attestation(data);
         let tasks = vec![duty::SigningTask { public_key: public(60), validator: unarmed, object }];
         let request = duty::SignRequest { slot: world.slot, tasks };
-        world.committee.interpreter.carry_out(&mut run, Effect::SignVotes(request)).await;
+        world.committee.interpreter.carry_out(&mut run, Effect::SignCommitteeDuty(request)).await;
         world.inbox.recv().await.unwrap();
         let failed = world.context.guards.results.at(world.slot, 8).failed_here;
         assert_eq!(failed, u64::from(rank == Rank::Established), "{rank:?}");

@@ -1,7 +1,7 @@
 //! What committees submit at one moment goes out together, and what is wrong with one part is that part's.
 
 use duty::SubmitError;
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::runner::{AggregateObject, ShareObject, SignedShareObject, Submission};
 use types::beacon::{
     AggregateAndProof, AggregateAndProofElectra, AnyAggregateAndProof, Attestation, AttestationData,
@@ -41,7 +41,7 @@ fn in_form_of_phase0(data: AttestationData) -> AggregateObject {
 async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), SubmitError> {
     let scope =
         Scope { slot: world.slot, committee: id(), role: RunnerRole::Aggregator, validator: Some(VALIDATOR) };
-    let slot = SignatureSlot { validator: VALIDATOR, root: Root::repeat_byte(1) };
+    let slot = SignatureId { validator: VALIDATOR, root: Root::repeat_byte(1) };
     let object = SignedShareObject { slot, object: ShareObject::Aggregate(aggregate), signature: SIGNATURE };
     let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
     assert_eq!(answers.len(), 1);
@@ -77,7 +77,7 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
             timestamp: 1,
             pubkey: public(50),
         };
-        let slot = SignatureSlot { validator: VALIDATOR, root: Root::ZERO };
+        let slot = SignatureId { validator: VALIDATOR, root: Root::ZERO };
         let object =
             SignedShareObject { slot, object: ShareObject::Registration(message), signature: SIGNATURE };
         let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;

@@ -125,12 +125,15 @@ impl Slate {
             let mailbox = Mailbox::new(sender);
             let mut committee = Committee::new(voter.committee, Arc::clone(context), &mailbox);
             if Some(voter.index) == apart {
-                let failed = SignatureSlot { validator: voter.index, root: Root::ZERO };
+                let failed = SignatureId { validator: voter.index, root: Root::ZERO };
                 let results = vec![duty::Recombined { slot: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
                 committee.interpreter.note_failures(slot.saturating_sub(1), &input, &[].into());
             }
-            let view = Input::View(Some(OwnView::whole(world.vote(), Vec::new())));
+            let view = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
+                world.vote(),
+                Vec::new(),
+            )));
             let begin = CommitteeEvent::Begin(vec![voter.run], Start::CLOCK);
             let view = CommitteeEvent::Answer { id: voter.run, input: view };
             committee.handle_all([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view]).await;
@@ -307,7 +310,7 @@ async fn an_operator_that_lies_in_many_committees_still_counts_where_it_does_not
             let is_lie = *operator == OperatorId(1) && number < COUNT - 1;
             (*operator, bls::sign(share, if is_lie { Root::ZERO } else { root }))
         };
-        let slot = SignatureSlot { validator: voter.index, root };
+        let slot = SignatureId { validator: voter.index, root };
         let tasks = vec![RecombineTask { slot, parts: voter.shares.iter().take(3).map(part).collect() }];
         Parts { committee: voter.committee, keys: voter.keys, tasks }
     };

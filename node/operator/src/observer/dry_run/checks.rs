@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use duty::runner::{Plan as RunnerPlan, ShareTask};
-use duty::{FailureReason, OwnView, Vote, VoteCheck, Watermark};
+use duty::{BeaconVoteCheck, FailureReason, LocalAttestationData, Vote, Watermark};
 use journal::DutyRole;
 use qbft::ValueCheck;
 use types::rules::RoundEnd;
@@ -231,8 +231,8 @@ impl Judge {
     }
 }
 
-fn check_value(view: &OwnView, value: &[u8]) -> Ending {
-    VoteCheck::new(view).check(value).map_err(|refusal| Why::value_refused(refusal.reason))
+fn check_value(view: &LocalAttestationData, value: &[u8]) -> Ending {
+    BeaconVoteCheck::new(view).check(value).map_err(|refusal| Why::value_refused(refusal.reason))
 }
 
 /// A node without a gas limit of its own takes the committee's.

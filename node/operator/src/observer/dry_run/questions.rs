@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use beacon::{BeaconError, BlockRequest};
 use duty::runner::{AggregateObject, ShareObject, ShareTask};
-use duty::{FailureReason, OwnView};
+use duty::{FailureReason, LocalAttestationData};
 use journal::DutyRole;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
@@ -30,7 +30,7 @@ const GRACE: u64 = 2;
 /// What the own beacon nodes would vote for.
 pub(super) struct OwnVote {
     /// Without their answer, that of an earlier slot of the epoch, as for a node that does not lead.
-    pub view: Result<OwnView, Why>,
+    pub view: Result<LocalAttestationData, Why>,
     /// Whether the answer came before the first round ended.
     pub in_time: Ending,
 }
@@ -81,7 +81,7 @@ impl Judge {
         let view = vote.or_else(|| self.views.foresee(slot)).map(|vote| {
             let head = vote.beacon.block_root;
             let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
-            OwnView { slot_block, ..OwnView::new(vote, Vec::new()) }
+            LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }
         });
         OwnVote { view: view.ok_or_else(|| Why::new(Outcome::Missed, lack.name(), failure)), in_time }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::{Expectations, ProposerDuties, ProposerDuty, Settings};
-use duty::OwnView;
+use duty::LocalAttestationData;
 use journal::DutyLog;
 use types::beacon::ValidatorRegistration;
 use types::message::full_data_root;
@@ -178,7 +178,7 @@ impl World {
 
     /// The own beacon node would vote from epoch 4 to epoch 5.
     fn sheet(&self, plan: Plan) -> Sheet {
-        let own = OwnVote { view: Ok(OwnView::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
+        let own = OwnVote { view: Ok(LocalAttestationData::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
         Sheet {
             slot: self.slot,
             directory: self.judge.node.directory.load_full(),

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use duty::collector::SignatureSlot;
+use duty::collector::SignatureId;
 use duty::runner::{ShareObject, Submission};
-use duty::{FailureReason, SignedObject, SigningObject, VoteSubmission};
+use duty::{CommitteeSubmission, FailureReason, SignedObject, SigningObject};
 use types::beacon::AnyProposedBlock;
 use types::{
     Address, BeaconRole, CommitteeId, DataVersion, Epoch, OperatorId, PresetName, PublicKeyBytes, Root,
@@ -62,7 +62,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
         let watch = watching();
-        watch.saw_votes(&VoteSubmission { slot: Slot(352), objects });
+        watch.saw_votes(&CommitteeSubmission { slot: Slot(352), objects });
         assert_eq!(watch.is_safe(OWN), clears);
     }
 }
@@ -72,7 +72,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
     assert_eq!(guarded(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
-    let slot = SignatureSlot { validator: OWN, root: Root::ZERO };
+    let slot = SignatureId { validator: OWN, root: Root::ZERO };
     watch.saw_block(&Submission::Block { slot, proposal, decided: Box::new(block) });
     assert!(watch.is_safe(OWN));
 }

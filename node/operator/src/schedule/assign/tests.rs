@@ -211,7 +211,7 @@ impl World {
                 Input::Recombined { stage, results: recombine(&tasks, &duty.keys, &mut cache, &mut rng) }
             }
             Effect::Fetch(question) => Input::Fetched(Some(fetched(&question))),
-            Effect::Observe => Input::Observed(self.seen),
+            Effect::FetchPayloadAttestationData => Input::PayloadAttestationData(self.seen),
             Effect::Submit(submission) => {
                 let slots = match &submission {
                     Submission::Block { slot, .. } | Submission::Envelope { slot, .. } => vec![*slot],
@@ -222,9 +222,9 @@ impl World {
             }
             Effect::Ended(outcome) => return operator.outcomes.push(outcome),
             Effect::ArmTimer { .. } | Effect::Reached(_) => return,
-            Effect::FetchView
-            | Effect::SignVotes(_)
-            | Effect::SubmitVotes(_)
+            Effect::FetchAttestationData
+            | Effect::SignCommitteeDuty(_)
+            | Effect::SubmitCommitteeDuty(_)
             | Effect::BadPartialSignature { .. }
             | Effect::Disagrees { .. } => panic!("there is no vote here, and nobody does wrong"),
         };
