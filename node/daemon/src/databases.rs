@@ -32,11 +32,11 @@ pub fn bound_history(registry: &RegistryDb) -> anyhow::Result<Option<HistoryVers
     if registry.rows(RegistryTable::Shares, &[])?.is_empty() {
         return Ok(None);
     }
-    let mark = row.split_first_chunk().and_then(|(id, generation)| {
+    let history_version = row.split_first_chunk().and_then(|(id, generation)| {
         let generation = Generation(u64::from_le_bytes(generation.try_into().ok()?));
         Some(HistoryVersion { id: FileId(*id), generation })
     });
-    Ok(Some(mark.ok_or(RegistryError::Layout { table: "binding" })?))
+    Ok(Some(history_version.ok_or(RegistryError::Layout { table: "binding" })?))
 }
 
 /// Whether the folder has no history although its lock file or its registry tells of one.

@@ -91,7 +91,7 @@ pub async fn inspect(
     let (from, to, signs) = (config.data_dir.clone(), scratch.to_owned(), keys.is_some());
     let (has_registry, history) = spawn_blocking(move || copy(&from, &to, signs)).await??;
     let rules = Arc::new(rules.clone());
-    let mark = history.as_ref().map_or_else(
+    let history_version = history.as_ref().map_or_else(
         || Nobody.history_version(),
         |db| HistoryVersion { id: db.id(), generation: db.generation() },
     );
@@ -110,7 +110,7 @@ pub async fn inspect(
         rules,
     };
     let opener = keys.and_then(Keys::opener).unwrap_or_else(|| Arc::new(Unopened));
-    let armer = Arc::new(Unarmed(mark));
+    let armer = Arc::new(Unarmed(history_version));
     spawn_blocking(move || Ok(stored(&Registry::open(config, opener, armer)?.0, &brakes))).await?
 }
 

@@ -45,8 +45,8 @@ fn an_empty_machine_gets_everything_but_the_password_and_a_newer_history_is_kept
 pub fn bind_registry(folder: &std::path::Path) {
     let history = store::HistoryDb::open(folder).unwrap();
     let mut batch = store::Batch::new();
-    let mark = [&history.id().0[..], &history.generation().0.to_le_bytes()].concat();
-    batch.put(store::RegistryTable::Binding, "history", mark);
+    let history_version = [&history.id().0[..], &history.generation().0.to_le_bytes()].concat();
+    batch.put(store::RegistryTable::Binding, "history", history_version);
     batch.put(store::RegistryTable::Shares, [1; 48], []);
     store::RegistryDb::open(folder).unwrap().commit(batch).unwrap();
     store::JournalDb::open(folder).unwrap();

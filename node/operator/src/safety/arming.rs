@@ -272,8 +272,8 @@ impl Armer for Armory {
     }
 
     fn history_version(&self) -> HistoryVersion {
-        let mark = self.vault.history_version();
-        HistoryVersion { id: mark.id, generation: mark.generation }
+        let history_version = self.vault.history_version();
+        HistoryVersion { id: history_version.id, generation: history_version.generation }
     }
 }
 

@@ -93,7 +93,7 @@ pub(crate) fn note_removal(batch: &mut Batch<RegistryTable>, is_removed: bool) {
 }
 
 /// Notes the state of the signing history, to be compared at the next start.
-pub(crate) fn note_history(batch: &mut Batch<RegistryTable>, mark: HistoryVersion) {
-    let value = [&mark.id.0[..], &mark.generation.0.to_le_bytes()].concat();
+pub(crate) fn note_history(batch: &mut Batch<RegistryTable>, history_version: HistoryVersion) {
+    let value = [&history_version.id.0[..], &history_version.generation.0.to_le_bytes()].concat();
     batch.put(RegistryTable::Binding, HISTORY, value);
 }

@@ -62,17 +62,17 @@ fn a_lost_or_older_history_is_refused_and_a_newer_one_is_fine() {
     let folder = tempfile::tempdir().unwrap();
     let spy = Spy::new();
     written(folder.path(), &spy);
-    let set_mark = |id, generation| {
-        *spy.mark.lock().unwrap() =
+    let set_history_version = |id, generation| {
+        *spy.history_version.lock().unwrap() =
             HistoryVersion { id: FileId([id; 16]), generation: Generation(generation) };
     };
-    set_mark(1, 4);
+    set_history_version(1, 4);
     let older = refused(&setup(folder.path(), 1, &spy));
     assert!(matches!(older, RegistryError::HistoryOlder { found: 4, expected: 5 }));
-    set_mark(2, 9);
+    set_history_version(2, 9);
     assert!(matches!(refused(&setup(folder.path(), 1, &spy)), RegistryError::HistoryMissing));
     spy.asked();
-    set_mark(1, 9);
+    set_history_version(1, 9);
     Keeper::open(&setup(folder.path(), 1, &spy)).unwrap();
     assert_eq!(spy.asked(), [Asked::Arm(vec![place(50, 1)], Arming::Resume)]);
 }

@@ -112,7 +112,7 @@ struct Spy {
     asked: Mutex<Vec<Asked>>,
     failing: AtomicBool,
     refuses_disarming: AtomicBool,
-    mark: Mutex<HistoryVersion>,
+    history_version: Mutex<HistoryVersion>,
     /// Since when each share is ours, as it was said at its arming.
     since: Mutex<Vec<Option<u64>>>,
     /// The first validator of each share.
@@ -125,12 +125,12 @@ type Watch = Box<dyn Fn(&[SharePlace]) + Send>;
 
 impl Spy {
     fn new() -> Arc<Self> {
-        let mark = HistoryVersion { id: FileId([1; 16]), generation: Generation(5) };
+        let history_version = HistoryVersion { id: FileId([1; 16]), generation: Generation(5) };
         Arc::new(Self {
             asked: Mutex::default(),
             failing: AtomicBool::new(false),
             refuses_disarming: AtomicBool::new(false),
-            mark: Mutex::new(mark),
+            history_version: Mutex::new(history_version),
             since: Mutex::default(),
             claimed: Mutex::default(),
             watch: Mutex::new(None),
@@ -201,7 +201,7 @@ impl Armer for Spy {
     }
 
     fn history_version(&self) -> HistoryVersion {
-        *self.mark.lock().unwrap()
+        *self.history_version.lock().unwrap()
     }
 }
 
