@@ -32,8 +32,8 @@ mod warning;
 
 pub use answer::{SubmitError, Withheld};
 pub use committee::{
-    AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSubmission, LocalAttestationData, Setup,
-    SignRequest, Signed, SignedObject, SigningObject, SigningTask, Vote, Watermark,
+    AnyBeaconVote, AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSubmission,
+    LocalAttestationData, Setup, SignRequest, Signed, SignedObject, SigningObject, SigningTask, Watermark,
 };
 pub use quotas::{Quota, Quotas};
 pub use reason::{DutyPhase, FailureReason};

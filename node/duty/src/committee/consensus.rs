@@ -12,7 +12,7 @@ use types::{
 
 use super::request::{SignRequest, SigningObject, SigningTask};
 use super::view::LocalAttestationData;
-use super::vote::Vote;
+use super::vote::AnyBeaconVote;
 use super::vote_check::BeaconVoteCheck;
 use super::{CommitteeRunner, Decision};
 use crate::collector::SignatureId;
@@ -165,19 +165,19 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    pub(super) fn decode(&self, bytes: &[u8]) -> Result<Vote, Refusal> {
-        Vote::decode(bytes, self.setup.attestation_index.is_decided()).ok_or(Refusal::Undecodable)
+    pub(super) fn decode(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
+        AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_decided()).ok_or(Refusal::Undecodable)
     }
 
     /// From here on it is known which signatures belong to the duty.
-    pub(super) fn expect(&mut self, vote: Vote) -> SignRequest {
+    pub(super) fn expect(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.sign_request(&vote);
         let expected = self.expected(&request);
         self.decision = Some(Decision { vote, expected });
         request
     }
 
-    fn sign_request(&self, vote: &Vote) -> SignRequest {
+    fn sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
         let task = |entry: &ValidatorDuty| SigningTask {
             public_key: entry.public_key,
             validator: entry.validator_index,
@@ -187,7 +187,7 @@ impl CommitteeRunner {
     }
 
     /// What this entry of the duty signs under the decided vote.
-    pub(super) fn object(&self, entry: &ValidatorDuty, vote: &Vote) -> SigningObject {
+    pub(super) fn object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> SigningObject {
         if entry.role == BeaconRole::SyncCommittee {
             return SigningObject::SyncMessage(vote.beacon.block_root);
         }

@@ -60,7 +60,7 @@ pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, Signin
 pub use restore::Progress;
 pub use setup::{AttestationIndex, Setup};
 pub use view::{LocalAttestationData, Watermark};
-pub use vote::Vote;
+pub use vote::AnyBeaconVote;
 pub use vote_check::BeaconVoteCheck;
 
 /// What stands between an entry of the duty and its outcome.
@@ -77,7 +77,7 @@ struct Open {
 /// The decided vote, and which entry of the duty each expected signature belongs to.
 #[derive(Debug)]
 struct Decision {
-    vote: Vote,
+    vote: AnyBeaconVote,
     expected: BTreeMap<SignatureId, usize>,
 }
 
@@ -182,7 +182,7 @@ impl CommitteeRunner {
 
     /// The decided vote, if this operator accepts it.
     #[must_use]
-    pub fn decided_vote(&self) -> Option<Vote> {
+    pub fn decided_vote(&self) -> Option<AnyBeaconVote> {
         self.decision.as_ref().map(|decision| decision.vote)
     }
 

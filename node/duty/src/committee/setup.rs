@@ -6,7 +6,7 @@ use qbft::{Committee, Config, INSTANCE_CAPACITY, Leader, VerifySigner};
 use types::signing::BeaconDomain;
 use types::{CommitteeId, CommitteeIndex, DomainType, MessageId, Round, RunnerRole, SsvFork, ValidatorDuty};
 
-use super::vote::Vote;
+use super::vote::AnyBeaconVote;
 use crate::recombine::CommitteeKeys;
 
 /// Which index an attestation's data carries.
@@ -23,7 +23,7 @@ pub enum AttestationIndex {
 impl AttestationIndex {
     /// The index for this duty under a vote.
     #[must_use]
-    pub fn of(self, duty: &ValidatorDuty, vote: &Vote) -> CommitteeIndex {
+    pub fn of(self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex {
         match self {
             Self::OfDuty => duty.committee_index,
             Self::Zero => CommitteeIndex(0),

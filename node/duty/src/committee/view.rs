@@ -2,13 +2,13 @@
 
 use types::{Epoch, Root};
 
-use super::vote::Vote;
+use super::vote::AnyBeaconVote;
 
 /// What the own beacon node says, and what the own signing history allows, at the start of the duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalAttestationData {
     /// The vote this operator proposes when it leads.
-    pub vote: Vote,
+    pub vote: AnyBeaconVote,
     /// The watermark of each attesting validator's share.
     pub watermarks: Vec<Watermark>,
     /// The block of the duty's own slot, if the own beacon node told of one; of use from Gloas on.

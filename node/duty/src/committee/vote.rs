@@ -4,26 +4,26 @@ use types::{BeaconVote, CommitteeIndex, Decode, Encode, GloasBeaconVote};
 
 /// What a committee votes for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Vote {
+pub struct AnyBeaconVote {
     /// Head and checkpoints.
     pub beacon: BeaconVote,
     /// From Gloas on, the index of the attestation's data: whether the payload of the head is there.
     pub index: Option<CommitteeIndex>,
 }
 
-impl From<BeaconVote> for Vote {
+impl From<BeaconVote> for AnyBeaconVote {
     fn from(beacon: BeaconVote) -> Self {
         Self { beacon, index: None }
     }
 }
 
-impl From<GloasBeaconVote> for Vote {
+impl From<GloasBeaconVote> for AnyBeaconVote {
     fn from(vote: GloasBeaconVote) -> Self {
         Self { beacon: vote.without_payload(), index: Some(vote.attestation_data_index) }
     }
 }
 
-impl Vote {
+impl AnyBeaconVote {
     /// Reads the one layout that the slot has; the other is refused by its length.
     #[must_use]
     pub fn decode(bytes: &[u8], is_gloas: bool) -> Option<Self> {

@@ -13,14 +13,14 @@ use qbft::{ValueCheck, ValueRefusal};
 use types::{CommitteeIndex, RefusalCode, Root};
 
 use super::view::{LocalAttestationData, Watermark};
-use super::vote::Vote;
+use super::vote::AnyBeaconVote;
 use crate::refusal::{refuse, unnumbered};
 
 impl LocalAttestationData {
     /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
     /// voting; the vault refuses it by itself. Where no share may sign, all stay, and the vote is refused.
     #[must_use]
-    pub fn new(vote: impl Into<Vote>, marks: Vec<Watermark>) -> Self {
+    pub fn new(vote: impl Into<AnyBeaconVote>, marks: Vec<Watermark>) -> Self {
         let vote = vote.into();
         let (idle, able): (Vec<_>, Vec<_>) = marks.into_iter().partition(|mark| is_slashable(&vote, *mark));
         Self::with_all_watermarks(vote, if able.is_empty() { idle } else { able })
@@ -28,7 +28,7 @@ impl LocalAttestationData {
 
     /// The view with all of these marks.
     #[must_use]
-    pub fn with_all_watermarks(vote: impl Into<Vote>, watermarks: Vec<Watermark>) -> Self {
+    pub fn with_all_watermarks(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         Self { vote: vote.into(), watermarks, slot_block: None }
     }
 }
@@ -39,7 +39,7 @@ const FULL: CommitteeIndex = CommitteeIndex(1);
 /// The value check of one slot, with everything it needs inside.
 #[derive(Debug, Clone)]
 pub struct BeaconVoteCheck {
-    own: Vote,
+    own: AnyBeaconVote,
     slot_block: Option<Root>,
     watermarks: Vec<Watermark>,
 }
@@ -62,7 +62,7 @@ impl BeaconVoteCheck {
     ///
     /// # Errors
     /// The first rule that refuses it.
-    pub fn judge(&self, vote: &Vote) -> Result<(), ValueRefusal> {
+    pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > FULL) {
             return unnumbered("invalid payload status in the attestation index");
         }
@@ -100,7 +100,7 @@ impl BeaconVoteCheck {
 
 impl ValueCheck for BeaconVoteCheck {
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
-        match Vote::decode(full_data, self.own.index.is_some()) {
+        match AnyBeaconVote::decode(full_data, self.own.index.is_some()) {
             Some(vote) => self.judge(&vote),
             None => refuse(RefusalCode::DecodeBeaconVote, "not valid attestation data for this slot"),
         }
@@ -108,7 +108,7 @@ impl ValueCheck for BeaconVoteCheck {
 }
 
 /// Double vote, surrounding or surrounded vote against everything below the watermark (EIP-3076, minimal form).
-fn is_slashable(vote: &Vote, mark: Watermark) -> bool {
+fn is_slashable(vote: &AnyBeaconVote, mark: Watermark) -> bool {
     vote.beacon.source.epoch < mark.source || vote.beacon.target.epoch <= mark.target
 }
 
@@ -201,7 +201,7 @@ mod tests {
         let early = LocalAttestationData::with_all_watermarks(gloas(4, 5, 0), vec![]);
         let late = LocalAttestationData { slot_block: Some(early.vote.beacon.block_root), ..early.clone() };
         let begun = BeaconVoteCheck::new(&early);
-        let full = Vote::from(gloas(4, 5, 1));
+        let full = AnyBeaconVote::from(gloas(4, 5, 1));
         assert!(BeaconVoteCheck::new(&late).judge(&full).is_err());
         assert!(BeaconVoteCheck::new(&late).after_start(Some(&begun)).judge(&full).is_ok());
     }

@@ -50,7 +50,7 @@ fn a_view_without_payload_status_is_of_no_use() {
         .step(Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote(), vec![]))));
     assert!(step.refusal.is_some() && step.effects.is_empty());
     let mut sim = Sim::new(1, VALIDATORS, &[Conduct::Honest; 4]);
-    let of_gloas = duty::Vote { beacon: vote(), index: Some(CommitteeIndex(0)) };
+    let of_gloas = duty::AnyBeaconVote { beacon: vote(), index: Some(CommitteeIndex(0)) };
     let step = sim.nodes[0]
         .machine
         .step(Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(of_gloas, vec![]))));

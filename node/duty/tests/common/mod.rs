@@ -13,8 +13,9 @@ use crypto::bls::{SecretKey, sign};
 use crypto::threshold::CoefficientCache;
 use duty::committee::Progress;
 use duty::{
-    AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, Input, LocalAttestationData, Outcome, Setup,
-    SignRequest, Signed, SignedObject, SigningObject, SubmitError, Vote, Watermark, Withheld, recombine,
+    AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, Input, LocalAttestationData,
+    Outcome, Setup, SignRequest, Signed, SignedObject, SigningObject, SubmitError, Watermark, Withheld,
+    recombine,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
@@ -207,7 +208,7 @@ impl Sim {
 
     fn carry_out(&mut self, place: usize, effect: Effect, inputs: &mut VecDeque<Input>) {
         let is_gloas = self.setups[place].attestation_index == AttestationIndex::Decided;
-        let of_slot = |beacon| Vote { beacon, index: is_gloas.then_some(PAYLOAD_STATUS) };
+        let of_slot = |beacon| AnyBeaconVote { beacon, index: is_gloas.then_some(PAYLOAD_STATUS) };
         let node = &mut self.nodes[place];
         match effect {
             Effect::BeginConsensus => {

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use duty::runner::{Fetch, ShareRequest};
 use duty::{
-    Effect, End, FailureReason, Input, LocalAttestationData, Milestone, RecombineTask, SignRequest, Stage,
-    Vote, Withheld,
+    AnyBeaconVote, Effect, End, FailureReason, Input, LocalAttestationData, Milestone, RecombineTask,
+    SignRequest, Stage, Withheld,
 };
 use journal::RoundSpan;
 use tokio::sync::mpsc::WeakSender;
@@ -507,7 +507,7 @@ async fn own_view(
     context: &Context,
     shares: &[PublicKeyBytes],
     slot: Slot,
-    vote: Vote,
+    vote: AnyBeaconVote,
 ) -> LocalAttestationData {
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);

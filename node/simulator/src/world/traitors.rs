@@ -124,7 +124,7 @@ impl Forger<'_> {
                 target: data.target,
             };
             let index = self.world.rules.forks_at(step.height).beacon.is_gloas().then_some(data.index);
-            return crate::product::duty::Vote { beacon: vote, index }.as_ssz_bytes();
+            return crate::product::duty::AnyBeaconVote { beacon: vote, index }.as_ssz_bytes();
         }
         if role == RunnerRole::Proposer
             && let Ok(data) = ProposerConsensusData::from_ssz_bytes(&value)

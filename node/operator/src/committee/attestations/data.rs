@@ -7,7 +7,7 @@ use std::time::Duration;
 use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, NodeId};
 use common::Backoff;
-use duty::Vote;
+use duty::AnyBeaconVote;
 use types::beacon::AttestationData;
 use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
 
@@ -40,7 +40,7 @@ impl Views {
     }
 
     /// What can be said of a slot's vote before the beacon node said it: that of the last slot, if it was of the same epoch.
-    pub(crate) fn foresee(&self, slot: Slot) -> Option<Vote> {
+    pub(crate) fn foresee(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);
         let last = self.last.load();
         last.as_deref()
@@ -64,16 +64,16 @@ impl Views {
         slot: Slot,
         head_source: Option<NodeId>,
         note: &Note<'_>,
-    ) -> Option<Vote> {
+    ) -> Option<AnyBeaconVote> {
         self.data(slot, head_source, note).await.as_ref().map(|data| self.vote_of(data, slot))
     }
 
     /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
-    fn vote_of(&self, data: &AttestationData, slot: Slot) -> Vote {
+    fn vote_of(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
         let beacon =
             BeaconVote { block_root: data.beacon_block_root, source: data.source, target: data.target };
         let is_gloas = self.clock.rules().forks_at(slot).beacon.is_gloas();
-        Vote { beacon, index: is_gloas.then_some(data.index) }
+        AnyBeaconVote { beacon, index: is_gloas.then_some(data.index) }
     }
 
     /// The attestation data of this slot, the same for all who ask. What stood in the way when the slot ended is noted: later the nodes

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use duty::runner::{Plan as RunnerPlan, ShareTask};
-use duty::{BeaconVoteCheck, FailureReason, LocalAttestationData, Vote, Watermark};
+use duty::{AnyBeaconVote, BeaconVoteCheck, FailureReason, LocalAttestationData, Watermark};
 use journal::DutyRole;
 use qbft::ValueCheck;
 use types::rules::RoundEnd;
@@ -69,7 +69,7 @@ impl Judge {
     async fn check_vote(&self, sheet: &Sheet, plan: &Plan, decision: &Decision) {
         let (slot, own) = (sheet.slot, self.own_vote(sheet).await);
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
-        let decided = Vote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
+        let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
             Some(vote) => self.verified([vote.block_root, vote.target.root]).await,
             // The check of the value tells.
