@@ -51,10 +51,10 @@ fn a_restart_keeps_the_marks_and_needs_the_secret_again() {
 fn arming_twice_writes_once() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
-    let mark = vault.history_version();
+    let version = vault.history_version();
     vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
     vault.arm(vec![share(1)], floor(50, 51), Arming::Resume).unwrap();
-    assert_eq!(vault.history_version(), mark);
+    assert_eq!(vault.history_version(), version);
 }
 
 #[test]
