@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
-use duty::runner::Past;
+use duty::runner::PreviousDuty;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -63,7 +63,7 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     }
     for input in &test.input {
         match input {
-            InputJson::Duty(duty) => world.start(&duty.decode()?, Past::default())?,
+            InputJson::Duty(duty) => world.start(&duty.decode()?, PreviousDuty::default())?,
             InputJson::Message(message) => world.message(message.decode()?)?,
         }
     }

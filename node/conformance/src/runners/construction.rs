@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
 use duty::Refusal;
-use duty::runner::Past;
+use duty::runner::PreviousDuty;
 use serde::Deserialize;
 use serde_json::Value;
 use types::{
@@ -47,7 +47,7 @@ fn construct(vector: &Vector<'_>, test: &Test, role: &str, expected: &str) -> Re
     let made = RunnerUnderTest::new(
         &env,
         &duty(role, &validators, vector.archive.keys.validator)?,
-        Past::default(),
+        PreviousDuty::default(),
     )?;
     match made {
         Ok(_) => ensure!(expected.is_empty(), "made, where {expected:?} was expected"),

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    Claim, Domains, Facts, Plan, ProposalForm, RunnerSetup, Selection, ShareRequest, ShareTask, Subject,
+    Claim, Domains, Plan, ProposalForm, RunnerSetup, Selection, ShareRequest, ShareTask, Subject,
+    ValueCheckContext,
 };
 use duty::{Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use qbft::Committee;
@@ -105,7 +106,7 @@ impl<'a> Env<'a> {
             beacon_fork: beacon::fork_at(slot),
             proposal_form: ProposalForm::AsFetched,
             selection: Arc::new(self.aggregators.clone()),
-            facts: Facts { current_epoch: CURRENT_EPOCH, highest_block: None },
+            facts: ValueCheckContext { current_epoch: CURRENT_EPOCH, highest_block: None },
         }
     }
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use duty::runner::{Past, Plan, Progress, Runner};
+use duty::runner::{Plan, PreviousDuty, Progress, Runner};
 use duty::{BeaconVoteCheck, CommitteeRunner, Refusal, Stage};
 use qbft::{Config, Controller, ValueCheck};
 use serde_json::{Value, json};
@@ -40,7 +40,7 @@ pub(super) struct RunnerUnderTest {
 
 impl RunnerUnderTest {
     /// A machine whose duty has not begun. What the reference had of an earlier one comes as `past`.
-    pub(super) fn new(env: &Env<'_>, duty: &Duty, past: Past) -> Result<Result<Self, Refusal>> {
+    pub(super) fn new(env: &Env<'_>, duty: &Duty, past: PreviousDuty) -> Result<Result<Self, Refusal>> {
         let machine = match duty {
             Duty::Committee(duty) => {
                 let setup = env.committee_setup(duty.slot);
@@ -95,9 +95,11 @@ impl RunnerUnderTest {
     }
 
     /// What the next duty of this runner begins after.
-    pub(super) fn into_past(self) -> Past {
+    pub(super) fn into_past(self) -> PreviousDuty {
         match self.machine {
-            Machine::Committee(runner) => Past { controller: Some(runner.into_controller()), slot: None },
+            Machine::Committee(runner) => {
+                PreviousDuty { controller: Some(runner.into_controller()), slot: None }
+            }
             Machine::Other(runner) => runner.into_past(),
         }
     }
@@ -210,12 +212,12 @@ impl RunnerUnderTest {
 }
 
 /// What a written runner without a state is left with of earlier duties.
-pub(super) fn past(env: &Env<'_>, runner: &BaseRunnerJson, duty: &Duty) -> Result<Past> {
+pub(super) fn past(env: &Env<'_>, runner: &BaseRunnerJson, duty: &Duty) -> Result<PreviousDuty> {
     let controller = match duty {
         Duty::Committee(duty) => votes_controller(env, runner, duty)?,
         Duty::Validator(_) | Duty::Aggregators(_) => plan_controller(env, runner, &env.plan(duty)?)?,
     };
-    Ok(Past { controller: Some(controller), slot: None })
+    Ok(PreviousDuty { controller: Some(controller), slot: None })
 }
 
 fn votes_controller(env: &Env<'_>, runner: &BaseRunnerJson, duty: &CommitteeDuty) -> Result<Controller> {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use duty::runner::Past;
+use duty::runner::PreviousDuty;
 use serde::Deserialize;
 use serde_json::json;
 use types::{
@@ -42,7 +42,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
         proofs.map(|(Hex(proof), granted)| Ok((SignatureBytes::try_from(proof.as_slice())?, *granted)));
     env.aggregators.proofs = Some(proofs.collect::<Result<_>>()?);
     let mut world = World::new(env);
-    world.start(&duty, Past::default())?;
+    world.start(&duty, PreviousDuty::default())?;
     for message in &test.messages {
         world.message(message.decode()?)?;
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use duty::runner::{AggregationCheck, DutyCheck, Facts};
+use duty::runner::{AggregationCheck, DutyCheck, ValueCheckContext};
 use duty::{BeaconVoteCheck, LocalAttestationData, Watermark};
 use qbft::ValueCheck;
 use serde::Deserialize;
@@ -53,7 +53,7 @@ fn duty_check(vector: &Vector<'_>, test: &Test, role: BeaconRole) -> Box<dyn Val
         public_key: vector.archive.keys.validator,
         validator: ValidatorIndex(1),
         slot: data.map_or(Slot(0), |data| data.duty.slot),
-        facts: Facts { current_epoch: CURRENT_EPOCH, highest_block: None },
+        facts: ValueCheckContext { current_epoch: CURRENT_EPOCH, highest_block: None },
     })
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use anyhow::{Context, Result, ensure};
 use crypto::threshold::CoefficientCache;
-use duty::runner::{Fetch, Fetched, Past, Submission};
+use duty::runner::{Fetch, Fetched, PreviousDuty, Submission};
 use duty::{Effect, Input, recombine};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::SeedableRng;
@@ -47,7 +47,7 @@ impl<'a> World<'a> {
     }
 
     /// Starts a duty, up to the point where it waits for others.
-    pub(super) fn start(&mut self, duty: &Duty, past: Past) -> Result<()> {
+    pub(super) fn start(&mut self, duty: &Duty, past: PreviousDuty) -> Result<()> {
         match self.create(duty, past)? {
             Some(key) => self.begin(key),
             None => Ok(()),
@@ -55,7 +55,7 @@ impl<'a> World<'a> {
     }
 
     /// Adds the machine of a duty without beginning it; `None` if the duty is refused.
-    pub(super) fn create(&mut self, duty: &Duty, past: Past) -> Result<Option<Key>> {
+    pub(super) fn create(&mut self, duty: &Duty, past: PreviousDuty) -> Result<Option<Key>> {
         match RunnerUnderTest::new(&self.env, duty, past)? {
             Ok(tested) => self.insert(tested).map(Some),
             Err(refusal) => {

@@ -28,7 +28,7 @@ use types::{
 };
 
 use super::proposal_check;
-use super::setup::Facts;
+use super::setup::ValueCheckContext;
 use crate::refusal::{refuse, unnumbered};
 
 /// The check of a duty of one validator.
@@ -49,7 +49,7 @@ pub struct DutyCheck {
     /// The slot of the own duty.
     pub slot: Slot,
     /// The clock and the signing history.
-    pub facts: Facts,
+    pub facts: ValueCheckContext,
 }
 
 impl DutyCheck {
@@ -231,7 +231,7 @@ mod tests {
             public_key: PublicKeyBytes([7; 48]),
             validator: ValidatorIndex(3),
             slot: Slot(64),
-            facts: Facts { current_epoch: Epoch(1), highest_block },
+            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block },
         }
     }
 

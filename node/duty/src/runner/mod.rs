@@ -82,7 +82,7 @@ pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedShar
 #[cfg(feature = "restore")]
 pub use restore::{Held, Progress};
 pub use selection::{ByProof, Claim, Selection, Subject};
-pub use setup::{Facts, Past, Plan, ProposalForm, RunnerSetup};
+pub use setup::{Plan, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
 
 use decided::Decision;
 use expected::Expected;
@@ -142,7 +142,7 @@ impl Runner {
     /// # Errors
     /// The keys of more or less than one validator for the duty of one ([`Refusal::NotOneShare`]); a duty that is malformed (91; a
     /// committee's 24, 82), or about nobody whose keys are in the setup (25).
-    pub fn new(setup: RunnerSetup, plan: Plan, past: Past) -> Result<Self, Refusal> {
+    pub fn new(setup: RunnerSetup, plan: Plan, past: PreviousDuty) -> Result<Self, Refusal> {
         let plan = own_part(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| setup.controller(id));
@@ -235,9 +235,9 @@ impl Runner {
     /// What the next duty of this role and validator has to know.
     #[cfg(feature = "restore")]
     #[must_use]
-    pub fn into_past(self) -> Past {
+    pub fn into_past(self) -> PreviousDuty {
         let slot = self.begun.then(|| self.plan.slot()).or(self.past);
-        Past { controller: Some(self.consensus.into_controller()), slot }
+        PreviousDuty { controller: Some(self.consensus.into_controller()), slot }
     }
 
     /// Feeds one input.

@@ -87,7 +87,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::runner::Facts;
+    use crate::runner::ValueCheckContext;
 
     const BLOCK: &[u8] = include_bytes!("../../../types/src/beacon/gloas/fixtures/block.ssz");
 
@@ -124,7 +124,7 @@ mod tests {
             public_key: duty.public_key,
             validator: duty.validator_index,
             slot: duty.slot,
-            facts: Facts { current_epoch: Epoch(duty.slot.get() / 32), highest_block: None },
+            facts: ValueCheckContext { current_epoch: Epoch(duty.slot.get() / 32), highest_block: None },
         };
         change(&mut check);
         check.check(bytes).err().map(|refusal| refusal.code.map_or(0, RefusalCode::code))

@@ -4,7 +4,7 @@ use qbft::Controller;
 use types::{OperatorId, SignatureBytes};
 
 use super::expected::Expected;
-use super::setup::{Past, Plan, RunnerSetup};
+use super::setup::{Plan, PreviousDuty, RunnerSetup};
 use super::{Runner, decided, pre_tasks};
 use crate::collector::SignatureId;
 use crate::consensus::Consensus;
@@ -36,7 +36,7 @@ impl Runner {
     /// # Errors
     /// Those of [`Runner::new`], and a decided value that does not decode.
     pub fn restore(setup: RunnerSetup, plan: Plan, progress: Progress) -> Result<Self, Refusal> {
-        let mut runner = Self::new(setup, plan, Past::default())?;
+        let mut runner = Self::new(setup, plan, PreviousDuty::default())?;
         let slot = runner.plan.slot();
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, slot, progress.running);

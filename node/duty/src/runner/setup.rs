@@ -131,7 +131,7 @@ pub enum ProposalForm {
 
 /// What value checks compare with: the signing history and the clock, as they are at the start of the duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Facts {
+pub struct ValueCheckContext {
     /// The epoch by the clock.
     pub current_epoch: Epoch,
     /// The highest slot that the share signed a block for.
@@ -169,7 +169,7 @@ pub struct RunnerSetup {
     /// Who aggregates.
     pub selection: Arc<dyn Selection>,
     /// What value checks compare with.
-    pub facts: Facts,
+    pub facts: ValueCheckContext,
 }
 
 impl RunnerSetup {
@@ -232,7 +232,7 @@ impl RunnerSetup {
 
 /// What is left of the previous duty of the same role and validator. A duty that is not newer does not start (40).
 #[derive(Debug, Default)]
-pub struct Past {
+pub struct PreviousDuty {
     /// Its consensus, with the highest height it saw.
     pub controller: Option<Controller>,
     /// The slot of its duty.

@@ -1,6 +1,6 @@
 //! Decided data that say two different things of one validator's duty, as a traitor that leads can make them.
 
-use duty::runner::{Past, Plan, Runner, ShareRequest};
+use duty::runner::{Plan, PreviousDuty, Runner, ShareRequest};
 use duty::{Effect, Input, Stage};
 use types::beacon::AttestationElectra;
 use types::consensus_data::{AggregatorCommitteeConsensusData, AssignedAggregator};
@@ -72,7 +72,8 @@ fn decided(recipe: &Recipe, value: Vec<u8>) -> SignedSsvMessage {
 fn signed(data: &Data) -> ShareRequest {
     let plan: Plan = aggregator_committee_plan();
     let recipe = Recipe { plan, fork: SsvFork::Boole, beacon_fork: BeaconFork::Fulu, selects: Selects::All };
-    let mut runner = Runner::new(setup(&recipe, own(3)), recipe.plan.clone(), Past::default()).unwrap();
+    let mut runner =
+        Runner::new(setup(&recipe, own(3)), recipe.plan.clone(), PreviousDuty::default()).unwrap();
     let _ = runner.step(Input::Begin);
     let step = runner.step(Input::Message(decided(&recipe, data.as_ssz_bytes())));
     assert!(step.refusal.is_none(), "{:?}", step.refusal);

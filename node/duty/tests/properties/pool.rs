@@ -1,6 +1,6 @@
 //! The crypto pool takes its time: what the committee sends meanwhile does not end a duty.
 
-use duty::runner::{Past, Runner};
+use duty::runner::{PreviousDuty, Runner};
 use duty::{Effect, Input, RecombineTask, Stage};
 use types::{BeaconFork, SignedSsvMessage, SsvFork};
 
@@ -34,7 +34,8 @@ fn proofs(recipe: &Recipe, place: usize) -> SignedSsvMessage {
 fn a_committee_that_was_heard_waits_for_the_pool() {
     let plan = aggregator_committee_plan();
     let recipe = Recipe { plan, fork: SsvFork::Boole, beacon_fork: BeaconFork::Fulu, selects: Selects::All };
-    let mut runner = Runner::new(setup(&recipe, own(0)), recipe.plan.clone(), Past::default()).unwrap();
+    let mut runner =
+        Runner::new(setup(&recipe, own(0)), recipe.plan.clone(), PreviousDuty::default()).unwrap();
     let mut effects = runner.step(Input::Begin).effects;
     for place in 0..MEMBERS {
         effects.extend(runner.step(Input::Message(proofs(&recipe, place))).effects);

@@ -4,8 +4,8 @@ use std::sync::{Arc, LazyLock};
 
 use duty::collector::Collector;
 use duty::runner::{
-    Claim as Selected, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner,
-    RunnerSetup, Selection, ShareObject, ShareRequest, Submission,
+    Claim as Selected, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner,
+    RunnerSetup, Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
@@ -161,7 +161,7 @@ pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {
         beacon_fork: recipe.beacon_fork,
         proposal_form: ProposalForm::Blinded,
         selection: Arc::new(recipe.selects),
-        facts: Facts { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+        facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
     }
 }
 
@@ -174,7 +174,7 @@ impl Machine for Walking {
     type Recipe = Recipe;
 
     fn new(recipe: &Recipe, own: Own) -> Self {
-        let runner = Runner::new(setup(recipe, own), recipe.plan.clone(), Past::default()).unwrap();
+        let runner = Runner::new(setup(recipe, own), recipe.plan.clone(), PreviousDuty::default()).unwrap();
         Self { runner, beacon_fork: recipe.beacon_fork }
     }
 

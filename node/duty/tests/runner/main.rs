@@ -15,7 +15,7 @@ mod gloas;
 mod refusals;
 mod world;
 
-use duty::runner::{Past, Plan, Runner, Submission};
+use duty::runner::{Plan, PreviousDuty, Runner, Submission};
 use duty::{End, FailureReason, Input, SubmitError};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::message::full_data_root;
@@ -451,7 +451,8 @@ fn a_duty_begins_once_and_after_the_one_before() {
         let mut again = Runner::new(world.setups[0].clone(), world.plan.clone(), past).unwrap();
         let refusal = again.step(Input::Begin).refusal.and_then(|refusal| refusal.code());
         assert_eq!(refusal, Some(RefusalCode::DutyAlreadyPassed));
-        let mut fresh = Runner::new(world.setups[0].clone(), world.plan.clone(), Past::default()).unwrap();
+        let mut fresh =
+            Runner::new(world.setups[0].clone(), world.plan.clone(), PreviousDuty::default()).unwrap();
         assert!(fresh.step(Input::Begin).refusal.is_none());
     }
 }

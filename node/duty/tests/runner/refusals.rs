@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use duty::runner::{Past, Progress, Runner};
+use duty::runner::{PreviousDuty, Progress, Runner};
 use duty::{CommitteeKeys, Input, Refusal};
 use qbft::Committee;
 use types::{
@@ -169,7 +169,7 @@ fn the_duty_of_one_validator_takes_one_share() {
         let world = World::new(1, recipe, &[Conduct::Honest; 4]);
         let mut setup = world.setups[0].clone();
         setup.keys = of(indices);
-        Runner::new(setup, world.plan, Past::default()).err()
+        Runner::new(setup, world.plan, PreviousDuty::default()).err()
     };
     let nobody: Refusal = RefusalCode::NoValidatorShares.into();
     for recipe in [&REGISTRATION, &EXIT, &PROPOSAL, &AGGREGATION, &CONTRIBUTION] {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use crypto::bls::{SecretKey, Signature, sign, verify};
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Claim, Domains, Facts, Fetch, Fetched, Past, Plan, Progress, ProposalForm, Runner, RunnerSetup,
-    Selection, ShareObject, ShareRequest, Submission,
+    Claim, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
+    Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
 use duty::{CommitteeKeys, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
@@ -152,13 +152,13 @@ impl World {
             beacon_fork: recipe.beacon_fork,
             proposal_form: ProposalForm::Blinded,
             selection: Arc::new(Chosen(recipe.selected)),
-            facts: Facts { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+            facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
         };
         let setups: Vec<_> = operators.iter().map(|id| setup(*id)).collect();
         let nodes = setups.iter().zip(conducts).zip(shares).map(|((setup, conduct), shares)| Node {
             id: setup.committee.own(),
             conduct: *conduct,
-            machine: Runner::new(setup.clone(), plan_of(*conduct, &plan), Past::default()).unwrap(),
+            machine: Runner::new(setup.clone(), plan_of(*conduct, &plan), PreviousDuty::default()).unwrap(),
             refused: Vec::new(),
             outcomes: Vec::new(),
             blamed: BTreeSet::new(),

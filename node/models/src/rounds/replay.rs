@@ -13,7 +13,8 @@ use std::sync::{Arc, LazyLock};
 
 use crypto::threshold::CoefficientCache;
 use duty::runner::{
-    Claim, Domains, Facts, Fetched, Past, Plan, ProposalForm, RunnerSetup, Selection, Submission,
+    Claim, Domains, Fetched, Plan, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
+    ValueCheckContext,
 };
 use duty::{CommitteeKeys, Effect, Runner, recombine};
 use operator::block_rounds::cut_off;
@@ -85,10 +86,10 @@ impl Operators {
                 beacon_fork: BeaconFork::Capella,
                 proposal_form: ProposalForm::Blinded,
                 selection: Arc::new(NoSelection),
-                facts: Facts { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
+                facts: ValueCheckContext { current_epoch: Epoch(1), highest_block: Some(Slot(40)) },
             };
             let plan = Plan::Proposal(entry(BeaconRole::Proposer, VALIDATOR, DEALT.public_keys[0]));
-            let runner = Runner::new(setup, plan, Past::default()).unwrap();
+            let runner = Runner::new(setup, plan, PreviousDuty::default()).unwrap();
             Operator { runner, said: Words::default(), has_asked: false, round: 0 }
         };
         Self { all: OPERATORS.map(operator), keys, messages: HashMap::new() }

@@ -4,7 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    ByProof, Domains, Facts, Past, Plan as RunnerPlan, ProposalForm, RunnerSetup, ShareObject,
+    ByProof, Domains, Plan as RunnerPlan, PreviousDuty, ProposalForm, RunnerSetup, ShareObject,
+    ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnly};
 use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, Refusal, Runner, Setup};
@@ -124,7 +125,7 @@ impl RunnerFactory<'_> {
             .map(|own| (self.highest_block)(own.share));
         let setup =
             self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
-        match Runner::new(setup, runner_plan, Past::default()) {
+        match Runner::new(setup, runner_plan, PreviousDuty::default()) {
             Ok(machine) => {
                 assigned.at_once.push(Assignment::new(Machine::Runner(Box::new(machine)), keys, signers));
             }
@@ -223,7 +224,7 @@ impl RunnerFactory<'_> {
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
             selection: Arc::new(ByProof),
-            facts: Facts { current_epoch: network.epoch_of(self.slot), highest_block },
+            facts: ValueCheckContext { current_epoch: network.epoch_of(self.slot), highest_block },
         }
     }
 }
