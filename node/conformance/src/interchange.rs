@@ -1,6 +1,6 @@
 //! EIP-3076: the conformance suite (github.com/eth-clients/slashing-protection-interchange-tests) against a real history file.
 //!
-//! The history keeps marks, so it must answer as a "minimal" store does: `should_succeed`. The vault arms only keys whose secrets it
+//! The history keeps watermarks, so it must answer as a "minimal" store does: `should_succeed`. The vault arms only keys whose secrets it
 //! has and signs only what it hashes itself. So each key of a vector stands for one made here, and each signing root is the
 //! block root of the vote: different roots stay different, equal ones equal.
 
@@ -103,7 +103,7 @@ fn run_step(vault: &Vault, keys: &mut Keys, step: &Step) -> Result<()> {
         entry.pubkey = keys.signer(vault, entry.pubkey)?.share;
     }
     let imported = interchange::import(vault.history(), &document, NOW);
-    // Slashable data may be refused; raising marks makes it harmless, so it is imported.
+    // Slashable data may be refused; raising watermarks makes it harmless, so it is imported.
     ensure!(imported.is_ok() == step.should_succeed, "import: {imported:?}");
     for attempt in &step.blocks {
         let slot = Slot(attempt.slot.parse()?);

@@ -19,7 +19,7 @@ use crate::search::Searchable;
 
 const ABOVE_FLOORS: &str = "every permit is above each floor that was owed";
 const NO_CONFLICT: &str = "no permit conflicts with an earlier one";
-const COVERED: &str = "etcd and the holder have marks that cover every permit";
+const COVERED: &str = "etcd and the holder have watermarks that cover every permit";
 const NOT_GUESSED: &str = "no stored source is above the justified epoch";
 
 /// The epoch in which the validator is registered. The one before it is justified.
@@ -55,7 +55,7 @@ struct Floors {
     opening: &'static [Step],
 }
 
-/// How far a process is. `raised` is the epoch to which it has raised its marks for this takeover.
+/// How far a process is. `raised` is the epoch to which it has raised its watermarks for this takeover.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Stage {
     /// Its registry has not resumed the share yet.
@@ -166,7 +166,7 @@ impl State {
         Floor::now(epoch(self.epoch), Slot(0), self.justified(knows))
     }
 
-    /// What `Armory::arm` gives to the vault, without the mark for blocks.
+    /// What `Armory::arm` gives to the vault, without the watermark for blocks.
     fn arming(&self, name: Name, knows: Knows) -> (Floor, Arming) {
         let (since, now) = (epoch(REGISTERED), network().first_slot(epoch(self.epoch)));
         let (floor, arming) = match (self.machine(name).is_assigned, knows) {

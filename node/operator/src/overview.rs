@@ -87,7 +87,7 @@ pub struct Status {
     pub open_sources: usize,
     /// Validators that came from other operators, and wait until the chain shows no sign of a split.
     pub held_after_moves: usize,
-    /// Shares whose marks are ahead of the chain, so that they refuse its votes.
+    /// Shares whose watermarks are ahead of the chain, so that they refuse its votes.
     pub blocked_shares: usize,
     /// No share votes for the rest of this epoch: the history is new, restored or long unused, or the registry was rebuilt.
     pub sits_out: bool,

@@ -28,7 +28,7 @@ use crate::committee::duties::deadlines;
 use crate::committee::duties::run::RunId;
 use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
-use crate::committee::signing::signer::ShareMarks;
+use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
 use crate::safety::used_slots::UsedSlots;
@@ -201,8 +201,8 @@ impl Schedule {
             let snapshot = self.snapshot();
             let plans = self.plan_preferences(slot, &snapshot);
             if !plans.is_empty() {
-                let share_marks = self.share_marks(slot, &snapshot).await;
-                self.hand_out(slot, plans, (&snapshot, &share_marks)).await;
+                let share_watermarks = self.share_watermarks(slot, &snapshot).await;
+                self.hand_out(slot, plans, (&snapshot, &share_watermarks)).await;
             }
         }
     }
@@ -236,8 +236,8 @@ impl Schedule {
             return;
         }
         let snapshot = self.snapshot();
-        let share_marks = self.share_marks(slot, &snapshot).await;
-        for (committee, plan) in self.plan(slot, &snapshot, &share_marks) {
+        let share_watermarks = self.share_watermarks(slot, &snapshot).await;
+        for (committee, plan) in self.plan(slot, &snapshot, &share_watermarks) {
             self.give_up(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // A cause that has a name stands in the status for as long as it lasts.
             if why.is_none() && !plan.votes.is_empty() {
@@ -284,8 +284,8 @@ impl Schedule {
             return Vec::new();
         }
         let snapshot = self.snapshot();
-        let share_marks = self.share_marks(slot, &snapshot).await;
-        let mut plans = self.plan(slot, &snapshot, &share_marks);
+        let share_watermarks = self.share_watermarks(slot, &snapshot).await;
+        let mut plans = self.plan(slot, &snapshot, &share_watermarks);
         self.shed_load(slot, &mut plans);
         let changes = self.plan_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
@@ -293,7 +293,7 @@ impl Schedule {
         }
         exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        self.hand_out(slot, plans, (&snapshot, &share_marks)).await
+        self.hand_out(slot, plans, (&snapshot, &share_watermarks)).await
     }
 
     /// Whether only our clock has reached this slot.
@@ -309,10 +309,10 @@ impl Schedule {
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, Plan>,
-        (snapshot, share_marks): (&Snapshot, &ShareMarks),
+        (snapshot, share_watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<WaitingVote> {
         let mut votes = Vec::new();
-        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_marks));
+        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
         self.rank(&mut assigned, &snapshot.directory);
         self.record(slot, &mut assigned).await;
@@ -431,7 +431,7 @@ impl Schedule {
         slot: Slot,
         (id, plan): (CommitteeId, &Plan),
         snapshot: &Snapshot,
-        share_marks: &ShareMarks,
+        share_watermarks: &ShareWatermarks,
     ) -> Assigned {
         let Some(committee) = snapshot.directory.committee(id) else { return Assigned::default() };
         let factory = RunnerFactory {
@@ -439,7 +439,7 @@ impl Schedule {
             own: self.context.identity.id,
             committee,
             slot,
-            highest_block: &|share| share_marks.highest_block(share),
+            highest_block: &|share| share_watermarks.highest_block(share),
         };
         factory.assign(plan)
     }
@@ -518,17 +518,22 @@ impl Schedule {
     }
 
     /// What those have signed that vote or propose in a slot.
-    async fn share_marks(&self, slot: Slot, snapshot: &Snapshot) -> ShareMarks {
+    async fn share_watermarks(&self, slot: Slot, snapshot: &Snapshot) -> ShareWatermarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
-        self.context.signer.share_marks(shares).await
+        self.context.signer.share_watermarks(shares).await
     }
 
     /// Who has what to do in a slot, by committee. The ledger learns whose share still waits.
-    fn plan(&self, slot: Slot, snapshot: &Snapshot, share_marks: &ShareMarks) -> BTreeMap<CommitteeId, Plan> {
+    fn plan(
+        &self,
+        slot: Slot,
+        snapshot: &Snapshot,
+        share_watermarks: &ShareWatermarks,
+    ) -> BTreeMap<CommitteeId, Plan> {
         let known = Known {
-            may_vote: &|share, epoch| share_marks.may_vote(share, epoch),
-            may_propose: &|share, slot| share_marks.highest_block(share) < slot,
+            may_vote: &|share, epoch| share_watermarks.may_vote(share, epoch),
+            may_propose: &|share, slot| share_watermarks.highest_block(share) < slot,
             ..self.known(snapshot)
         };
         self.context.ledger.note_waiting(slot, plan::waiting(&known, slot));

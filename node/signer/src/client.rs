@@ -8,7 +8,7 @@ use operator::{MessageSigner, SignError, unix_millis};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};
-use vault::{Answers, EncryptedShare, Marks, Refused, Remote, Request, Signer, SigningRoots};
+use vault::{Answers, EncryptedShare, Refused, Remote, Request, Signer, SigningRoots, Watermarks};
 
 use crate::RemoteSigner;
 use crate::connection::{Connection, Target};
@@ -96,14 +96,15 @@ impl Client {
         self.begin(question)()
     }
 
-    fn load(&self, shares: &[(EncryptedShare, Marks)]) -> Result<(), SignerError> {
-        let to_load = |&(ref share, Marks { source, target, slot }): &(EncryptedShare, Marks)| ShareToLoad {
-            validator: share.signer.validator,
-            ciphertext: ciphertext(&share.ciphertext, share.signer.share),
-            source,
-            target,
-            slot,
-        };
+    fn load(&self, shares: &[(EncryptedShare, Watermarks)]) -> Result<(), SignerError> {
+        let to_load =
+            |&(ref share, Watermarks { source, target, slot }): &(EncryptedShare, Watermarks)| ShareToLoad {
+                validator: share.signer.validator,
+                ciphertext: ciphertext(&share.ciphertext, share.signer.share),
+                source,
+                target,
+                slot,
+            };
         let load = Load { unix_millis: unix_millis(), shares: batch(shares.iter().map(to_load)) };
         let Answer::Loaded(taken) = self.ask(&Question::Load(load))? else {
             return Err(SignerError::Malformed);
@@ -212,8 +213,8 @@ fn ciphertext(bytes: &[u8], share: PublicKeyBytes) -> Ciphertext {
 }
 
 impl Remote for Client {
-    fn hold(&self, share: EncryptedShare, marks: Marks) {
-        self.shares.hold(share, marks);
+    fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
+        self.shares.hold(share, watermarks);
     }
 
     fn release(&self, signer: Signer) {

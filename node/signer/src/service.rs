@@ -12,7 +12,9 @@ use types::{
     ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot,
     SsvMessage,
 };
-use vault::{ArmShare, HistoryError, Marks, Message, Object, Refused, Request, ServedVault, Session, Signer};
+use vault::{
+    ArmShare, HistoryError, Message, Object, Refused, Request, ServedVault, Session, Signer, Watermarks,
+};
 
 use crate::wire::{
     About, Answer, Batch, Ciphertext, Load, PROTOCOL, Question, ShareToLoad, SignRequest, Text, Verdict,
@@ -159,7 +161,7 @@ impl Service {
         let open = |&ShareToLoad { validator, ref ciphertext, source, target, slot }: &ShareToLoad| {
             Some((
                 ArmShare { validator, share: ciphertext.share, secret: self.decrypt(ciphertext)? },
-                Marks { source, target, slot },
+                Watermarks { source, target, slot },
             ))
         };
         let shares = load.shares.iter().filter_map(open).collect();

@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use types::{PublicKeyBytes, SignatureBytes};
-use vault::{EncryptedShare, Marks, Refused, Request, Signer};
+use vault::{EncryptedShare, Refused, Request, Signer, Watermarks};
 
 /// A share that the signer did not take is offered again after this time.
 const RETRY: Duration = Duration::from_secs(30);
@@ -24,7 +24,7 @@ enum State {
 struct Entry {
     share: EncryptedShare,
     /// They cover what was signed, but no request that is under way: a signer that loads the share in between must still sign that one.
-    marks: Marks,
+    watermarks: Watermarks,
     state: State,
 }
 
@@ -32,8 +32,8 @@ struct Entry {
 pub(crate) struct Shares(Mutex<BTreeMap<PublicKeyBytes, Entry>>);
 
 impl Shares {
-    pub(crate) fn hold(&self, share: EncryptedShare, marks: Marks) {
-        self.lock().insert(share.signer.share, Entry { share, marks, state: State::Missing });
+    pub(crate) fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
+        self.lock().insert(share.signer.share, Entry { share, watermarks, state: State::Missing });
     }
 
     pub(crate) fn release(&self, signer: Signer) {
@@ -41,7 +41,7 @@ impl Shares {
     }
 
     /// Up to `limit` shares that are due to be loaded.
-    pub(crate) fn missing(&self, limit: usize) -> Vec<(EncryptedShare, Marks)> {
+    pub(crate) fn missing(&self, limit: usize) -> Vec<(EncryptedShare, Watermarks)> {
         let is_due = |entry: &&Entry| match entry.state {
             State::Missing => true,
             State::Rejected(at) => at.elapsed() >= RETRY,
@@ -51,16 +51,16 @@ impl Shares {
             .values()
             .filter(is_due)
             .take(limit)
-            .map(|entry| (entry.share.clone(), entry.marks))
+            .map(|entry| (entry.share.clone(), entry.watermarks))
             .collect()
     }
 
     /// A share that the node still wants.
-    pub(crate) fn get(&self, signer: &Signer) -> Option<(EncryptedShare, Marks)> {
+    pub(crate) fn get(&self, signer: &Signer) -> Option<(EncryptedShare, Watermarks)> {
         self.lock()
             .get(&signer.share)
             .filter(|entry| entry.state != State::Released)
-            .map(|entry| (entry.share.clone(), entry.marks))
+            .map(|entry| (entry.share.clone(), entry.watermarks))
     }
 
     /// Up to `limit` shares that the signer is to drop.
@@ -97,7 +97,7 @@ impl Shares {
         let mut all = self.lock();
         for (request, _) in requests.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
             if let Some(entry) = all.get_mut(&request.signer.share) {
-                entry.marks = request.message.raise(entry.marks);
+                entry.watermarks = request.message.raise(entry.watermarks);
             }
         }
     }

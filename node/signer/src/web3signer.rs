@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use types::{ChainRules, PublicKeyBytes, SignatureBytes};
 use vault::interchange::Interchange;
-use vault::{Answers, EncryptedShare, Marks, Message, Object, Refused, Remote, Request, Signer};
+use vault::{Answers, EncryptedShare, Message, Object, Refused, Remote, Request, Signer, Watermarks};
 use zeroize::Zeroizing;
 
 pub use api::Web3Api;
@@ -161,12 +161,12 @@ impl Web3Signer {
         Ok((keystore.to_json()?, password))
     }
 
-    async fn import(&self, share: &EncryptedShare, marks: Marks) -> Result<(), SignerError> {
+    async fn import(&self, share: &EncryptedShare, watermarks: Watermarks) -> Result<(), SignerError> {
         let (keystore, password) =
             self.keystore(share).map_err(|error| SignerError::Refused(error.to_string()))?;
-        let history = Interchange::of_marks(
+        let history = Interchange::of_watermarks(
             self.chain.beacon.genesis.genesis_validators_root,
-            [(share.signer.share, marks)],
+            [(share.signer.share, watermarks)],
         );
         self.api.import(&keystore, &password, &history).await
     }
@@ -206,8 +206,8 @@ impl Web3Signer {
         let report = |Signer { validator, share }: Signer, what: &str, error: &SignerError| {
             tracing::error!(%validator, %share, "web3signer failed to {what} a share: {error}");
         };
-        if let Some((share, marks)) = self.shares.missing(1).pop() {
-            let outcome = self.import(&share, marks).await;
+        if let Some((share, watermarks)) = self.shares.missing(1).pop() {
+            let outcome = self.import(&share, watermarks).await;
             let is_taken = outcome.inspect_err(|error| report(share.signer, "import", error)).is_ok();
             self.shares.note_offered(&share.signer, is_taken);
         } else if let Some(signer) = self.shares.released(1).pop() {
@@ -225,8 +225,8 @@ impl Web3Signer {
 }
 
 impl Remote for Web3Signer {
-    fn hold(&self, share: EncryptedShare, marks: Marks) {
-        self.shares.hold(share, marks);
+    fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
+        self.shares.hold(share, watermarks);
         self.is_list_stale.store(true, Ordering::Relaxed);
     }
 

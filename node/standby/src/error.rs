@@ -67,7 +67,7 @@ pub enum StandbyError {
     /// The group changed during the command.
     #[error("the standby group changed during the operation: stop its machines and try again")]
     Changed,
-    /// The marks could not be raised after a pause.
+    /// The watermarks could not be raised after a pause.
     #[error(
         "failover is paused until the slashing protection watermarks can be raised to the current slot: {0}"
     )]

@@ -42,7 +42,7 @@ pub(crate) struct Head {
     pub cleared: Option<Root>,
     /// A machine has seen a later head than this one: etcd has lost records.
     pub is_lost: bool,
-    /// The epoch to which a holder last raised its marks after a pause. Every later holder owes that floor, also for shares which that one lacked.
+    /// The epoch to which a holder last raised its watermarks after a pause. Every later holder owes that floor, also for shares which that one lacked.
     pub resumed: Option<Epoch>,
 }
 

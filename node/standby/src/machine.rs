@@ -11,7 +11,7 @@ pub trait Machine: Send + Sync {
     /// Whether duties of this slot are running.
     fn is_busy(&self, slot: Slot) -> bool;
 
-    /// Raises the marks of all shares to the current epoch. Blocks.
+    /// Raises the watermarks of all shares to the current epoch. Blocks.
     ///
     /// # Errors
     /// Why the present is not certain, or the history failed.

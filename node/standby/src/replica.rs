@@ -54,7 +54,7 @@ impl Replica {
 
     /// Fences every earlier holder, merges the whole shared history, and only then lets this machine write.
     /// False if another machine was faster, or a write was not confirmed.
-    /// If the marks were `raised` to an epoch, the group first gets the whole own history, so that this floor holds for successors too.
+    /// If the watermarks were `raised` to an epoch, the group first gets the whole own history, so that this floor holds for successors too.
     pub(crate) async fn take_over(
         &self,
         last: &StoredHead,

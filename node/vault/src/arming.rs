@@ -4,7 +4,7 @@ use types::{Epoch, PublicKeyBytes};
 
 use crate::error::{ArmError, HistoryError};
 use crate::floor::{Certainty, Floor};
-use crate::history::{self, Marks, MarksRow, Tables};
+use crate::history::{self, Tables, Watermarks, WatermarksRow};
 use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
@@ -12,7 +12,7 @@ use crate::vault::Vault;
 /// How the floor enters when a share is armed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arming {
-    /// The share was ours all the time (a restart): marks of an armed share stay as they are, and the floor is for shares
+    /// The share was ours all the time (a restart): watermarks of an armed share stay as they are, and the floor is for shares
     /// the history does not know or that were disarmed.
     Resume,
     /// The share was just assigned to us, or its cluster was reactivated: the floor holds in any case.
@@ -20,7 +20,7 @@ pub enum Arming {
 }
 
 impl Vault {
-    /// Arms shares at one floor: their marks are durable when this returns, and they can sign. Arming twice is arming once.
+    /// Arms shares at one floor: their watermarks are durable when this returns, and they can sign. Arming twice is arming once.
     ///
     /// # Errors
     /// A secret that is not that of its share; a failure of the history. Nothing is armed then.
@@ -45,7 +45,7 @@ impl Vault {
         Ok(())
     }
 
-    /// The target of the latest attestation that the history holds of a share. Unlike its mark, that is never a floor.
+    /// The target of the latest attestation that the history holds of a share. Unlike its watermark, that is never a floor.
     ///
     /// # Errors
     /// A failure of the history.
@@ -53,34 +53,36 @@ impl Vault {
         Ok(history::votes(&self.history, share)?.last().map(|vote| vote.target))
     }
 
-    /// Writes the marks of shares that are being armed, in one transaction, and returns them.
+    /// Writes the watermarks of shares that are being armed, in one transaction, and returns them.
     pub(crate) fn record_armed(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
         arming: Arming,
-    ) -> Result<Vec<Marks>, HistoryError> {
+    ) -> Result<Vec<Watermarks>, HistoryError> {
         let (floors, mut closed) = (&self.keys.floors, Vec::new());
         let recorded = self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             let mut recorded = Vec::new();
             for (share, floor) in shares {
-                let old = tables.marks(&share.share)?;
+                let old = tables.watermarks(&share.share)?;
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
-                let marks = kept.map_or_else(|| floor.raise(old.map(|row| row.marks)), |row| row.marks);
+                let watermarks =
+                    kept.map_or_else(|| floor.raise(old.map(|row| row.watermarks)), |row| row.watermarks);
                 // Other clients keep their history under the validator's key.
-                let imported = tables.marks(&share.validator)?.filter(|row| row.known_validator().is_none());
-                let marks = imported.map_or(marks, |row| marks.raised_to(row.marks));
+                let imported =
+                    tables.watermarks(&share.validator)?.filter(|row| row.known_validator().is_none());
+                let watermarks = imported.map_or(watermarks, |row| watermarks.raised_to(row.watermarks));
                 let armed = kept.is_some() || floor.certainty == Certainty::Known;
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
-                    floors.open(share.share, floor.up_to(marks.target));
+                    floors.open(share.share, floor.up_to(watermarks.target));
                 }
-                let row = MarksRow { armed, validator: share.validator, marks };
+                let row = WatermarksRow { armed, validator: share.validator, watermarks };
                 if old != Some(row) {
-                    tables.set_marks(&share.share, &row)?;
+                    tables.set_watermarks(&share.share, &row)?;
                 }
-                recorded.push(marks);
+                recorded.push(watermarks);
             }
             Ok::<_, HistoryError>(recorded)
         })?;
@@ -98,14 +100,14 @@ impl Vault {
             let mut tables = Tables(transaction);
             let mut foreign = Vec::new();
             for signer in given {
-                let row = tables.marks(&signer.share)?;
+                let row = tables.watermarks(&signer.share)?;
                 match row.and_then(|row| row.known_validator()) {
                     Some(first) if first == signer.validator => {}
                     Some(_) => foreign.push(*signer),
                     None => {
-                        let marks = row.map(|row| row.marks).unwrap_or_default();
-                        let row = MarksRow { armed: false, validator: signer.validator, marks };
-                        tables.set_marks(&signer.share, &row)?;
+                        let watermarks = row.map(|row| row.watermarks).unwrap_or_default();
+                        let row = WatermarksRow { armed: false, validator: signer.validator, watermarks };
+                        tables.set_watermarks(&signer.share, &row)?;
                     }
                 }
             }
@@ -114,7 +116,7 @@ impl Vault {
     }
 
     /// Corrects whose these shares are, by a reading of the contract's whole history: a false checkpoint may have named another validator. Their
-    /// marks stay.
+    /// watermarks stay.
     ///
     /// # Errors
     /// A failure of the history. Nothing is changed then.
@@ -122,11 +124,11 @@ impl Vault {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             for &Signer { validator, share } in firsts {
-                let old = tables.marks(&share)?;
-                let unknown = MarksRow { armed: false, validator, marks: Marks::default() };
-                let row = MarksRow { validator, ..old.unwrap_or(unknown) };
+                let old = tables.watermarks(&share)?;
+                let unknown = WatermarksRow { armed: false, validator, watermarks: Watermarks::default() };
+                let row = WatermarksRow { validator, ..old.unwrap_or(unknown) };
                 if old != Some(row) {
-                    tables.set_marks(&share, &row)?;
+                    tables.set_watermarks(&share, &row)?;
                 }
             }
             Ok(())
@@ -139,14 +141,14 @@ impl Vault {
     /// A failure of the history.
     pub fn are_armed(&self, shares: &[PublicKeyBytes]) -> Result<bool, HistoryError> {
         for share in shares {
-            if !self.marks_row(share)?.is_some_and(|row| row.armed) {
+            if !self.watermarks_row(share)?.is_some_and(|row| row.armed) {
                 return Ok(false);
             }
         }
         Ok(true)
     }
 
-    /// Raises the marks of every armed share to this floor. The others get a floor when they are armed.
+    /// Raises the watermarks of every armed share to this floor. The others get a floor when they are armed.
     ///
     /// # Errors
     /// A failure of the history.
@@ -156,27 +158,27 @@ impl Vault {
             let mut tables = Tables(transaction);
             for (share, _) in &shares {
                 let open = self.keys.floors.get(share);
-                let Some(row) = tables.marks(share)?.filter(|row| row.armed || open.is_some()) else {
+                let Some(row) = tables.watermarks(share)?.filter(|row| row.armed || open.is_some()) else {
                     continue;
                 };
                 let certainty = open.map_or(floor.certainty, |open| open.certainty);
                 if certainty != Certainty::Known {
                     self.keys.floors.open(*share, Floor { certainty, ..floor });
                 }
-                let raised = MarksRow {
+                let raised = WatermarksRow {
                     armed: certainty == Certainty::Known,
-                    marks: floor.raise(Some(row.marks)),
+                    watermarks: floor.raise(Some(row.watermarks)),
                     ..row
                 };
                 if raised != row {
-                    tables.set_marks(share, &raised)?;
+                    tables.set_watermarks(share, &raised)?;
                 }
             }
             Ok(())
         })
     }
 
-    /// Disarms shares: their secrets are dropped at once, their marks stay and the next arming raises them to the floor.
+    /// Disarms shares: their secrets are dropped at once, their watermarks stay and the next arming raises them to the floor.
     ///
     /// # Errors
     /// A failure of the history. The secrets are gone all the same.
@@ -189,8 +191,8 @@ impl Vault {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             for signer in unused {
-                if let Some(row) = tables.marks(&signer.share)?.filter(|row| row.armed) {
-                    tables.set_marks(&signer.share, &MarksRow { armed: false, ..row })?;
+                if let Some(row) = tables.watermarks(&signer.share)?.filter(|row| row.armed) {
+                    tables.set_watermarks(&signer.share, &WatermarksRow { armed: false, ..row })?;
                 }
             }
             Ok(())

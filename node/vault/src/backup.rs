@@ -11,13 +11,13 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, ChainClock, Marks, MarksRow, Tables, read_slot};
+use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, read_slot};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
 
-/// Everything in a history that decides what may be signed. Single votes are left out: the marks cover them.
+/// Everything in a history that decides what may be signed. Single votes are left out: the watermarks cover them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryBackup {
     genesis_validators_root: Option<Root>,
@@ -50,12 +50,12 @@ impl HistoryBackup {
     /// # Errors
     /// A failure of the history.
     pub fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
-        let share = |(share, MarksRow { validator, marks, .. })| Share {
+        let share = |(share, WatermarksRow { validator, watermarks, .. })| Share {
             share,
             validator,
-            source: marks.source,
-            target: marks.target,
-            slot: marks.slot,
+            source: watermarks.source,
+            target: watermarks.target,
+            slot: watermarks.slot,
         };
         Ok(Self {
             genesis_validators_root: history::bound_chain(db)?,
@@ -73,12 +73,12 @@ impl HistoryBackup {
         self.shares.len()
     }
 
-    /// The marks as [`crate::interchange::export`] writes them; `None` before the history is bound to a chain.
+    /// The watermarks as [`crate::interchange::export`] writes them; `None` before the history is bound to a chain.
     #[must_use]
     pub fn interchange(&self) -> Option<Interchange> {
-        let marks =
-            |one: &Share| (one.share, Marks { source: one.source, target: one.target, slot: one.slot });
-        Some(Interchange::of_marks(self.genesis_validators_root?, self.shares.iter().map(marks)))
+        let watermarks =
+            |one: &Share| (one.share, Watermarks { source: one.source, target: one.target, slot: one.slot });
+        Some(Interchange::of_watermarks(self.genesis_validators_root?, self.shares.iter().map(watermarks)))
     }
 
     /// How many shares of `db` are missing here, or have signed since. Zero if this is ahead for any share: then each has what the other lacks,
@@ -94,17 +94,17 @@ impl HistoryBackup {
         }
         let saved: std::collections::BTreeMap<_, _> =
             self.shares.iter().map(|one| (one.share, one.floor())).collect();
-        let is_ahead = |(share, row): &&(PublicKeyBytes, MarksRow)| {
-            saved.get(share).is_none_or(|floor| floor.raise(Some(row.marks)) != floor.raise(None))
+        let is_ahead = |(share, row): &&(PublicKeyBytes, WatermarksRow)| {
+            saved.get(share).is_none_or(|floor| floor.raise(Some(row.watermarks)) != floor.raise(None))
         };
-        let is_behind = |(share, row): &(PublicKeyBytes, MarksRow)| {
-            saved.get(share).is_some_and(|floor| floor.raise(Some(row.marks)) != row.marks)
+        let is_behind = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
+            saved.get(share).is_some_and(|floor| floor.raise(Some(row.watermarks)) != row.watermarks)
         };
         let shares = history::shares(db)?;
         Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
     }
 
-    /// Merges this into a history, in one transaction. No mark is lowered, and the history is provisional afterwards.
+    /// Merges this into a history, in one transaction. No watermark is lowered, and the history is provisional afterwards.
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`]; a failure of the history. Nothing is changed then.
@@ -116,11 +116,12 @@ impl HistoryBackup {
                 tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {
-                let old = tables.marks(&saved.share)?;
+                let old = tables.watermarks(&saved.share)?;
                 let first = old.and_then(|row| row.known_validator());
-                let marks = saved.floor().raise(old.map(|row| row.marks));
-                let row = MarksRow { armed: false, validator: first.unwrap_or(saved.validator), marks };
-                tables.set_marks(&saved.share, &row)?;
+                let watermarks = saved.floor().raise(old.map(|row| row.watermarks));
+                let row =
+                    WatermarksRow { armed: false, validator: first.unwrap_or(saved.validator), watermarks };
+                tables.set_watermarks(&saved.share, &row)?;
             }
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
             {

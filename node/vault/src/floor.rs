@@ -2,7 +2,7 @@
 //!
 //! A share may have signed elsewhere until a moment ago: on another machine of the same operator, or here before the
 //! history was lost. Its validator may have been with other operators until a moment ago, whose shares are others and whose history is not
-//! ours; those of them that did not hear of the move yet go on. Nothing of all that is known, so arming sets marks that keep every
+//! ours; those of them that did not hear of the move yet go on. Nothing of all that is known, so arming sets watermarks that keep every
 //! later vote and block clear of it.
 //!
 //! # Rule
@@ -39,7 +39,7 @@
 //!
 //! # What is not known is not stored
 //!
-//! No mark is ever lowered, so a mark that was guessed would stay. While `j` is not known the floor is [`Certainty::OpenSource`]: the plain rule holds,
+//! No watermark is ever lowered, so a watermark that was guessed would stay. While `j` is not known the floor is [`Certainty::OpenSource`]: the plain rule holds,
 //! in memory only, until a synced node tells `j`. A later `j` is no lower, so the argument above holds for it. While `e` is not known the floor is
 //! [`Certainty::OpenTime`]: the share signs nothing. In both cases the share's row is stored as disarmed, so a restart gives it the floor of that later moment.
 //!
@@ -52,9 +52,9 @@
 use types::rules::NetworkRules;
 use types::{Epoch, Slot};
 
-use crate::history::Marks;
+use crate::history::Watermarks;
 
-/// Marks for a share that is armed now.
+/// Watermarks for a share that is armed now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Floor {
     /// Lowest source of a later vote.
@@ -112,7 +112,7 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// An open floor for a share with this target mark. That may be the end of a waiting period, of which a restart knows nothing else.
+    /// An open floor for a share with this target watermark. That may be the end of a waiting period, of which a restart knows nothing else.
     #[must_use]
     pub fn up_to(self, target: Epoch) -> Self {
         let target = self.target.max(target);
@@ -120,12 +120,12 @@ impl Floor {
         Self { source: self.source.max(plain), target, ..self }
     }
 
-    /// The marks to be stored for a share with this floor, each the higher of old and new.
+    /// The watermarks to be stored for a share with this floor, each the higher of old and new.
     #[must_use]
-    pub fn raise(self, old: Option<Marks>) -> Marks {
+    pub fn raise(self, old: Option<Watermarks>) -> Watermarks {
         let Self { source, target, slot, certainty } = self;
         let source = if certainty == Certainty::Known { source } else { Epoch(0) };
-        old.unwrap_or_default().raised_to(Marks { source, target, slot })
+        old.unwrap_or_default().raised_to(Watermarks { source, target, slot })
     }
 }
 
@@ -133,11 +133,11 @@ impl Floor {
 mod tests {
     use types::{Epoch, NetworkRules, Slot};
 
-    use super::{Certainty, Floor, Marks};
+    use super::{Certainty, Floor, Watermarks};
     use crate::rules::{attestation, is_slashable_pair};
 
-    /// The marks that a share is held to: what is stored of the floor, and what stays open.
-    fn in_force(floor: Floor) -> Marks {
+    /// The watermarks that a share is held to: what is stored of the floor, and what stays open.
+    fn in_force(floor: Floor) -> Watermarks {
         let (open, share) = (crate::open_floors::OpenFloors::default(), types::PublicKeyBytes([1; 48]));
         if floor.certainty != Certainty::Known {
             open.open(share, floor);
@@ -162,12 +162,12 @@ mod tests {
         let mut compared = 0;
         for (epoch, justified, synced) in situations() {
             let known = synced.then_some(Epoch(justified));
-            let marks = in_force(Floor::now(Epoch(epoch), Slot(0), known));
+            let watermarks = in_force(Floor::now(Epoch(epoch), Slot(0), known));
             for earlier in votes().filter(|(source, target)| {
                 // No target of the future, source before target, and justified as a synced node knows it.
                 source < target && target.get() <= epoch && (!synced || source.get() <= justified)
             }) {
-                for later in votes().filter(|vote| attestation(&marks, vote.0, vote.1, false).is_ok()) {
+                for later in votes().filter(|vote| attestation(&watermarks, vote.0, vote.1, false).is_ok()) {
                     assert!(!is_slashable_pair(earlier, later), "{earlier:?} {later:?} at {epoch}");
                     compared += 1;
                 }
@@ -201,16 +201,16 @@ mod tests {
             let last_of_old = Slot(moved_at + length - 1);
             // The new operators apply the block at once, or much later.
             for now in [moved_at, moved_at + 1, moved_at + length, moved_at + 3 * length] {
-                let marks = Floor::assigned(&network, moved_in, Slot(now), Some(Epoch(9))).raise(None);
+                let watermarks = Floor::assigned(&network, moved_in, Slot(now), Some(Epoch(9))).raise(None);
                 assert!(
-                    marks.target >= network.epoch_of(last_of_old),
+                    watermarks.target >= network.epoch_of(last_of_old),
                     "votes, moved at {moved_at}, now {now}"
                 );
-                assert!(marks.slot >= last_of_old, "blocks, moved at {moved_at}, now {now}");
+                assert!(watermarks.slot >= last_of_old, "blocks, moved at {moved_at}, now {now}");
             }
-            let marks = Floor::assigned(&network, moved_in, Slot(moved_at), Some(Epoch(9))).raise(None);
+            let watermarks = Floor::assigned(&network, moved_in, Slot(moved_at), Some(Epoch(9))).raise(None);
             assert_eq!(
-                (marks.target, marks.slot),
+                (watermarks.target, watermarks.slot),
                 (Epoch(11), network.last_slot(Epoch(11))),
                 "and no longer"
             );
@@ -230,7 +230,7 @@ mod tests {
                 for synced in [false, true] {
                     let known = synced.then(|| in_epoch(Epoch(armed)));
                     let now = network.first_slot(Epoch(armed));
-                    let marks = in_force(Floor::assigned(&network, Epoch(moved), now, known));
+                    let watermarks = in_force(Floor::assigned(&network, Epoch(moved), now, known));
                     let old = votes().filter(|(source, target)| {
                         source < target && target.get() <= moved + 1 && *source <= in_epoch(*target)
                     });
@@ -240,7 +240,7 @@ mod tests {
                         .filter(|(source, target)| {
                             !synced || *source >= in_epoch(*target).min(target.saturating_sub(2))
                         })
-                        .filter(|vote| attestation(&marks, vote.0, vote.1, false).is_ok())
+                        .filter(|vote| attestation(&watermarks, vote.0, vote.1, false).is_ok())
                         .collect();
                     for old in old {
                         for new in &new {

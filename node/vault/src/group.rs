@@ -9,15 +9,15 @@ use crate::backup::{HistoryBackup, RESTORED};
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, MarksRow, Tables, read_triple, started_slot};
+use crate::history::{self, Tables, WatermarksRow, read_triple, started_slot};
 use crate::vault::Vault;
 
 const MEMBERSHIP: &[u8] = b"group";
 /// The first byte of a shared key names the table of the row.
-const MARKS: u8 = b'm';
+const WATERMARKS: u8 = b'm';
 const STARTED: u8 = b's';
 
-/// A row that the machines of a group share: the marks of a share, the last slot of a consensus, or a slashing brake.
+/// A row that the machines of a group share: the watermarks of a share, the last slot of a consensus, or a slashing brake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRow {
     /// The table and the key in it.
@@ -27,8 +27,8 @@ pub struct SharedRow {
 }
 
 impl SharedRow {
-    pub(crate) fn marks(share: &PublicKeyBytes, row: &MarksRow) -> Self {
-        Self { key: [&[MARKS], &share.0[..]].concat(), value: row.encode() }
+    pub(crate) fn watermarks(share: &PublicKeyBytes, row: &WatermarksRow) -> Self {
+        Self { key: [&[WATERMARKS], &share.0[..]].concat(), value: row.encode() }
     }
 
     pub(crate) fn started(key: &[u8], slot: Slot) -> Self {
@@ -72,39 +72,43 @@ impl Vault {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
             for row in rows {
-                let Some((&MARKS, share)) = row.key.split_first() else { continue };
-                let (share, shared) = read_marks(share, &row.value)?;
+                let Some((&WATERMARKS, share)) = row.key.split_first() else { continue };
+                let (share, shared) = read_watermarks(share, &row.value)?;
                 if shared.armed {
                     continue;
                 }
                 let (floor, open) =
-                    (Floor::now(shared.marks.target, shared.marks.slot, None), floors.get(&share));
-                let is_below =
-                    |own: &MarksRow| (own.armed || open.is_some()) && own.marks.source < floor.source;
-                if let Some(own) = tables.marks(&share)?.filter(is_below) {
+                    (Floor::now(shared.watermarks.target, shared.watermarks.slot, None), floors.get(&share));
+                let is_below = |own: &WatermarksRow| {
+                    (own.armed || open.is_some()) && own.watermarks.source < floor.source
+                };
+                if let Some(own) = tables.watermarks(&share)?.filter(is_below) {
                     let certainty = open.map_or(floor.certainty, |open| open.certainty);
                     floors.open(share, Floor { certainty, ..floor });
-                    tables.set_marks(&share, &MarksRow { armed: false, ..own })?;
+                    tables.set_watermarks(&share, &WatermarksRow { armed: false, ..own })?;
                 }
             }
             Ok(())
         })
     }
 
-    /// Whether a share that [`Vault::raise_all`] would raise has its target mark below this epoch.
+    /// Whether a share that [`Vault::raise_all`] would raise has its target watermark below this epoch.
     ///
     /// # Errors
     /// A failure of the history.
     pub fn has_share_below(&self, target: Epoch) -> Result<bool, HistoryError> {
-        let is_below = |(share, row): &(PublicKeyBytes, MarksRow)| {
-            row.marks.target < target && (row.armed || self.keys.floors.get(share).is_some())
+        let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
+            row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
         };
         Ok(history::shares(&self.history)?.iter().any(is_below))
     }
 }
 
-fn read_marks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, MarksRow), HistoryError> {
-    PublicKeyBytes::try_from(share).ok().zip(MarksRow::decode(value).ok()).ok_or(HistoryError::SharedLayout)
+fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
+    PublicKeyBytes::try_from(share)
+        .ok()
+        .zip(WatermarksRow::decode(value).ok())
+        .ok_or(HistoryError::SharedLayout)
 }
 
 impl Tables<'_, '_> {
@@ -131,18 +135,19 @@ impl Tables<'_, '_> {
 
     fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
-            Some((&MARKS, share)) => {
-                let (share, shared) = read_marks(share, &row.value)?;
-                let old = self.marks(&share)?;
+            Some((&WATERMARKS, share)) => {
+                let (share, shared) = read_watermarks(share, &row.value)?;
+                let old = self.watermarks(&share)?;
                 let first = old.and_then(|old| old.known_validator());
-                let merged = MarksRow {
+                let merged = WatermarksRow {
                     // Each machine arms by its own registry, with its own floor.
                     armed: old.is_some_and(|old| old.armed),
                     validator: first.unwrap_or(shared.validator),
-                    marks: old.map_or(shared.marks, |old| old.marks.raised_to(shared.marks)),
+                    watermarks: old
+                        .map_or(shared.watermarks, |old| old.watermarks.raised_to(shared.watermarks)),
                 };
                 if old != Some(merged) {
-                    self.set_marks(&share, &merged)?;
+                    self.set_watermarks(&share, &merged)?;
                 }
             }
             Some((&STARTED, key)) => {
@@ -173,7 +178,7 @@ pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
 /// A failure of the history.
 pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     let mut rows: Vec<_> =
-        history::shares(db)?.iter().map(|(share, row)| SharedRow::marks(share, row)).collect();
+        history::shares(db)?.iter().map(|(share, row)| SharedRow::watermarks(share, row)).collect();
     db.visit(HistoryTable::Started, &[], |key, value| {
         started_slot(value).map(|slot| rows.push(SharedRow::started(key, slot)))
     })?;
@@ -218,7 +223,7 @@ pub fn merge(
     })
 }
 
-/// Disarms the shares whose marks lack a floor of the group, so that the next start gives them a new one: a source floor that a holder had open,
+/// Disarms the shares whose watermarks lack a floor of the group, so that the next start gives them a new one: a source floor that a holder had open,
 /// or the floor of the epoch in which the group `resumed` after a pause. For the history of a stopped node, after [`merge`] with the same rows.
 ///
 /// # Errors
@@ -230,18 +235,18 @@ pub fn disarm_uncovered(
 ) -> Result<(), HistoryError> {
     let mut open = BTreeMap::new();
     for row in rows {
-        let Some((&MARKS, share)) = row.key.split_first() else { continue };
-        let (share, MarksRow { armed, marks, .. }) = read_marks(share, &row.value)?;
+        let Some((&WATERMARKS, share)) = row.key.split_first() else { continue };
+        let (share, WatermarksRow { armed, watermarks, .. }) = read_watermarks(share, &row.value)?;
         if !armed {
-            open.insert(share, Floor::now(marks.target, marks.slot, None).source);
+            open.insert(share, Floor::now(watermarks.target, watermarks.slot, None).source);
         }
     }
     let shares = history::shares(db)?;
     db.transact(|transaction| {
         let mut tables = Tables(transaction);
         for (share, row) in shares {
-            if Some(row.marks.target) < resumed || Some(&row.marks.source) < open.get(&share) {
-                tables.set_marks(&share, &MarksRow { armed: false, ..row })?;
+            if Some(row.watermarks.target) < resumed || Some(&row.watermarks.source) < open.get(&share) {
+                tables.set_watermarks(&share, &WatermarksRow { armed: false, ..row })?;
             }
         }
         Ok(())

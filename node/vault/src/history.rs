@@ -6,18 +6,18 @@ use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Sl
 use crate::error::HistoryError;
 use crate::rules::{self, Breach, Safe};
 
-/// Votes are kept one by one for this many epochs below the newest; older ones are covered by the marks.
+/// Votes are kept one by one for this many epochs below the newest; older ones are covered by the watermarks.
 pub(crate) const KEPT_EPOCHS: u64 = 256;
 /// As [`KEPT_EPOCHS`], for blocks.
 pub(crate) const KEPT_SLOTS: u64 = 8192;
 
 const CHAIN_KEY: &[u8] = b"genesis_validators_root";
 const CLOCK_KEY: &[u8] = b"clock";
-const MARKS_LEN: usize = 1 + 48 + 3 * 8;
+const WATERMARKS_LEN: usize = 1 + 48 + 3 * 8;
 
-/// The marks of a share: nothing below them is signed.
+/// The watermarks of a share: nothing below them is signed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Marks {
+pub struct Watermarks {
     /// Highest source of a vote.
     pub source: Epoch,
     /// Highest target of a vote.
@@ -26,8 +26,8 @@ pub struct Marks {
     pub slot: Slot,
 }
 
-impl Marks {
-    /// Each mark at the higher of its two values.
+impl Watermarks {
+    /// Each watermark at the higher of its two values.
     pub(crate) fn raised_to(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
@@ -39,15 +39,15 @@ impl Marks {
 
 /// The row of a share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct MarksRow {
+pub(crate) struct WatermarksRow {
     /// Whether the share belongs to a validator of ours that may have duties.
     pub armed: bool,
     /// The validator it belongs to; zeros when it is only known by import.
     pub validator: PublicKeyBytes,
-    pub marks: Marks,
+    pub watermarks: Watermarks,
 }
 
-impl MarksRow {
+impl WatermarksRow {
     /// The validator it belongs to; `None` when it is only known by import.
     pub(crate) fn known_validator(&self) -> Option<PublicKeyBytes> {
         Some(self.validator).filter(|key| *key != PublicKeyBytes::default())
@@ -56,7 +56,8 @@ impl MarksRow {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut bytes = vec![u8::from(self.armed)];
         bytes.extend_from_slice(&self.validator.0);
-        for number in [self.marks.source.get(), self.marks.target.get(), self.marks.slot.get()] {
+        for number in [self.watermarks.source.get(), self.watermarks.target.get(), self.watermarks.slot.get()]
+        {
             bytes.extend_from_slice(&number.to_le_bytes());
         }
         bytes
@@ -64,7 +65,7 @@ impl MarksRow {
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let layout = || HistoryError::Layout { table: "marks" };
-        let bytes: &[u8; MARKS_LEN] = bytes.try_into().map_err(|_| layout())?;
+        let bytes: &[u8; WATERMARKS_LEN] = bytes.try_into().map_err(|_| layout())?;
         let (head, numbers) = bytes.split_at(49);
         let armed = match head.first() {
             Some(0) => false,
@@ -75,8 +76,8 @@ impl MarksRow {
             head.get(1..).and_then(|key| PublicKeyBytes::try_from(key).ok()).ok_or_else(layout)?;
         let mut numbers = numbers.chunks_exact(8).map(|chunk| read_u64(chunk, "marks"));
         let mut next = || numbers.next().unwrap_or_else(|| Err(layout()));
-        let marks = Marks { source: Epoch(next()?), target: Epoch(next()?), slot: Slot(next()?) };
-        Ok(Self { armed, validator, marks })
+        let watermarks = Watermarks { source: Epoch(next()?), target: Epoch(next()?), slot: Slot(next()?) };
+        Ok(Self { armed, validator, watermarks })
     }
 }
 
@@ -129,12 +130,19 @@ pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
 pub(crate) struct Tables<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
 
 impl Tables<'_, '_> {
-    pub(crate) fn marks(&mut self, share: &PublicKeyBytes) -> Result<Option<MarksRow>, HistoryError> {
+    pub(crate) fn watermarks(
+        &mut self,
+        share: &PublicKeyBytes,
+    ) -> Result<Option<WatermarksRow>, HistoryError> {
         let stored = self.0.get(HistoryTable::Marks, &share.0)?;
-        stored.map(|bytes| MarksRow::decode(&bytes)).transpose()
+        stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
-    pub(crate) fn set_marks(&mut self, share: &PublicKeyBytes, row: &MarksRow) -> Result<(), HistoryError> {
+    pub(crate) fn set_watermarks(
+        &mut self,
+        share: &PublicKeyBytes,
+        row: &WatermarksRow,
+    ) -> Result<(), HistoryError> {
         Ok(self.0.put(HistoryTable::Marks, &share.0, &row.encode())?)
     }
 
@@ -156,41 +164,41 @@ impl Tables<'_, '_> {
         Ok(())
     }
 
-    /// Checks a vote and records it. `None` when the share has no marks.
+    /// Checks a vote and records it. `None` when the share has no watermarks.
     pub(crate) fn attestation(
         &mut self,
         share: &PublicKeyBytes,
         vote: Vote,
     ) -> Result<Option<Result<Safe, Breach>>, HistoryError> {
-        let Some(mut row) = self.marks(share)? else { return Ok(None) };
+        let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, vote.target.get(), &vote.root);
         let recorded = self.0.get(HistoryTable::Attestations, &key)?.is_some();
-        let verdict = rules::attestation(&row.marks, vote.source, vote.target, recorded);
+        let verdict = rules::attestation(&row.watermarks, vote.source, vote.target, recorded);
         if verdict == Ok(Safe::New) {
             self.0.put(HistoryTable::Attestations, &key, &vote.source.get().to_le_bytes())?;
-            row.marks.source = row.marks.source.max(vote.source);
-            row.marks.target = row.marks.target.max(vote.target);
-            self.set_marks(share, &row)?;
+            row.watermarks.source = row.watermarks.source.max(vote.source);
+            row.watermarks.target = row.watermarks.target.max(vote.target);
+            self.set_watermarks(share, &row)?;
             self.prune(HistoryTable::Attestations, share, vote.target.get().saturating_sub(KEPT_EPOCHS))?;
         }
         Ok(Some(verdict))
     }
 
-    /// Checks a block and records it. `None` when the share has no marks.
+    /// Checks a block and records it. `None` when the share has no watermarks.
     pub(crate) fn block(
         &mut self,
         share: &PublicKeyBytes,
         slot: Slot,
         root: &Root,
     ) -> Result<Option<Result<Safe, Breach>>, HistoryError> {
-        let Some(mut row) = self.marks(share)? else { return Ok(None) };
+        let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, slot.get(), root);
         let recorded = self.0.get(HistoryTable::Proposals, &key)?.is_some();
-        let verdict = rules::block(&row.marks, slot, recorded);
+        let verdict = rules::block(&row.watermarks, slot, recorded);
         if verdict == Ok(Safe::New) {
             self.0.put(HistoryTable::Proposals, &key, &[])?;
-            row.marks.slot = row.marks.slot.max(slot);
-            self.set_marks(share, &row)?;
+            row.watermarks.slot = row.watermarks.slot.max(slot);
+            self.set_watermarks(share, &row)?;
             self.prune(HistoryTable::Proposals, share, slot.get().saturating_sub(KEPT_SLOTS))?;
         }
         Ok(Some(verdict))
@@ -347,11 +355,11 @@ fn record_of(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryErro
 }
 
 /// Every share the history knows, with its row.
-pub(crate) fn shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, MarksRow)>, HistoryError> {
+pub(crate) fn shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
     let mut shares = Vec::new();
     db.visit(HistoryTable::Marks, &[], |key, value| {
         let share = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "marks" })?;
-        shares.push((share, MarksRow::decode(value)?));
+        shares.push((share, WatermarksRow::decode(value)?));
         Ok::<(), HistoryError>(())
     })?;
     Ok(shares)
@@ -362,11 +370,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_row_of_marks_reads_back() {
-        let marks = Marks { source: Epoch(1), target: Epoch(u64::MAX), slot: Slot(3) };
+    fn a_row_of_watermarks_reads_back() {
+        let watermarks = Watermarks { source: Epoch(1), target: Epoch(u64::MAX), slot: Slot(3) };
         for armed in [false, true] {
-            let row = MarksRow { armed, validator: PublicKeyBytes([7; 48]), marks };
-            assert_eq!(MarksRow::decode(&row.encode()).unwrap(), row);
+            let row = WatermarksRow { armed, validator: PublicKeyBytes([7; 48]), watermarks };
+            assert_eq!(WatermarksRow::decode(&row.encode()).unwrap(), row);
         }
     }
 
@@ -382,11 +390,15 @@ mod tests {
 
     #[test]
     fn rows_of_another_layout_are_refused() {
-        let row = MarksRow { armed: true, validator: PublicKeyBytes([7; 48]), marks: Marks::default() };
+        let row = WatermarksRow {
+            armed: true,
+            validator: PublicKeyBytes([7; 48]),
+            watermarks: Watermarks::default(),
+        };
         let mut bytes = row.encode();
-        assert!(MarksRow::decode(&bytes[1..]).is_err());
+        assert!(WatermarksRow::decode(&bytes[1..]).is_err());
         bytes[0] = 2;
-        assert!(MarksRow::decode(&bytes).is_err());
+        assert!(WatermarksRow::decode(&bytes).is_err());
         assert!(read_u64(&[0; 7], "started").is_err());
         assert!(record_of(&[0; 87], "attestations").is_err());
     }

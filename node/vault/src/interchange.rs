@@ -1,8 +1,8 @@
 //! Import and export of the signing history as EIP-3076 interchange (format version 5), and a report on every share.
 //!
 //! Entries are per share key, since that is what signs; those of a validator's key pass to its share when that is armed.
-//! Export writes one entry per share with its marks ("minimal"),
-//! import raises marks and never lowers them, so importing twice, in any order, or something older, is harmless.
+//! Export writes one entry per share with its watermarks ("minimal"),
+//! import raises watermarks and never lowers them, so importing twice, in any order, or something older, is harmless.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
-use crate::history::{self, ChainClock, Marks, MarksRow, Tables};
+use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow};
 use crate::rules::is_slashable_pair;
 
 /// The version of the format.
@@ -116,8 +116,8 @@ impl From<store::StoreError> for ImportError {
     }
 }
 
-/// Raises the marks of every share of a document, all in one transaction. Returns the number of shares. `now` is the present in Unix seconds: what is
-/// beyond the next epoch is refused (marks of a share that was armed a moment ago are that far ahead).
+/// Raises the watermarks of every share of a document, all in one transaction. Returns the number of shares. `now` is the present in Unix seconds: what is
+/// beyond the next epoch is refused (watermarks of a share that was armed a moment ago are that far ahead).
 ///
 /// # Errors
 /// [`ImportError`]; nothing is changed then.
@@ -139,23 +139,26 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     if let Some(expected) = history::bound_chain(db)?.filter(|expected| *expected != found) {
         return Err(ImportError::OtherChain { found, expected });
     }
-    let mut highest: BTreeMap<PublicKeyBytes, Marks> = BTreeMap::new();
+    let mut highest: BTreeMap<PublicKeyBytes, Watermarks> = BTreeMap::new();
     for entry in &document.data {
-        let marks = highest.entry(entry.pubkey).or_default();
-        *marks = marks.raised_to(marks_of(entry));
+        let watermarks = highest.entry(entry.pubkey).or_default();
+        *watermarks = watermarks.raised_to(watermarks_of(entry));
     }
     refuse_future(&highest, &history::chain_clock(db)?, now)?;
     db.transact(|transaction| {
         let mut tables = Tables(transaction);
         tables.bind(found)?;
-        for (share, marks) in &highest {
-            let old = tables.marks(share)?;
-            let unknown =
-                MarksRow { armed: false, validator: PublicKeyBytes::default(), marks: Marks::default() };
+        for (share, watermarks) in &highest {
+            let old = tables.watermarks(share)?;
+            let unknown = WatermarksRow {
+                armed: false,
+                validator: PublicKeyBytes::default(),
+                watermarks: Watermarks::default(),
+            };
             let mut row = old.unwrap_or(unknown);
-            row.marks = row.marks.raised_to(*marks);
+            row.watermarks = row.watermarks.raised_to(*watermarks);
             if old != Some(row) {
-                tables.set_marks(share, &row)?;
+                tables.set_watermarks(share, &row)?;
             }
         }
         Ok::<(), HistoryError>(())
@@ -164,13 +167,13 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
 }
 
 fn refuse_future(
-    highest: &BTreeMap<PublicKeyBytes, Marks>,
+    highest: &BTreeMap<PublicKeyBytes, Watermarks>,
     clock: &ChainClock,
     now: u64,
 ) -> Result<(), ImportError> {
     let present = clock.epoch_at(now);
-    for (share, marks) in highest {
-        let found = marks.source.max(marks.target).max(clock.epoch_of(marks.slot));
+    for (share, watermarks) in highest {
+        let found = watermarks.source.max(watermarks.target).max(clock.epoch_of(watermarks.slot));
         if found > present.next() {
             return Err(ImportError::Future { share: *share, found, present });
         }
@@ -178,15 +181,15 @@ fn refuse_future(
     Ok(())
 }
 
-fn marks_of(entry: &Entry) -> Marks {
+fn watermarks_of(entry: &Entry) -> Watermarks {
     let votes = entry.signed_attestations.iter();
-    let of_votes = votes.fold(Marks::default(), |marks, vote| Marks {
-        source: marks.source.max(vote.source_epoch),
-        target: marks.target.max(vote.target_epoch),
-        slot: marks.slot,
+    let of_votes = votes.fold(Watermarks::default(), |watermarks, vote| Watermarks {
+        source: watermarks.source.max(vote.source_epoch),
+        target: watermarks.target.max(vote.target_epoch),
+        slot: watermarks.slot,
     });
     let slot = entry.signed_blocks.iter().map(|block| block.slot).max().unwrap_or_default();
-    Marks { slot, ..of_votes }
+    Watermarks { slot, ..of_votes }
 }
 
 /// The document of a history.
@@ -195,24 +198,24 @@ fn marks_of(entry: &Entry) -> Marks {
 /// [`ImportError::Unbound`]; a failure of the history.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
     let genesis_validators_root = history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
-    Ok(Interchange::of_marks(
+    Ok(Interchange::of_watermarks(
         genesis_validators_root,
-        history::shares(db)?.into_iter().map(|(share, row)| (share, row.marks)),
+        history::shares(db)?.into_iter().map(|(share, row)| (share, row.watermarks)),
     ))
 }
 
 impl Interchange {
     /// The minimal document of these shares.
-    pub fn of_marks(
+    pub fn of_watermarks(
         genesis_validators_root: Root,
-        shares: impl IntoIterator<Item = (PublicKeyBytes, Marks)>,
+        shares: impl IntoIterator<Item = (PublicKeyBytes, Watermarks)>,
     ) -> Self {
-        let entry = |(pubkey, marks): (PublicKeyBytes, Marks)| Entry {
+        let entry = |(pubkey, watermarks): (PublicKeyBytes, Watermarks)| Entry {
             pubkey,
-            signed_blocks: vec![SignedBlock { slot: marks.slot, signing_root: None }],
+            signed_blocks: vec![SignedBlock { slot: watermarks.slot, signing_root: None }],
             signed_attestations: vec![SignedAttestation {
-                source_epoch: marks.source,
-                target_epoch: marks.target,
+                source_epoch: watermarks.source,
+                target_epoch: watermarks.target,
                 signing_root: None,
             }],
         };
@@ -259,7 +262,7 @@ pub fn show(db: &HistoryDb) -> Result<Vec<ShareAccount>, HistoryError> {
     history::shares(db)?.into_iter().map(|(share, row)| account(db, share, &row)).collect()
 }
 
-fn account(db: &HistoryDb, share: PublicKeyBytes, row: &MarksRow) -> Result<ShareAccount, HistoryError> {
+fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareAccount, HistoryError> {
     let votes = history::votes(db, &share)?;
     let pair = |vote: &history::Vote| (vote.source, vote.target);
     let later = |index: usize| votes.iter().skip(index.saturating_add(1));
@@ -275,9 +278,9 @@ fn account(db: &HistoryDb, share: PublicKeyBytes, row: &MarksRow) -> Result<Shar
         share,
         validator: row.known_validator(),
         armed: row.armed,
-        source: row.marks.source,
-        target: row.marks.target,
-        slot: row.marks.slot,
+        source: row.watermarks.source,
+        target: row.watermarks.target,
+        slot: row.watermarks.slot,
         slashable_pairs: votes.iter().enumerate().map(slashable).sum(),
         attestations: votes.iter().map(attestation).collect(),
     })

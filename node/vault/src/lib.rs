@@ -23,14 +23,14 @@
 //!
 //! # The records
 //!
-//! The history keeps one row of marks per share: the highest source, target and block slot it signed, which is the
+//! The history keeps one row of watermarks per share: the highest source, target and block slot it signed, which is the
 //! "minimal" strategy of EIP-3076. Next to it stand the latest votes one by one, with their signing root: they let a
 //! repeated request be told from a second vote, and they let anyone see that no history holds two votes for a target
 //! ([`interchange::show`]). The key is the share's public key, since that is what signs (ssv `ssvsigner/ekm`).
 //!
 //! # Deviations from the Go node
 //!
-//! * Marks survive the removal of a validator; the Go node deletes them and relies on the floor at the next addition.
+//! * Watermarks survive the removal of a validator; the Go node deletes them and relies on the floor at the next addition.
 //! * The same vote may be signed again, as EIP-3076 allows; the Go node refuses it.
 //! * The floor follows the justified epoch of a synced beacon node; see [`floor`] for why that is safe.
 
@@ -65,7 +65,7 @@ pub use brake::Brake;
 pub use error::{ArmError, HistoryError, Refused};
 pub use exits::{ExitError, MAX_PENDING, PendingExit};
 pub use floor::{Certainty, Floor};
-pub use history::Marks;
+pub use history::Watermarks;
 pub use keys::ArmShare;
 pub use object::{Object, ObjectRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};

@@ -9,7 +9,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 
 use crate::error::{HistoryError, Refused};
 use crate::floor::{Certainty, Floor};
-use crate::history::{Marks, MarksRow, Tables};
+use crate::history::{Tables, Watermarks, WatermarksRow};
 use crate::rules::Breach;
 use crate::vault::Vault;
 
@@ -58,9 +58,12 @@ impl OpenFloors {
         }
     }
 
-    /// The stored marks of a share with its open floor.
-    pub(crate) fn over(&self, share: &PublicKeyBytes, marks: Marks) -> Marks {
-        Marks { source: marks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)), ..marks }
+    /// The stored watermarks of a share with its open floor.
+    pub(crate) fn over(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
+        Watermarks {
+            source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
+            ..watermarks
+        }
     }
 
     pub(crate) fn count(&self, certainty: Certainty) -> usize {
@@ -98,7 +101,9 @@ impl Vault {
         let settled = self.history.transact(|transaction| {
             let (mut tables, mut settled) = (Tables(transaction), Vec::new());
             for share in &shares {
-                let (Some(open), Some(row)) = (floors.get(share), tables.marks(share)?) else { continue };
+                let (Some(open), Some(row)) = (floors.get(share), tables.watermarks(share)?) else {
+                    continue;
+                };
                 let mut floor = match (open.certainty, present) {
                     (Certainty::OpenTime, None) => continue,
                     (Certainty::OpenTime, Some((epoch, slot))) => {
@@ -108,13 +113,13 @@ impl Vault {
                         Floor::now(open.target, open.slot, justified)
                     }
                 };
-                if row.marks.source >= floor.source {
+                if row.watermarks.source >= floor.source {
                     floor.certainty = Certainty::Known;
                 }
                 let armed = floor.certainty == Certainty::Known;
-                let raised = MarksRow { armed, marks: floor.raise(Some(row.marks)), ..row };
+                let raised = WatermarksRow { armed, watermarks: floor.raise(Some(row.watermarks)), ..row };
                 if raised != row {
-                    tables.set_marks(share, &raised)?;
+                    tables.set_watermarks(share, &raised)?;
                 }
                 settled.push((*share, open, floor));
             }

@@ -8,7 +8,7 @@ use types::SignatureBytes;
 use crate::arming::Arming;
 use crate::error::{ArmError, Refused};
 use crate::floor::Floor;
-use crate::history::Marks;
+use crate::history::Watermarks;
 use crate::object::Object;
 use crate::permit::{Permit, Signer};
 use crate::request::{Message, Request};
@@ -30,8 +30,8 @@ pub type Answers<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, Refused>> 
 
 /// A signer outside this process.
 pub trait Remote: Send + Sync {
-    /// The signer is to hold this share from now on, and to sign nothing below these marks. Does not wait for the signer.
-    fn hold(&self, share: EncryptedShare, marks: Marks);
+    /// The signer is to hold this share from now on, and to sign nothing below these watermarks. Does not wait for the signer.
+    fn hold(&self, share: EncryptedShare, watermarks: Watermarks);
 
     /// The signer no longer needs this share. Does not wait for the signer.
     fn release(&self, signer: Signer);
@@ -61,10 +61,11 @@ impl Vault {
         arming: Arming,
     ) -> Result<(), ArmError> {
         let remote = self.remote.as_ref().ok_or(ArmError::NoRemote)?;
-        let marks = self.record_armed(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
-        for ((share, _), marks) in shares.into_iter().zip(marks) {
+        let watermarks =
+            self.record_armed(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
+        for ((share, _), watermarks) in shares.into_iter().zip(watermarks) {
             let signer = share.signer;
-            remote.hold(share, marks);
+            remote.hold(share, watermarks);
             self.keys.hold(signer, None);
         }
         Ok(())
@@ -80,7 +81,7 @@ impl Vault {
     ) -> Vec<Result<Permit, Refused>> {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
-        let is_new = |request: &Request| matches!(self.marks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above(&row.marks));
+        let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above(&row.watermarks));
         // Both disks write at the same time. Not in a standby group: a fenced machine must not reach the signer.
         let (permits, signatures) =
             if are_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {

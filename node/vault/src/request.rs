@@ -3,7 +3,7 @@
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
 
-use crate::history::Marks;
+use crate::history::Watermarks;
 use crate::object::Object;
 use crate::permit::Signer;
 use crate::rules;
@@ -54,27 +54,27 @@ impl Message {
         signing::signing_root(root, chain.beacon.domain(kind, epoch))
     }
 
-    /// The marks of a share after it has signed this.
+    /// The watermarks of a share after it has signed this.
     #[must_use]
-    pub fn raise(&self, marks: Marks) -> Marks {
+    pub fn raise(&self, watermarks: Watermarks) -> Watermarks {
         match self {
-            Self::Vote(data) => Marks {
-                source: marks.source.max(data.source.epoch),
-                target: marks.target.max(data.target.epoch),
-                ..marks
+            Self::Vote(data) => Watermarks {
+                source: watermarks.source.max(data.source.epoch),
+                target: watermarks.target.max(data.target.epoch),
+                ..watermarks
             },
-            Self::Block(header) => Marks { slot: marks.slot.max(header.slot), ..marks },
-            Self::Sync(..) | Self::Object(..) => marks,
+            Self::Block(header) => Watermarks { slot: watermarks.slot.max(header.slot), ..watermarks },
+            Self::Sync(..) | Self::Object(..) => watermarks,
         }
     }
 
-    /// Whether a share with these marks may sign it as something new.
-    pub(crate) fn is_above(&self, marks: &Marks) -> bool {
+    /// Whether a share with these watermarks may sign it as something new.
+    pub(crate) fn is_above(&self, watermarks: &Watermarks) -> bool {
         match self {
             Self::Vote(data) => {
-                rules::attestation(marks, data.source.epoch, data.target.epoch, false).is_ok()
+                rules::attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
             }
-            Self::Block(header) => rules::block(marks, header.slot, false).is_ok(),
+            Self::Block(header) => rules::block(watermarks, header.slot, false).is_ok(),
             Self::Sync(..) | Self::Object(..) => true,
         }
     }

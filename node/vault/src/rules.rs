@@ -4,12 +4,12 @@
 
 use types::{Epoch, Slot};
 
-use crate::history::Marks;
+use crate::history::Watermarks;
 
 /// Why something may be signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Safe {
-    /// It lies above the marks.
+    /// It lies above the watermarks.
     New,
     /// Exactly this was recorded before: the signature is the one that exists already.
     SameData,
@@ -56,18 +56,23 @@ pub enum Breach {
 ///
 /// # Errors
 /// The rule that forbids it.
-pub fn attestation(marks: &Marks, source: Epoch, target: Epoch, recorded: bool) -> Result<Safe, Breach> {
+pub fn attestation(
+    watermarks: &Watermarks,
+    source: Epoch,
+    target: Epoch,
+    recorded: bool,
+) -> Result<Safe, Breach> {
     if source > target {
         return Err(Breach::SourceAfterTarget { source_epoch: source, target });
     }
     if recorded {
         return Ok(Safe::SameData);
     }
-    if source < marks.source {
-        return Err(Breach::SourceBelow { source_epoch: source, highest: marks.source });
+    if source < watermarks.source {
+        return Err(Breach::SourceBelow { source_epoch: source, highest: watermarks.source });
     }
-    if target <= marks.target {
-        return Err(Breach::TargetNotAbove { target, highest: marks.target });
+    if target <= watermarks.target {
+        return Err(Breach::TargetNotAbove { target, highest: watermarks.target });
     }
     Ok(Safe::New)
 }
@@ -76,12 +81,12 @@ pub fn attestation(marks: &Marks, source: Epoch, target: Epoch, recorded: bool) 
 ///
 /// # Errors
 /// The rule that forbids it. Slot 0 is always refused.
-pub fn block(marks: &Marks, slot: Slot, recorded: bool) -> Result<Safe, Breach> {
+pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, Breach> {
     if recorded {
         return Ok(Safe::SameData);
     }
-    if slot <= marks.slot {
-        return Err(Breach::SlotNotAbove { slot, highest: marks.slot });
+    if slot <= watermarks.slot {
+        return Err(Breach::SlotNotAbove { slot, highest: watermarks.slot });
     }
     Ok(Safe::New)
 }
@@ -97,13 +102,13 @@ pub fn is_slashable_pair(one: (Epoch, Epoch), other: (Epoch, Epoch)) -> bool {
 mod tests {
     use super::*;
 
-    fn marks(source: u64, target: u64) -> Marks {
-        Marks { source: Epoch(source), target: Epoch(target), slot: Slot(100) }
+    fn watermarks(source: u64, target: u64) -> Watermarks {
+        Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(100) }
     }
 
     #[test]
-    fn a_vote_needs_its_source_at_and_its_target_above_the_marks() {
-        let judge = |source, target| attestation(&marks(5, 10), Epoch(source), Epoch(target), false);
+    fn a_vote_needs_its_source_at_and_its_target_above_the_watermarks() {
+        let judge = |source, target| attestation(&watermarks(5, 10), Epoch(source), Epoch(target), false);
         assert_eq!(judge(5, 11), Ok(Safe::New));
         assert_eq!(judge(4, 11), Err(Breach::SourceBelow { source_epoch: Epoch(4), highest: Epoch(5) }));
         assert_eq!(judge(5, 10), Err(Breach::TargetNotAbove { target: Epoch(10), highest: Epoch(10) }));
@@ -114,19 +119,19 @@ mod tests {
     }
 
     #[test]
-    fn the_same_vote_may_be_signed_again_whatever_the_marks() {
-        assert_eq!(attestation(&marks(5, 10), Epoch(3), Epoch(4), true), Ok(Safe::SameData));
+    fn the_same_vote_may_be_signed_again_whatever_the_watermarks() {
+        assert_eq!(attestation(&watermarks(5, 10), Epoch(3), Epoch(4), true), Ok(Safe::SameData));
     }
 
     #[test]
-    fn a_block_needs_a_slot_above_the_mark() {
-        assert_eq!(block(&marks(0, 0), Slot(101), false), Ok(Safe::New));
+    fn a_block_needs_a_slot_above_the_watermark() {
+        assert_eq!(block(&watermarks(0, 0), Slot(101), false), Ok(Safe::New));
         assert_eq!(
-            block(&marks(0, 0), Slot(100), false),
+            block(&watermarks(0, 0), Slot(100), false),
             Err(Breach::SlotNotAbove { slot: Slot(100), highest: Slot(100) })
         );
-        assert_eq!(block(&marks(0, 0), Slot(100), true), Ok(Safe::SameData));
-        assert!(block(&Marks::default(), Slot(0), false).is_err());
+        assert_eq!(block(&watermarks(0, 0), Slot(100), true), Ok(Safe::SameData));
+        assert!(block(&Watermarks::default(), Slot(0), false).is_err());
     }
 
     /// Whatever is asked for in whatever order, what was granted holds no slashable pair.
@@ -138,18 +143,18 @@ mod tests {
         for number in 0..votes.len().pow(4) {
             // The digits of the number in base 16 are four votes.
             let asked = (0..4).map(|place| votes[number >> (4 * place) & 15]);
-            let mut marks = Marks::default();
+            let mut watermarks = Watermarks::default();
             let mut granted: Vec<(Epoch, Epoch)> = Vec::new();
             for vote in asked {
-                if attestation(&marks, vote.0, vote.1, granted.contains(&vote)) == Ok(Safe::New) {
+                if attestation(&watermarks, vote.0, vote.1, granted.contains(&vote)) == Ok(Safe::New) {
                     assert!(
                         !granted.iter().any(|earlier| is_slashable_pair(*earlier, vote)),
                         "{granted:?} {vote:?}"
                     );
                     granted_pairs += granted.len();
                     granted.push(vote);
-                    marks.source = marks.source.max(vote.0);
-                    marks.target = marks.target.max(vote.1);
+                    watermarks.source = watermarks.source.max(vote.0);
+                    watermarks.target = watermarks.target.max(vote.1);
                 }
             }
         }

@@ -11,7 +11,7 @@ use crate::arming::Arming;
 use crate::error::{ArmError, HistoryError, Refused};
 use crate::floor::Floor;
 use crate::group;
-use crate::history::{self, ChainClock, Marks, Tables};
+use crate::history::{self, ChainClock, Tables, Watermarks};
 use crate::keys::{ArmShare, KeyRing};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::request::{Message, Request};
@@ -128,25 +128,25 @@ impl Session {
         self.vault.chain()
     }
 
-    /// Takes shares in, each with the marks of the node's history, and returns those that can sign now. Left out are new ones
-    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. The node's marks count
+    /// Takes shares in, each with the watermarks of the node's history, and returns those that can sign now. Left out are new ones
+    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. The node's watermarks count
     /// only at a share's first load since the start: a standby that joins has a floor of its own, which would silence the active machine.
     ///
     /// # Errors
     /// As [`Vault::arm`].
-    pub fn load(&self, now: Slot, shares: Vec<(ArmShare, Marks)>) -> Result<Vec<Signer>, ArmError> {
+    pub fn load(&self, now: Slot, shares: Vec<(ArmShare, Watermarks)>) -> Result<Vec<Signer>, ArmError> {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
         let (mut taken, mut room) = (Vec::new(), loads.room);
         for (share, claimed) in shares {
-            let claimed = if loads.shares.contains(&share.share) { Marks::default() } else { claimed };
-            let row = self.vault.marks_row(&share.share)?;
+            let claimed = if loads.shares.contains(&share.share) { Watermarks::default() } else { claimed };
+            let row = self.vault.watermarks_row(&share.share)?;
             if row.is_none() {
                 let Some(left) = room.checked_sub(1) else { continue };
                 room = left;
             }
-            // No honest mark is higher, and a higher one would silence the share for good.
+            // No honest watermark is higher, and a higher one would silence the share for good.
             let mut floor = Floor::known(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
@@ -160,7 +160,7 @@ impl Session {
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
         loads.room = room;
-        // The latest word on a share's validator counts: the signer cannot check it, and the marks belong to the share.
+        // The latest word on a share's validator counts: the signer cannot check it, and the watermarks belong to the share.
         for signer in &loaded {
             self.vault.keys.release_others(*signer);
             loads.shares.insert(signer.share);

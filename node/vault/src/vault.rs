@@ -14,7 +14,7 @@ use crate::brake::Brakes;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
-    self, ChainClock, Marks, MarksRow, Tables, Vote, started_key, started_slot, stored_slot,
+    self, ChainClock, Tables, Vote, Watermarks, WatermarksRow, started_key, started_slot, stored_slot,
 };
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
@@ -25,7 +25,7 @@ use crate::rules::{Breach, Safe};
 use crate::sign::{self, Job, Signed};
 use crate::stopwatch::{Awaited, Stopwatch};
 
-/// From this number of shares on, one pass over all marks is quicker than a read for each. Those that vote in one slot are fewer.
+/// From this number of shares on, one pass over all watermarks is quicker than a read for each. Those that vote in one slot are fewer.
 pub(crate) const MANY_SHARES: usize = 256;
 
 /// May consensus of a slot begin?
@@ -303,16 +303,16 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Started, &started_key(&committee, role))
     }
 
-    /// The marks of shares, their open floors included, for value checks; `None` where the history knows nothing.
+    /// The watermarks of shares, their open floors included, for value checks; `None` where the history knows nothing.
     ///
     /// # Errors
     /// A failure of the history.
-    pub fn marks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Marks>>, HistoryError> {
-        let with_floors = |share, row: MarksRow| self.keys.floors.over(share, row.marks);
+    pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
+        let with_floors = |share, row: WatermarksRow| self.keys.floors.over(share, row.watermarks);
         if shares.len() < MANY_SHARES {
             return shares
                 .iter()
-                .map(|share| Ok(self.marks_row(share)?.map(|row| with_floors(share, row))))
+                .map(|share| Ok(self.watermarks_row(share)?.map(|row| with_floors(share, row))))
                 .collect();
         }
         let rows: HashMap<_, _> = history::shares(&self.history)?.into_iter().collect();
@@ -320,9 +320,12 @@ impl Vault {
     }
 
     /// What the history has of a share.
-    pub(crate) fn marks_row(&self, share: &PublicKeyBytes) -> Result<Option<MarksRow>, HistoryError> {
+    pub(crate) fn watermarks_row(
+        &self,
+        share: &PublicKeyBytes,
+    ) -> Result<Option<WatermarksRow>, HistoryError> {
         let stored = self.history.get(HistoryTable::Marks, &share.0)?;
-        stored.map(|bytes| MarksRow::decode(&bytes)).transpose()
+        stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
     /// Shares whose record could not be written; they sign nothing until [`Vault::recover`] has succeeded.
@@ -384,7 +387,7 @@ impl Vault {
             if let Some(fence) = &self.fence {
                 let mut rows = Vec::new();
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
-                    rows.extend(tables.marks(share)?.map(|row| SharedRow::marks(share, &row)));
+                    rows.extend(tables.watermarks(share)?.map(|row| SharedRow::watermarks(share, &row)));
                 }
                 let _timing = self.timing(Awaited::Fence);
                 tables.replicate(&**fence, rows)?;

@@ -134,7 +134,7 @@ fn not_usable(error: StoreError, folder: &Path) -> anyhow::Error {
     unopened(error)
 }
 
-/// Whether more than `--data-dir` says that this is a node's folder. Marks in a mistyped one protect nothing, and a script would go on
+/// Whether more than `--data-dir` says that this is a node's folder. Watermarks in a mistyped one protect nothing, and a script would go on
 /// to start the node.
 fn is_confirmed(folder: &Path, config: Option<&Loaded>) -> bool {
     let traces = ["history.redb", "history.lock", DatabaseFile::Registry.name()];

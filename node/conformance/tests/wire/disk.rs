@@ -70,7 +70,7 @@ fn hash_of(rows: Vec<Row>) -> String {
     hex::encode(hash.finalize())
 }
 
-/// Marks, votes, blocks, consensus and an exit in flight of three shares.
+/// Watermarks, votes, blocks, consensus and an exit in flight of three shares.
 fn history() -> Vec<(&'static str, Vec<Row>)> {
     let folder = tempfile::tempdir().unwrap();
     let chain = interchange::chain(Root::repeat_byte(7)).unwrap();

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use super::{Answer, Request, at_socket};
 use crate::errors::{decide, usage};
 
-/// The marks of several hundred thousand shares fit.
+/// The watermarks of several hundred thousand shares fit.
 const MAX_ANSWER: u64 = 256 * 1024 * 1024;
 /// How long a node may take, besides the time that a drain is given.
 const ANSWER_TIMEOUT_S: u64 = 60;

@@ -21,7 +21,7 @@ pub(crate) async fn prepare(vault: &Arc<Vault>) -> anyhow::Result<()> {
     spawn_blocking(move || refuse_future_import(&vault)).await?
 }
 
-/// An import before the first start may not have known the chain's time. Importing the same marks again checks them and changes nothing.
+/// An import before the first start may not have known the chain's time. Importing the same watermarks again checks them and changes nothing.
 fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
     let db = vault.history();
     if vault.last_consensus()?.is_none()
@@ -42,7 +42,7 @@ pub(crate) struct Takeover {
 }
 
 impl Takeover {
-    /// Raises the marks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
+    /// Raises the watermarks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
     pub(crate) async fn begin(
         vault: Arc<Vault>,
         armory: Arc<Armory>,
@@ -69,7 +69,7 @@ impl Takeover {
         Ok(Some(takeover))
     }
 
-    /// Keeps the marks at the present until the node knows that it is alone. After an error the node must not go on to its duties.
+    /// Keeps the watermarks at the present until the node knows that it is alone. After an error the node must not go on to its duties.
     pub(crate) async fn finish(self, overview: &Overview) -> anyhow::Result<()> {
         while overview.status().searching.is_some() {
             self.raise().await?;

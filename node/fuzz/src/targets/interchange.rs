@@ -1,4 +1,4 @@
-//! Import of an EIP-3076 document into a signing history that has marks already. A refused document changes nothing; after an accepted one
+//! Import of an EIP-3076 document into a signing history that has watermarks already. A refused document changes nothing; after an accepted one
 //! nothing may be signed that conflicts with it or with what was there; importing it again changes nothing.
 
 use std::sync::{Arc, LazyLock};
@@ -24,13 +24,15 @@ pub fn run(bytes: &[u8]) {
         return assert_eq!(exported(), old);
     }
     for entry in old.data.iter().chain(&given.data) {
-        let marks =
-            vault.marks(&[entry.pubkey]).expect("the history is readable")[0].expect("the share is known");
-        assert!(marks.target <= Epoch(2_605), "the share is silenced into the future");
+        let watermarks = vault.watermarks(&[entry.pubkey]).expect("the history is readable")[0]
+            .expect("the share is known");
+        assert!(watermarks.target <= Epoch(2_605), "the share is silenced into the future");
         for vote in &entry.signed_attestations {
-            assert!(marks.source >= vote.source_epoch && marks.target >= vote.target_epoch);
+            assert!(watermarks.source >= vote.source_epoch && watermarks.target >= vote.target_epoch);
         }
-        assert!(entry.signed_blocks.iter().all(|block| rules::block(&marks, block.slot, false).is_err()));
+        assert!(
+            entry.signed_blocks.iter().all(|block| rules::block(&watermarks, block.slot, false).is_err())
+        );
     }
     let once = exported();
     for again in [&given, &once] {

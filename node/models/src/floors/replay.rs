@@ -273,7 +273,7 @@ impl Group {
             }
         }
         if let Some((etcd, model)) = self.etcd.as_ref().zip(state.etcd) {
-            // A flag, the validator's key, and the marks as little-endian numbers.
+            // A flag, the validator's key, and the watermarks as little-endian numbers.
             let row = |row: &SharedRow| Row {
                 armed: row.value[0] == 1,
                 source: row.value[49],
@@ -304,7 +304,8 @@ impl Group {
                 target: number(row.target),
             });
             same("the row", &row, &share.disk)?;
-            let source = vault.marks(&[self.signer.share]).unwrap()[0].map(|marks| number(marks.source));
+            let source = vault.watermarks(&[self.signer.share]).unwrap()[0]
+                .map(|watermarks| number(watermarks.source));
             let open_source = share.open.map_or(0, |open| open.source);
             same("the source in force", &source, &share.disk.map(|row| row.source.max(open_source)))?;
             let is_below = vault.has_share_below(epoch(state.epoch)).unwrap();

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use types::{Epoch, Slot};
-use vault::{Arming, Certainty, Floor, Marks, rules};
+use vault::{Arming, Certainty, Floor, Watermarks, rules};
 
 use super::{Floors, Rule};
 
@@ -36,8 +36,8 @@ pub struct Row {
 }
 
 impl Row {
-    fn marks(self) -> Marks {
-        Marks { source: epoch(self.source), target: epoch(self.target), slot: Slot(0) }
+    fn watermarks(self) -> Watermarks {
+        Watermarks { source: epoch(self.source), target: epoch(self.target), slot: Slot(0) }
     }
 
     fn open_floor(self) -> Floor {
@@ -87,9 +87,9 @@ pub struct Share {
 fn raised(model: &Floors, old: Option<Row>, floor: Floor, is_closed: bool) -> Row {
     let floor =
         if model.has(Rule::OpenIsNotStored) { floor } else { Floor { certainty: Certainty::Known, ..floor } };
-    let marks = floor.raise(old.map(Row::marks));
+    let watermarks = floor.raise(old.map(Row::watermarks));
     let armed = is_closed || !model.has(Rule::OpenIsDisarmed);
-    Row { armed, source: number(marks.source), target: number(marks.target) }
+    Row { armed, source: number(watermarks.source), target: number(watermarks.target) }
 }
 
 impl Share {
@@ -228,7 +228,7 @@ impl Share {
             return None;
         }
         let row = self.disk?;
-        rules::attestation(&row.marks(), epoch(source), epoch(target), false).ok()?;
+        rules::attestation(&row.watermarks(), epoch(source), epoch(target), false).ok()?;
         Some(Row { source, target, ..row })
     }
 

@@ -24,7 +24,7 @@ pub enum Record {
     Unconfirmed,
 }
 
-/// What a machine does about its marks before it begins a term.
+/// What a machine does about its watermarks before it begins a term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Before {
     NoNeed,

@@ -6,7 +6,7 @@ use operator::{BlockAt, Freshness, Handover};
 use registry::{RegistryStatus, Tip};
 use tokio::sync::watch;
 use types::{Epoch, PublicKeyBytes, Slot};
-use vault::{Certainty, Floor, Marks, rules};
+use vault::{Certainty, Floor, Watermarks, rules};
 
 use super::chain::{Branch, CLOCK, Chain, epoch, network, time};
 use super::{Client, Handovers, Rule, World};
@@ -36,7 +36,7 @@ impl Operator {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Share {
     /// On disk.
-    pub marks: Vote,
+    pub watermarks: Vote,
     /// The source of an open floor, in memory.
     pub open: Option<Epoch>,
     /// In memory, from its first duty on.
@@ -45,14 +45,14 @@ pub struct Share {
 
 impl Share {
     fn under(floor: Floor, before: Option<Vote>) -> Self {
-        let marks = floor.raise(before.map(marks));
+        let watermarks = floor.raise(before.map(watermarks));
         let open = (floor.certainty != Certainty::Known).then_some(floor.source);
-        Self { marks: (marks.source, marks.target), open, handover: None }
+        Self { watermarks: (watermarks.source, watermarks.target), open, handover: None }
     }
 }
 
-const fn marks((source, target): Vote) -> Marks {
-    Marks { source, target, slot: Slot(0) }
+const fn watermarks((source, target): Vote) -> Watermarks {
+    Watermarks { source, target, slot: Slot(0) }
 }
 
 /// What an operator has read of a branch.
@@ -129,16 +129,16 @@ impl World {
 
     pub fn settle(&mut self) {
         let share = self.share.take().unwrap();
-        let floor = Floor::now(share.marks.1, Slot(0), Some(self.new_source()));
-        self.share = Some(Share { handover: share.handover, ..Share::under(floor, Some(share.marks)) });
+        let floor = Floor::now(share.watermarks.1, Slot(0), Some(self.new_source()));
+        self.share = Some(Share { handover: share.handover, ..Share::under(floor, Some(share.watermarks)) });
     }
 
     /// A share whose floor was open gets that of this moment.
     pub fn restart(&mut self) {
         let share = self.share.take().unwrap();
-        let floor = Floor::now(Epoch(epoch(self.slot)), Slot(self.slot), None).up_to(share.marks.1);
+        let floor = Floor::now(Epoch(epoch(self.slot)), Slot(self.slot), None).up_to(share.watermarks.1);
         self.share = Some(match share.open {
-            Some(_) => Share::under(floor, Some(share.marks)),
+            Some(_) => Share::under(floor, Some(share.watermarks)),
             None => Share { handover: None, ..share },
         });
     }
@@ -147,7 +147,7 @@ impl World {
         let (read, vote) = (self.new_reading(), (self.new_source(), Epoch(epoch(self.slot))));
         let share = self.share.as_mut()?;
         // The value check comes first.
-        let floor = marks((share.marks.0.max(share.open.unwrap_or_default()), share.marks.1));
+        let floor = watermarks((share.watermarks.0.max(share.open.unwrap_or_default()), share.watermarks.1));
         rules::attestation(&floor, vote.0, vote.1, false).ok()?;
         if model.new == Client::Capstan && !read.covers(self.slot, false) {
             return None;
@@ -168,7 +168,7 @@ impl World {
                 return None;
             }
         }
-        (share.marks, share.handover) = (vote, None);
+        (share.watermarks, share.handover) = (vote, None);
         Some(vote)
     }
 }

@@ -512,8 +512,8 @@ async fn own_view(
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
     // Without an answer the node stops, and the history has the last word in any case.
-    let marks = context.votes.marks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
-    LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, marks) }
+    let watermarks = context.votes.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
+    LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
 }
 
 /// An exit never expires, and a share that waits, a failed history and a remote signer's outage all pass. So a refused one is tried again in every

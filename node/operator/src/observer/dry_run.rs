@@ -21,7 +21,7 @@ use tokio::sync::{OnceCell, mpsc, watch};
 use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Thresholds, ValidatorIndex};
 use validation::Candidate;
 
-use self::checks::Marks;
+use self::checks::Watermarks;
 use self::hearing::{Decision, Hearing};
 use self::questions::{Asked, OwnVote};
 pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
@@ -92,7 +92,7 @@ pub(super) struct Judge {
     views: Views,
     heads: watch::Receiver<Option<SeenHead>>,
     /// What would be in the signing history by now. Validators that have left are taken out in every slot.
-    marks: Mutex<HashMap<PublicKeyBytes, Marks>>,
+    watermarks: Mutex<HashMap<PublicKeyBytes, Watermarks>>,
 }
 
 /// One slot in work.
@@ -113,7 +113,7 @@ impl Judge {
         heads: watch::Receiver<Option<SeenHead>>,
     ) -> Self {
         let views = Views::new(beacon.clone(), Arc::clone(&node.clock));
-        Self { run, node, beacon, views, heads, marks: Mutex::default() }
+        Self { run, node, beacon, views, heads, watermarks: Mutex::default() }
     }
 
     /// Runs for ever, slot by slot. None is judged twice, whatever the clock does.
@@ -164,7 +164,7 @@ impl Judge {
 
     fn sheet(&self, slot: Slot) -> Sheet {
         let (node, directory) = (&self.node, self.node.directory.load_full());
-        lock(&self.marks).retain(|key, _| directory.own(key).is_some());
+        lock(&self.watermarks).retain(|key, _| directory.own(key).is_some());
         let known = Known {
             rules: node.clock.rules(),
             directory: &directory,

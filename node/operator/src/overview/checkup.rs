@@ -12,7 +12,7 @@ use crate::safety::used_slots::UsedSlots;
 /// What the last look has found.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Findings {
-    /// Shares whose marks are ahead of the chain.
+    /// Shares whose watermarks are ahead of the chain.
     pub blocked_shares: usize,
     /// The epoch in which no share votes, because all got a floor in it.
     pub sits_out: Option<Epoch>,
@@ -85,7 +85,7 @@ impl Overview {
             source = self.ask_for_source(context).await;
             holds = source.is_none();
         }
-        let blocked = context.signer.share_marks(shares).await.blocked(source, epoch);
+        let blocked = context.signer.share_watermarks(shares).await.blocked(source, epoch);
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
@@ -105,13 +105,13 @@ impl Overview {
         let coming =
             self.duty_cache.votes(epoch).into_iter().filter(|duty| duty.slot > now && epoch > Epoch(0));
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
-        let marks = context.signer.share_marks(shares.clone()).await;
-        let is_not_new = |share: &_| marks.highest_block(*share) < network.last_slot(epoch);
+        let watermarks = context.signer.share_watermarks(shares.clone()).await;
+        let is_not_new = |share: &_| watermarks.highest_block(*share) < network.last_slot(epoch);
         // A slot that has begun meanwhile may have had its vote.
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)
-            && !shares.iter().any(|share| marks.may_vote(*share, epoch)))
+            && !shares.iter().any(|share| watermarks.may_vote(*share, epoch)))
         .then_some(epoch)
     }
 

@@ -123,7 +123,7 @@ impl Armory {
         self.vault.settle(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the marks of all armed shares to the floor of this moment, for a node that takes over from another copy of the operator.
+    /// Raises the watermarks of all armed shares to the floor of this moment, for a node that takes over from another copy of the operator.
     ///
     /// # Errors
     /// The clock is in doubt, or the history failed.

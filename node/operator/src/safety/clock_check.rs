@@ -169,7 +169,7 @@ pub(crate) fn current_slot(
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = dated_slot(rules, now, witness);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
-    // A slow clock that one node shares looks the same as a lie of the other. To believe either would store a wrong mark.
+    // A slow clock that one node shares looks the same as a lie of the other. To believe either would store a wrong watermark.
     if witness.undisputed_block(dated).is_none() {
         return Err(ClockDoubt::Disputed { now: ours, said: head });
     }

@@ -10,7 +10,7 @@ use types::{
     ByteList, CommitteeId, DomainType, List, MessageId, MsgType, PartialSignatureMessages,
     PartialSignatureType, RunnerRole, SsvMessage,
 };
-use vault::{Marks, Remote, Request};
+use vault::{Remote, Request, Watermarks};
 
 use super::signing::{EXIT, SLOT};
 use super::*;
@@ -185,16 +185,18 @@ fn a_new_signer_signs_for_neither_the_past_nor_the_future() {
 }
 
 #[test]
-fn marks_of_the_far_future_do_not_silence_a_share_for_good() {
+fn watermarks_of_the_far_future_do_not_silence_a_share_for_good() {
     let folder = old_folder(1);
     let signer = Running::start(folder.path());
     let client = signer.client();
-    client
-        .hold(encrypted(1), Marks { source: Epoch(u64::MAX), target: Epoch(u64::MAX), slot: Slot(u64::MAX) });
+    client.hold(
+        encrypted(1),
+        Watermarks { source: Epoch(u64::MAX), target: Epoch(u64::MAX), slot: Slot(u64::MAX) },
+    );
     client.maintain();
     drop(signer);
-    let marks = vault::interchange::show(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
-    for epoch in [marks.source.get(), marks.target.get(), marks.slot.get() / 32] {
+    let watermarks = vault::interchange::show(&HistoryDb::open(folder.path()).unwrap()).unwrap().remove(0);
+    for epoch in [watermarks.source.get(), watermarks.target.get(), watermarks.slot.get() / 32] {
         assert!(epoch.abs_diff(this_epoch()) <= 2);
     }
 }
@@ -205,10 +207,10 @@ fn a_signer_that_takes_no_share_is_down() {
     let (one, other) = (signer.client(), signer.client());
     node(&one, 2);
     // One more than its history takes.
-    other.hold(encrypted(3), Marks::default());
+    other.hold(encrypted(3), Watermarks::default());
     other.maintain();
     assert!(other.status().problem.is_some());
-    other.hold(encrypted(2), Marks::default());
+    other.hold(encrypted(2), Watermarks::default());
     other.maintain();
     let status = other.status();
     assert_eq!((status.shares_loaded, status.shares_missing, status.problem.is_none()), (1, 1, true));
@@ -219,7 +221,7 @@ fn a_share_that_was_loaded_for_a_wrong_validator_still_signs_for_its_own() {
     let signer = fresh();
     let (wrong, mut misplaced) = (signer.client(), encrypted(1));
     misplaced.signer.validator = share(9).validator;
-    wrong.hold(misplaced, Marks::default());
+    wrong.hold(misplaced, Watermarks::default());
     wrong.maintain();
     sign(&node(&signer.client(), 1), Message::Sync(SLOT, Root::ZERO)).unwrap();
 }

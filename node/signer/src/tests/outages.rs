@@ -99,7 +99,11 @@ fn a_signer_on_an_old_copy_of_its_history_learns_from_the_node_what_was_signed()
 fn a_signer_is_down_while_its_disk_fails() {
     let (disk, is_broken) = store::faulty_disk::FaultyDisk::new();
     let served = ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
-    served.session(chain()).unwrap().load(LONG_AGO.slot, vec![(share(1), vault::Marks::default())]).unwrap();
+    served
+        .session(chain())
+        .unwrap()
+        .load(LONG_AGO.slot, vec![(share(1), vault::Watermarks::default())])
+        .unwrap();
     let key = OperatorPrivateKey::from_pem(&KEY.to_pem()).unwrap();
     let signer = Running::over_tls(Service::new(key, served, Arc::clone(&chain().network)));
     let client = signer.client();

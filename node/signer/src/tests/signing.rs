@@ -212,12 +212,13 @@ fn a_share_that_one_node_releases_still_signs_for_another() {
 }
 
 #[test]
-fn a_standby_that_joins_does_not_raise_the_marks_of_the_active_machine() {
+fn a_standby_that_joins_does_not_raise_the_watermarks_of_the_active_machine() {
     let folder = old_folder(1);
     let signer = Running::start(folder.path());
     let (active, standby) = (node(&signer.client(), 1), signer.client());
     for epoch in [20, 21] {
-        let floor = vault::Marks { source: Epoch(epoch - 1), target: Epoch(epoch), slot: Slot(epoch * 32) };
+        let floor =
+            vault::Watermarks { source: Epoch(epoch - 1), target: Epoch(epoch), slot: Slot(epoch * 32) };
         vault::Remote::hold(&*standby, encrypted(1), floor);
         standby.maintain();
         assert_eq!(standby.status().shares_loaded, 1);

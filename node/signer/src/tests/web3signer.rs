@@ -292,7 +292,7 @@ fn requests_do_not_pile_up_before_one_that_is_up_and_signs_nothing() {
 }
 
 #[test]
-fn a_share_is_imported_once_with_its_marks_again_when_lost_and_deleted_at_the_end() {
+fn a_share_is_imported_once_with_its_watermarks_again_when_lost_and_deleted_at_the_end() {
     let runtime = runtime();
     let (signer, held) = start(&runtime, routes(), chain());
     node(&signer, 1);

@@ -30,15 +30,15 @@ enum Cause {
     ValidatorsUnknown,
     RegistryTooOld,
     ClockOff,
-    TargetMarkAhead,
-    SourceMarkAhead,
+    TargetWatermarkAhead,
+    SourceWatermarkAhead,
     VotesMissed,
 }
 
 impl Cause {
     const fn delay(self) -> u64 {
         // The source of an epoch's votes is known with the first of them.
-        if matches!(self, Self::SourceMarkAhead) { SLOTS_PER_EPOCH + DELAY } else { DELAY }
+        if matches!(self, Self::SourceWatermarkAhead) { SLOTS_PER_EPOCH + DELAY } else { DELAY }
     }
 }
 
@@ -49,7 +49,7 @@ pub struct Record {
     pub knows_validators: bool,
     /// The validators and target epochs that it has voted for.
     pub voted: BTreeSet<(u64, u64)>,
-    /// Votes that its marks allowed before their slots.
+    /// Votes that its watermarks allowed before their slots.
     due: Vec<Duty>,
     /// The latest slots with such votes that it has missed for a cause of its own, while it said "ready".
     missed: u64,
@@ -101,7 +101,7 @@ impl World {
 
     fn causes(&mut self) -> Vec<Cause> {
         let epoch = self.scenario.epoch_of(now_slot());
-        let marks: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.marks(validator)).collect();
+        let watermarks: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.watermarks(validator)).collect();
         let read = self.here().registry_slot;
         let read = read.map(|read| self.followed_in(read).chain.head(read.cast_signed()));
         let is_off = |incident: &Incident| {
@@ -109,7 +109,7 @@ impl World {
             matches!(incident.fault, Fault::ClockStep { jump_ms, is_shared }
                 if !is_shared || jump_ms.unsigned_abs() > 2 * SLOTS_PER_EPOCH * SLOT_MS)
         };
-        // A node compares its marks with the chain of the time that its clock shows.
+        // A node compares its watermarks with the chain of the time that its clock shows.
         let is_on_time = self.wall_clock().abs_diff(self.true_clock()) <= SLOT_MS * 1_000;
         let is_off = !is_on_time && self.incidents_at(now_ms()).any(is_off);
         // Nothing but a block tells the time to a node whose beacon node is behind with it.
@@ -130,20 +130,23 @@ impl World {
             ),
             (Cause::ClockOff, is_off),
             (
-                Cause::TargetMarkAhead,
-                is_on_time && marks.iter().any(|(_, target)| *target > epoch.saturating_add(2)),
+                Cause::TargetWatermarkAhead,
+                is_on_time && watermarks.iter().any(|(_, target)| *target > epoch.saturating_add(2)),
             ),
             (
-                Cause::SourceMarkAhead,
-                is_on_time && tells_source && marks.iter().any(|(source, _)| *source > justified),
+                Cause::SourceWatermarkAhead,
+                is_on_time && tells_source && watermarks.iter().any(|(source, _)| *source > justified),
             ),
             (Cause::VotesMissed, machine.readiness.missed >= MISSED_VOTES),
         ];
-        all.into_iter().filter(|(_, holds)| *holds && !marks.is_empty()).map(|(cause, _)| cause).collect()
+        all.into_iter()
+            .filter(|(_, holds)| *holds && !watermarks.is_empty())
+            .map(|(cause, _)| cause)
+            .collect()
     }
 
-    /// The source and target marks of the share that the current host has by its registry (layout: `migrations/history`).
-    fn marks(&mut self, validator: u64) -> Option<(Epoch, Epoch)> {
+    /// The source and target watermarks of the share that the current host has by its registry (layout: `migrations/history`).
+    fn watermarks(&mut self, validator: u64) -> Option<(Epoch, Epoch)> {
         let (operator, read) = (self.operator(), self.here().registry_slot?);
         let committee = self.scenario.committee_of(operator);
         let followed = self.followed_in(read);
@@ -183,7 +186,10 @@ impl World {
         for duty in
             scenario.duties.iter().filter(|duty| (duty.kind, duty.slot) == (Kind::Attestation, slot + 1))
         {
-            if self.marks(duty.validator).is_some_and(|(_, target)| target < scenario.epoch_of(duty.slot)) {
+            if self
+                .watermarks(duty.validator)
+                .is_some_and(|(_, target)| target < scenario.epoch_of(duty.slot))
+            {
                 self.here().readiness.due.push(*duty);
             }
         }

@@ -70,12 +70,12 @@ impl World {
             self.here().readiness.voted.insert((share.validator, target));
         }
         // The layout is that of `migrations/history`.
-        let (table, number, mark_at) = match object {
+        let (table, number, watermark_at) = match object {
             Slashable::Vote { target, .. } => (HistoryTable::Attestations, target, 57),
             Slashable::Block { slot } => (HistoryTable::Proposals, slot, 65),
         };
         let covers = |row: Option<&[u8]>| {
-            row.and_then(|row| row.get(mark_at..)?.first_chunk().copied()).map(u64::from_le_bytes)
+            row.and_then(|row| row.get(watermark_at..)?.first_chunk().copied()).map(u64::from_le_bytes)
                 >= Some(number)
         };
         require!(

@@ -24,7 +24,7 @@ const ROUND_TRIP: u64 = 5_000;
 const CLAIM_REACH: u64 = 2;
 /// As in `standby`: a machine is not active for so long after its clock has jumped.
 const CLOCK_SETTLING_MS: u64 = 2 * SLOT_MS;
-/// As in `standby`: after a longer pause into a new epoch the marks are raised to the present.
+/// As in `standby`: after a longer pause into a new epoch the watermarks are raised to the present.
 const SHORT_PAUSE: u64 = 3;
 
 /// Linearizable and durable, as the product assumes.
@@ -32,7 +32,7 @@ pub struct Etcd {
     position: Position,
     claim: Option<SlotClaim>,
     rows: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// The epoch to which a holder last raised its marks.
+    /// The epoch to which a holder last raised its watermarks.
     resumed: Option<Epoch>,
     /// Who has the lease, and until when in milliseconds.
     lease: Option<(Host, u64)>,

@@ -208,7 +208,7 @@ fn conduct(
     Some(overview)
 }
 
-/// The same after a restore: once the marks are at the present, where they stay until the search for a second copy is over.
+/// The same after a restore: once the watermarks are at the present, where they stay until the search for a second copy is over.
 async fn take_over(
     parts: Parts,
     armory: Arc<Armory>,

@@ -17,8 +17,8 @@ use crate::executor::{now, sleep_until};
 use crate::keys::Key;
 use crate::product::operator::{MessageSigner, SignError};
 use crate::product::vault::{
-    self, Answers, ArmShare, EncryptedShare, MAX_SERVED_SHARES, Marks, Refused, Remote, Request, ServedVault,
-    Session,
+    self, Answers, ArmShare, EncryptedShare, MAX_SERVED_SHARES, Refused, Remote, Request, ServedVault,
+    Session, Watermarks,
 };
 use crate::scenario::{EQUIPPED, Fault, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
@@ -86,7 +86,7 @@ pub struct Client(Mutex<BTreeMap<PublicKeyBytes, Wanted>>);
 
 struct Wanted {
     signer: vault::Signer,
-    marks: Marks,
+    watermarks: Watermarks,
     /// The instance of the signer that has it.
     loaded: Option<u64>,
 }
@@ -122,7 +122,7 @@ impl Client {
             let vault::Signer { validator, share } = wanted.signer;
             let secret = SecretKey(Key::find(&share).expect("a share of the history"));
             let loaded =
-                service.session.load(slot, vec![(ArmShare { validator, share, secret }, wanted.marks)]);
+                service.session.load(slot, vec![(ArmShare { validator, share, secret }, wanted.watermarks)]);
             wanted.loaded = loaded.is_ok().then_some(service.instance);
         }
     }
@@ -133,7 +133,7 @@ impl Client {
         let note = |(request, answer): (&Request, Result<vault::Signed, Refused>)| {
             if let Some(wanted) = self.shares().get_mut(&request.signer.share) {
                 match answer {
-                    Ok(_) => wanted.marks = request.message.raise(wanted.marks),
+                    Ok(_) => wanted.watermarks = request.message.raise(wanted.watermarks),
                     Err(Refused::NotArmed) => wanted.loaded = None,
                     Err(_) => {}
                 }
@@ -152,8 +152,8 @@ impl Client {
 }
 
 impl Remote for Client {
-    fn hold(&self, EncryptedShare { signer, .. }: EncryptedShare, marks: Marks) {
-        self.shares().insert(signer.share, Wanted { signer, marks, loaded: None });
+    fn hold(&self, EncryptedShare { signer, .. }: EncryptedShare, watermarks: Watermarks) {
+        self.shares().insert(signer.share, Wanted { signer, watermarks, loaded: None });
     }
 
     fn release(&self, signer: vault::Signer) {

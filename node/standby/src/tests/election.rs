@@ -87,7 +87,7 @@ async fn the_lease_is_handed_to_the_machine_that_is_better_off() {
     // No lease expires within the test.
     let (first, second) = pair(&server, LONG * 10).await;
     assert!(vote(&first.node.vault, (6, 7), 1).is_err(), "the group has paused since slot 1");
-    let target = || second.node.vault.marks(&[share().share]).unwrap()[0].unwrap().target;
+    let target = || second.node.vault.watermarks(&[share().share]).unwrap()[0].unwrap().target;
     assert_eq!(target(), Epoch(7), "and that floor is shared");
     second.suffers(&[IMPAIRED]);
     first.suffers(&[Reason::NoPeers]);

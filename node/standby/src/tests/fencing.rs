@@ -32,7 +32,7 @@ async fn an_old_holder_is_refused_and_its_successor_knows_all_that_it_signed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_answer_costs_nothing_and_a_late_request_lowers_no_mark() {
+async fn a_lost_answer_costs_nothing_and_a_late_request_lowers_no_watermark() {
     let server = Server::start().await;
     let line = Line::to(&server).await;
     let old = Node::start(group(&[&line.url, &server.url]), founder(&server).await, LONG);

@@ -1,13 +1,13 @@
-//! Arming is durable, idempotent, and never lowers a mark.
+//! Arming is durable, idempotent, and never lowers a watermark.
 
 use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes};
 
 use super::{LATE, armed, chain, floor, open, share, signer, vote};
-use crate::{ArmError, ArmShare, Arming, HistoryError, Marks, Refused, Vault};
+use crate::{ArmError, ArmShare, Arming, HistoryError, Refused, Vault, Watermarks};
 
-fn marks(vault: &Vault, number: u8) -> Marks {
-    vault.marks(&[signer(number).share]).unwrap()[0].unwrap()
+fn watermarks(vault: &Vault, number: u8) -> Watermarks {
+    vault.watermarks(&[signer(number).share]).unwrap()[0].unwrap()
 }
 
 #[test]
@@ -34,16 +34,16 @@ fn a_fresh_share_signs_above_its_floor_only() {
 }
 
 #[test]
-fn a_restart_keeps_the_marks_and_needs_the_secret_again() {
+fn a_restart_keeps_the_watermarks_and_needs_the_secret_again() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert!(vault.permit_attestations(LATE, &[vote(1, 9, 12, 1)])[0].is_ok());
-    let before = marks(&vault, 1);
+    let before = watermarks(&vault, 1);
     drop(vault);
     let vault = open(folder.path());
     assert!(vault.permit_attestations(LATE, &[vote(1, 9, 13, 1)])[0].is_err(), "the secret is not on disk");
     vault.arm(vec![share(1)], floor(40, 41), Arming::Resume).unwrap();
-    assert_eq!(marks(&vault, 1), before, "a restart costs no duty");
+    assert_eq!(watermarks(&vault, 1), before, "a restart costs no duty");
     assert!(vault.permit_attestations(LATE, &[vote(1, 9, 13, 1)])[0].is_ok());
 }
 
@@ -58,18 +58,18 @@ fn arming_twice_writes_once() {
 }
 
 #[test]
-fn arming_anew_raises_each_mark_and_lowers_none() {
+fn arming_anew_raises_each_watermark_and_lowers_none() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     vault.arm(vec![share(1)], floor(5, 30), Arming::Anew).unwrap();
-    let raised = marks(&vault, 1);
+    let raised = watermarks(&vault, 1);
     assert_eq!((raised.source, raised.target), (Epoch(9), Epoch(30)));
     vault.arm(vec![share(1)], floor(1, 2), Arming::Anew).unwrap();
-    assert_eq!(marks(&vault, 1), raised);
+    assert_eq!(watermarks(&vault, 1), raised);
 }
 
 #[test]
-fn a_disarmed_share_keeps_its_marks_and_is_raised_when_it_returns() {
+fn a_disarmed_share_keeps_its_watermarks_and_is_raised_when_it_returns() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert!(vault.permit_attestations(LATE, &[vote(1, 15, 20, 1)])[0].is_ok());
@@ -79,11 +79,11 @@ fn a_disarmed_share_keeps_its_marks_and_is_raised_when_it_returns() {
         vault.permit_attestations(LATE, &[vote(1, 15, 21, 1)])[0].as_ref().unwrap_err(),
         &Refused::NotArmed
     );
-    assert_eq!((marks(&vault, 1).source, marks(&vault, 1).target), (Epoch(15), Epoch(20)));
+    assert_eq!((watermarks(&vault, 1).source, watermarks(&vault, 1).target), (Epoch(15), Epoch(20)));
     drop(vault);
     let vault = open(folder.path());
     vault.arm(vec![share(1)], floor(17, 18), Arming::Resume).unwrap();
-    assert_eq!((marks(&vault, 1).source, marks(&vault, 1).target), (Epoch(17), Epoch(20)));
+    assert_eq!((watermarks(&vault, 1).source, watermarks(&vault, 1).target), (Epoch(17), Epoch(20)));
 }
 
 #[test]
@@ -115,7 +115,7 @@ fn a_secret_of_another_share_is_refused() {
     let armed = vault.arm(vec![share(3), wrong], floor(9, 10), Arming::Anew);
     assert!(matches!(armed, Err(ArmError::KeyMismatch { share }) if share == signer(1).share));
     assert_eq!(vault.ready(), 0, "nothing was armed");
-    assert_eq!(vault.marks(&[signer(3).share]).unwrap(), [None]);
+    assert_eq!(vault.watermarks(&[signer(3).share]).unwrap(), [None]);
 }
 
 #[test]

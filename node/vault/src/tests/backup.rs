@@ -36,7 +36,7 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
 }
 
 #[test]
-fn an_older_backup_is_recognised_and_lowers_no_mark() {
+fn an_older_backup_is_recognised_and_lowers_no_watermark() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let vault = armed(folder.path(), 2);
     let backup = HistoryBackup::of(vault.history()).unwrap();
@@ -52,7 +52,7 @@ fn an_older_backup_is_recognised_and_lowers_no_mark() {
 }
 
 #[test]
-fn marks_imported_for_a_validator_hold_for_its_share() {
+fn watermarks_imported_for_a_validator_hold_for_its_share() {
     for imports_first in [true, false] {
         let (there, here) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let old = armed(there.path(), 1);

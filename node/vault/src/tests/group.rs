@@ -6,8 +6,8 @@ use types::{CommitteeId, RunnerRole};
 
 use super::*;
 use crate::group::{self, Fence, Position, SharedRow};
-use crate::history::MarksRow;
-use crate::{Certainty, Consensus, HistoryBackup, HistoryError, Marks, Refused, ServedVault};
+use crate::history::WatermarksRow;
+use crate::{Certainty, Consensus, HistoryBackup, HistoryError, Refused, ServedVault, Watermarks};
 
 const CHAIN: Root = Root::repeat_byte(7);
 const FOUNDED: Position = Position { group: 5, term: 2, sequence: 9 };
@@ -32,8 +32,11 @@ pub(super) fn member(folder: &Path) -> (Vault, Arc<Shared>) {
 
 /// What another machine has shared of share `number`.
 fn row(number: u8, armed: bool, source: u64, target: u64) -> SharedRow {
-    let marks = Marks { source: Epoch(source), target: Epoch(target), slot: Slot(target * 32) };
-    SharedRow::marks(&signer(number).share, &MarksRow { armed, validator: signer(number).validator, marks })
+    let watermarks = Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(target * 32) };
+    SharedRow::watermarks(
+        &signer(number).share,
+        &WatermarksRow { armed, validator: signer(number).validator, watermarks },
+    )
 }
 
 fn are_armed<const N: usize>(vault: &Vault, numbers: [u8; N]) -> [bool; N] {

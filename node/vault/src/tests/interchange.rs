@@ -1,6 +1,6 @@
 //! EIP-3076: the conformance suite (github.com/eth-clients/slashing-protection-interchange-tests), and our own documents.
 //!
-//! The history keeps marks and its own latest votes, so it must answer as a "minimal" store does: `should_succeed`.
+//! The history keeps watermarks and its own latest votes, so it must answer as a "minimal" store does: `should_succeed`.
 
 use std::fs;
 use std::path::Path;
@@ -70,7 +70,7 @@ fn run(vector: &Vector) {
         let place = format!("{} step {index}", vector.name);
         let imported = interchange::import(&db, &step.interchange, NOW);
         if step.should_succeed {
-            // Slashable data may be refused; raising marks makes it harmless, so it is imported.
+            // Slashable data may be refused; raising watermarks makes it harmless, so it is imported.
             assert!(imported.is_ok(), "{place} (slashable: {}): {imported:?}", step.contains_slashable_data);
         } else {
             assert!(imported.is_err(), "{place}");
@@ -191,7 +191,7 @@ fn a_document_of_the_future_is_refused_whole() {
         assert!(refused.to_string().contains("this machine's clock"), "{refused}");
         assert_eq!(interchange::export(vault.history()).unwrap().data, before.data);
     }
-    // As far as the marks of a share that was armed a moment ago.
+    // As far as the watermarks of a share that was armed a moment ago.
     interchange::import(vault.history(), &with(Epoch(21), Slot(22 * 32 - 1)), now).unwrap();
     assert!(
         vault.permit_attestations(LATE, &[vote(1, 12, 22, 1), vote(2, 12, 22, 1)]).iter().all(Result::is_ok)

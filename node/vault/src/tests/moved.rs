@@ -90,7 +90,7 @@ fn only_shares_that_the_history_has_as_armed_need_no_floor() {
 fn a_share_belongs_to_its_first_validator_for_ever() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let marks = vault.marks(&[signer(1).share]).unwrap();
+    let watermarks = vault.watermarks(&[signer(1).share]).unwrap();
     let strangers = |number| crate::Signer { validator: signer(9).validator, ..signer(number) };
     let given = [signer(1), strangers(1), strangers(2), signer(2)];
     assert_eq!(vault.claim(&given).unwrap(), [strangers(1), signer(2)]);
@@ -98,7 +98,7 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     drop(vault);
     let vault = open(folder.path());
     assert_eq!(vault.claim(&given).unwrap(), [strangers(1), signer(2)], "after it left, and a restart");
-    assert_eq!(vault.marks(&[signer(1).share]).unwrap(), marks);
+    assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 
     // Only the audit of a checkpoint says otherwise.
     vault.rebind(&[strangers(1), signer(7)]).unwrap();
@@ -106,5 +106,5 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     let vault = open(folder.path());
     let given = [signer(1), strangers(1), strangers(7), signer(7)];
     assert_eq!(vault.claim(&given).unwrap(), [signer(1), strangers(7)]);
-    assert_eq!(vault.marks(&[signer(1).share]).unwrap(), marks);
+    assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 }

@@ -16,7 +16,7 @@ fn permits(vault: &Vault, source: u64, target: u64) -> bool {
 
 fn stored_source(vault: &Vault) -> Epoch {
     assert_eq!(interchange::show(vault.history()).unwrap().len(), 1);
-    vault.marks_row(&signer(1).share).unwrap().unwrap().marks.source
+    vault.watermarks_row(&signer(1).share).unwrap().unwrap().watermarks.source
 }
 
 #[test]
@@ -26,7 +26,7 @@ fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
     vault.settle(None, None).unwrap();
     assert!(!permits(&vault, 118, 121));
-    assert_eq!(vault.marks(&[signer(1).share]).unwrap()[0].unwrap().source, Epoch(119));
+    assert_eq!(vault.watermarks(&[signer(1).share]).unwrap()[0].unwrap().source, Epoch(119));
     assert_eq!(stored_source(&vault), Epoch(0));
 
     vault.settle(None, Some(Epoch(10))).unwrap();
@@ -140,17 +140,18 @@ fn a_takeover_without_the_justified_epoch_surrounds_no_vote_made_elsewhere() {
 }
 
 #[test]
-fn many_marks_are_read_as_each_one_is() {
+fn many_watermarks_are_read_as_each_one_is() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::armed(folder.path(), 1);
     vault.arm(vec![share(2)], unknown(), Arming::Anew).unwrap();
     // With an open floor, unknown, and plain.
     let shares = [2, 3, 1].map(|number| signer(number).share);
-    let each = vault.marks(&shares).unwrap();
-    let sources: Vec<_> = each.iter().map(|marks| marks.map(|marks| marks.source)).collect();
+    let each = vault.watermarks(&shares).unwrap();
+    let sources: Vec<_> =
+        each.iter().map(|watermarks| watermarks.map(|watermarks| watermarks.source)).collect();
     assert_eq!(sources, [Some(Epoch(119)), None, Some(Epoch(9))]);
     let many = crate::vault::MANY_SHARES;
-    assert_eq!(vault.marks(&shares.repeat(many)).unwrap(), each.repeat(many));
+    assert_eq!(vault.watermarks(&shares.repeat(many)).unwrap(), each.repeat(many));
 }
 
 #[test]

@@ -8,13 +8,13 @@ use types::SignatureBytes;
 use types::beacon::BeaconBlockHeader;
 
 use super::*;
-use crate::{Answers, EncryptedShare, Marks, Message, Refused, Remote, Request};
+use crate::{Answers, EncryptedShare, Message, Refused, Remote, Request, Watermarks};
 
 /// Signs whatever it is asked, with the number of the validator.
 #[derive(Default)]
 struct Obliging {
     keeps_history: bool,
-    held: Mutex<Vec<(Signer, Marks)>>,
+    held: Mutex<Vec<(Signer, Watermarks)>>,
     asked: Mutex<Vec<Request>>,
 }
 
@@ -23,8 +23,8 @@ fn signature_of(signer: Signer) -> SignatureBytes {
 }
 
 impl Remote for Obliging {
-    fn hold(&self, share: EncryptedShare, marks: Marks) {
-        self.held.lock().unwrap().push((share.signer, marks));
+    fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
+        self.held.lock().unwrap().push((share.signer, watermarks));
     }
 
     fn release(&self, signer: Signer) {
@@ -52,12 +52,12 @@ fn with_signer(vault: Vault, keeps_history: bool) -> (Vault, Arc<Obliging>) {
 }
 
 #[test]
-fn the_signer_holds_the_armed_shares_with_their_marks() {
+fn the_signer_holds_the_armed_shares_with_their_watermarks() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, remote) = with_signer(open(folder.path()), true);
     vault.disarm(&[signer(1)]).unwrap();
-    let marks = Marks { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
-    assert_eq!(*remote.held.lock().unwrap(), [(signer(2), marks)]);
+    let watermarks = Watermarks { source: Epoch(9), target: Epoch(10), slot: Slot(320) };
+    assert_eq!(*remote.held.lock().unwrap(), [(signer(2), watermarks)]);
 }
 
 #[test]
@@ -102,13 +102,13 @@ fn only_a_signer_with_a_history_is_asked_before_the_record_is_on_disk() {
 }
 
 #[test]
-fn a_signed_message_raises_its_own_marks_and_lowers_none() {
-    let marks =
-        |source, target, slot| Marks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
+fn a_signed_message_raises_its_own_watermarks_and_lowers_none() {
+    let watermarks =
+        |source, target, slot| Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
     let block = |slot| Message::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
-    let before = marks(9, 10, 320);
-    assert_eq!(Message::Vote(data(10, 12, 1)).raise(before), marks(10, 12, 320));
-    assert_eq!(block(321).raise(before), marks(9, 10, 321));
+    let before = watermarks(9, 10, 320);
+    assert_eq!(Message::Vote(data(10, 12, 1)).raise(before), watermarks(10, 12, 320));
+    assert_eq!(block(321).raise(before), watermarks(9, 10, 321));
     for message in [Message::Vote(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
         assert_eq!(message.raise(before), before);
     }

@@ -7,8 +7,8 @@ use store::faulty_disk::FaultyDisk;
 
 use super::*;
 use crate::{
-    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Marks, Message, Refused, Request, ServedVault, Session,
-    Signed, interchange,
+    HistoryBackup, HistoryError, MAX_SERVED_SHARES, Message, Refused, Request, ServedVault, Session, Signed,
+    Watermarks, interchange,
 };
 
 const NOW: Slot = Slot(10 * 32);
@@ -19,7 +19,7 @@ fn served(folder: &Path) -> ServedVault {
 
 fn load(session: &Session, now: Slot, share: ArmShare) {
     let signer = share.signer();
-    assert_eq!(session.load(now, vec![(share, Marks::default())]).unwrap(), [signer]);
+    assert_eq!(session.load(now, vec![(share, Watermarks::default())]).unwrap(), [signer]);
 }
 
 fn sign(session: &Session, signer: Signer, message: Message) -> Result<Signed, Refused> {
@@ -31,7 +31,7 @@ fn votes(session: &Session, number: u8, target: u64, block: u8) -> Result<Signed
 }
 
 #[test]
-fn a_new_share_gets_the_floor_of_now_and_a_known_one_keeps_its_marks() {
+fn a_new_share_gets_the_floor_of_now_and_a_known_one_keeps_its_watermarks() {
     let folder = tempfile::tempdir().unwrap();
     let session = served(folder.path()).session(chain(7)).unwrap();
     load(&session, NOW, share(1));
@@ -80,7 +80,7 @@ fn a_node_with_another_genesis_time_is_not_served() {
 fn a_restored_history_that_never_knew_its_clock_takes_that_of_the_first_node() {
     let folder = tempfile::tempdir().unwrap();
     let db = HistoryDb::open(folder.path()).unwrap();
-    let document = interchange::Interchange::of_marks(Root::repeat_byte(7), []);
+    let document = interchange::Interchange::of_watermarks(Root::repeat_byte(7), []);
     interchange::import_and_bind(&db, &document, 0).unwrap();
     HistoryBackup::of(&db).unwrap().restore(&db).unwrap();
     assert!(ServedVault::open(db, 1).unwrap().session(chain(7)).is_ok());

@@ -71,7 +71,7 @@ fn a_signer_loses_no_room_to_a_load_that_failed() {
     let (disk, broken) = FaultyDisk::new();
     let served = crate::ServedVault::open(HistoryDb::open_on(disk).unwrap(), 1).unwrap();
     let session = served.session(chain(7)).unwrap();
-    let load = || session.load(LATE, vec![(share(1), crate::Marks::default())]);
+    let load = || session.load(LATE, vec![(share(1), crate::Watermarks::default())]);
     broken.store(true, Ordering::SeqCst);
     assert!(load().is_err());
     broken.store(false, Ordering::SeqCst);

@@ -12,7 +12,7 @@ use super::contents::{Contents, Part};
 use super::{Subject, ask, disks, within};
 
 const FILE: &str = "history.redb";
-const MARKS: &str = "slashing-protection.json";
+const WATERMARKS: &str = "slashing-protection.json";
 const SHARES: &str = "shares.json";
 /// A copy from the middle of a commit fails its verification, and another is taken.
 const ATTEMPTS: u32 = 3;
@@ -25,23 +25,26 @@ pub(super) async fn collect(subject: &Subject, configuration: &Configuration, co
     let observes =
         ["observer.owners", "observer.operators", "observer.clusters"].map(|key| configuration.is_set(key));
     if status.map_or(observes.contains(&true), |status| status.is_observer) {
-        contents.lack(&[MARKS, SHARES], "an observer signs nothing");
+        contents.lack(&[WATERMARKS, SHARES], "an observer signs nothing");
         return;
     }
-    let (marks, shares) = match read(subject).await {
-        Ok((marks, shares)) => (marks.context(UNBOUND), shares_part(shares)),
+    let (watermarks, shares) = match read(subject).await {
+        Ok((watermarks, shares)) => (watermarks.context(UNBOUND), shares_part(shares)),
         Err(error) => {
             let told =
                 ask::<Option<HistoryBackup>>(subject.folder.as_deref(), Request::History, subject.timeout)
                     .await;
-            let marks = told.ok().flatten().flatten().and_then(|history| history.interchange());
-            (marks.with_context(|| crate::output::distinct_causes(&error).join(": ")), Err(error))
+            let watermarks = told.ok().flatten().flatten().and_then(|history| history.interchange());
+            (watermarks.with_context(|| crate::output::distinct_causes(&error).join(": ")), Err(error))
         }
     };
-    let marks = marks.and_then(|marks| {
-        Part::verbatim(format!("the watermarks of {} (EIP-3076)", plural(marks.data.len(), "share")), &marks)
+    let watermarks = watermarks.and_then(|watermarks| {
+        Part::verbatim(
+            format!("the watermarks of {} (EIP-3076)", plural(watermarks.data.len(), "share")),
+            &watermarks,
+        )
     });
-    contents.add(MARKS, marks.map(|part| part.noting(elsewhere(configuration, status))));
+    contents.add(WATERMARKS, watermarks.map(|part| part.noting(elsewhere(configuration, status))));
     contents.add(SHARES, shares);
 }
 
@@ -92,8 +95,8 @@ async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<Sha
     let work = move || {
         let open = || open_history_copy(&folder, &to);
         let db = (1..attempts).fold(open(), |opened, _| opened.or_else(|_| open()))?;
-        let marks = interchange::chain(&db)?.map(|_| interchange::export(&db)).transpose()?;
-        Ok((marks, interchange::show(&db)?))
+        let watermarks = interchange::chain(&db)?.map(|_| interchange::export(&db)).transpose()?;
+        Ok((watermarks, interchange::show(&db)?))
     };
     within(subject.database_timeout(), "copying the slashing protection database", work).await
 }

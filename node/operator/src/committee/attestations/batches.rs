@@ -47,7 +47,7 @@ pub(crate) struct Places {
 /// The shared steps.
 pub(crate) struct VoteBatches {
     /// What shares have signed so far. Nobody is waited for here.
-    pub marks: Cohort<Vec<PublicKeyBytes>, Vec<Watermark>>,
+    pub watermarks: Cohort<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: Cohort<VoteJob, Vec<Signed>>,
     /// With whole signatures comes a place among those who submit.
     pub recombining: Cohort<(Slot, Parts), (Vec<Recombined>, Expected)>,
@@ -65,7 +65,7 @@ impl VoteBatches {
         beacon: BeaconNodes,
     ) -> Self {
         let reader = signer.clone();
-        let marks = Cohort::start(patiences.submitting, move |batch| {
+        let watermarks = Cohort::start(patiences.submitting, move |batch| {
             let reader = reader.clone();
             in_order(batch, move |shares| async move { reader.watermarks(shares).await })
         });
@@ -93,7 +93,7 @@ impl VoteBatches {
                 join_all(by_root(batch).into_iter().map(|group| in_order(group, recombine))).await;
             }
         });
-        Self { marks, signing, recombining, submitting, clock }
+        Self { watermarks, signing, recombining, submitting, clock }
     }
 
     /// Announces a vote that begins. Nobody waits for it once half of the time from the slot's votes to its aggregates is over.

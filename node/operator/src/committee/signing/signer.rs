@@ -11,7 +11,9 @@ use duty::{SignRequest, Signed, SigningObject, SigningTask, Watermark, Withheld}
 use types::{
     BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, SignatureBytes, Slot, ValidatorIndex,
 };
-use vault::{AttestationRequest, BlockRequest, Certainty, Consensus, Marks, Object, ObjectRequest, Vault};
+use vault::{
+    AttestationRequest, BlockRequest, Certainty, Consensus, Object, ObjectRequest, Vault, Watermarks,
+};
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::pool::{CryptoPool, Priority};
@@ -29,30 +31,30 @@ pub(crate) const LOOKS: u64 = LOOKS_A_SLOT / 3;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
-pub(crate) struct ShareMarks(HashMap<PublicKeyBytes, Marks>);
+pub(crate) struct ShareWatermarks(HashMap<PublicKeyBytes, Watermarks>);
 
-impl ShareMarks {
+impl ShareWatermarks {
     /// Whether a share may sign a vote with this target.
     pub(crate) fn may_vote(&self, share: PublicKeyBytes, target: Epoch) -> bool {
-        self.0.get(&share).is_some_and(|marks| marks.target < target)
+        self.0.get(&share).is_some_and(|watermarks| watermarks.target < target)
     }
 
     /// How many of the shares cannot sign their next vote for this epoch's source, or any vote for longer than a waiting period.
     pub(crate) fn blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
         // Only a chain that justifies will have a later source when a share's wait is over.
-        let is_ahead = |marks: &Marks, source: Epoch| {
-            marks.source > source && (marks.target < epoch || source.next() < epoch)
+        let is_ahead = |watermarks: &Watermarks, source: Epoch| {
+            watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };
-        let is_blocked = |marks: &&Marks| {
-            marks.target > epoch.saturating_add(REACH_EPOCHS)
-                || source.is_some_and(|source| is_ahead(marks, source))
+        let is_blocked = |watermarks: &&Watermarks| {
+            watermarks.target > epoch.saturating_add(REACH_EPOCHS)
+                || source.is_some_and(|source| is_ahead(watermarks, source))
         };
         self.0.values().filter(is_blocked).count()
     }
 
     /// The highest slot that a share signed a block for; the last one there is for a share without a record, which signs nothing.
     pub(crate) fn highest_block(&self, share: PublicKeyBytes) -> Slot {
-        self.0.get(&share).map_or(Slot(u64::MAX), |marks| marks.slot)
+        self.0.get(&share).map_or(Slot(u64::MAX), |watermarks| watermarks.slot)
     }
 }
 
@@ -206,35 +208,38 @@ impl Signer {
     }
 
     /// What these shares have signed so far.
-    pub(crate) async fn share_marks(&self, shares: Vec<PublicKeyBytes>) -> ShareMarks {
+    pub(crate) async fn share_watermarks(&self, shares: Vec<PublicKeyBytes>) -> ShareWatermarks {
         let vault = Arc::clone(&self.vault);
         let read = tokio::task::spawn_blocking(move || {
-            let marks = vault.marks(&shares)?;
-            let known = shares.into_iter().zip(marks).filter_map(|(share, marks)| Some((share, marks?)));
-            Ok::<_, vault::HistoryError>(ShareMarks(known.collect()))
+            let watermarks = vault.watermarks(&shares)?;
+            let known = shares
+                .into_iter()
+                .zip(watermarks)
+                .filter_map(|(share, watermarks)| Some((share, watermarks?)));
+            Ok::<_, vault::HistoryError>(ShareWatermarks(known.collect()))
         });
         match read.await {
-            Ok(Ok(share_marks)) => share_marks,
+            Ok(Ok(share_watermarks)) => share_watermarks,
             Ok(Err(error)) => {
                 tracing::error!(%error, "the slashing protection database cannot be read");
-                ShareMarks::default()
+                ShareWatermarks::default()
             }
             // A lost thread: the node stops.
-            Err(_) => ShareMarks::default(),
+            Err(_) => ShareWatermarks::default(),
         }
     }
 
-    /// What the shares of each list have signed so far, in their order. A share without a record gets a mark that refuses everything.
+    /// What the shares of each list have signed so far, in their order. A share without a record gets a watermark that refuses everything.
     pub(crate) async fn watermarks(&self, lists: Vec<Vec<PublicKeyBytes>>) -> Vec<Vec<Watermark>> {
         const CLOSED: Watermark = Watermark { source: Epoch(u64::MAX), target: Epoch(u64::MAX) };
-        let share_marks = self.share_marks(lists.concat()).await;
-        let mark = |share| {
-            let marks = share_marks.0.get(share)?;
-            Some(Watermark { source: marks.source, target: marks.target })
+        let share_watermarks = self.share_watermarks(lists.concat()).await;
+        let watermark = |share| {
+            let watermarks = share_watermarks.0.get(share)?;
+            Some(Watermark { source: watermarks.source, target: watermarks.target })
         };
         lists
             .iter()
-            .map(|shares| shares.iter().map(|share| mark(share).unwrap_or(CLOSED)).collect())
+            .map(|shares| shares.iter().map(|share| watermark(share).unwrap_or(CLOSED)).collect())
             .collect()
     }
 
@@ -572,21 +577,21 @@ mod tests {
     }
 
     #[test]
-    fn a_share_votes_above_its_mark_and_one_without_a_mark_never() {
+    fn a_share_votes_above_its_watermark_and_one_without_a_watermark_never() {
         let (known, other) = (PublicKeyBytes([1; 48]), PublicKeyBytes([2; 48]));
-        let marks = Marks { source: Epoch(8), target: Epoch(9), slot: Slot(300) };
-        let share_marks = ShareMarks(HashMap::from([(known, marks)]));
-        assert_eq!([9, 10].map(|target| share_marks.may_vote(known, Epoch(target))), [false, true]);
-        assert_eq!(share_marks.highest_block(known), Slot(300));
-        assert!(!share_marks.may_vote(other, Epoch(u64::MAX)));
-        assert_eq!(share_marks.highest_block(other), Slot(u64::MAX));
+        let watermarks = Watermarks { source: Epoch(8), target: Epoch(9), slot: Slot(300) };
+        let share_watermarks = ShareWatermarks(HashMap::from([(known, watermarks)]));
+        assert_eq!([9, 10].map(|target| share_watermarks.may_vote(known, Epoch(target))), [false, true]);
+        assert_eq!(share_watermarks.highest_block(known), Slot(300));
+        assert!(!share_watermarks.may_vote(other, Epoch(u64::MAX)));
+        assert_eq!(share_watermarks.highest_block(other), Slot(u64::MAX));
     }
 
     #[test]
     fn a_waiting_share_with_a_higher_source_is_blocked_unless_the_chain_justifies() {
         let blocked = |source, chain| {
-            let marks = Marks { source: Epoch(source), target: Epoch(11), slot: Slot(0) };
-            ShareMarks(HashMap::from([(PublicKeyBytes([1; 48]), marks)]))
+            let watermarks = Watermarks { source: Epoch(source), target: Epoch(11), slot: Slot(0) };
+            ShareWatermarks(HashMap::from([(PublicKeyBytes([1; 48]), watermarks)]))
                 .blocked(Some(Epoch(chain)), Epoch(10))
         };
         assert_eq!([blocked(4, 3), blocked(3, 3), blocked(10, 9)], [1, 0, 0]);

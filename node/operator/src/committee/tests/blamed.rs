@@ -142,9 +142,10 @@ async fn data_that_are_refused_because_they_came_after_an_outage_are_the_outages
         world.open_answer().await;
         // The share has attested in the next epoch meanwhile.
         let vote = world.vote();
-        let mark = duty::Watermark { source: vote.target.epoch, target: vote.target.epoch.next() };
+        let watermark = duty::Watermark { source: vote.target.epoch, target: vote.target.epoch.next() };
         world.committee.runs[&id].is_view_late.store(is_late, Ordering::Relaxed);
-        let input = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote, vec![mark])));
+        let input =
+            Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote, vec![watermark])));
         world.committee.open(CommitteeEvent::Answer { id, input }).await;
         world.give_up().await;
         assert_eq!(record(&world).reason.as_deref(), Some(reason));

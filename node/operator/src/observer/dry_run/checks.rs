@@ -28,7 +28,7 @@ use crate::schedule::plan::Plan;
 
 /// What a validator would have signed last.
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Marks {
+pub(super) struct Watermarks {
     vote: Option<Watermark>,
     block: Option<Slot>,
 }
@@ -83,12 +83,13 @@ impl Judge {
                 let mut view = view.clone()?;
                 if is_slashable {
                     self.covers(sheet, &key)?;
-                    view.watermarks.extend(lock(&self.marks).get(&key).and_then(|marks| marks.vote));
+                    view.watermarks
+                        .extend(lock(&self.watermarks).get(&key).and_then(|watermarks| watermarks.vote));
                 }
                 check_value(&view, &decision.value)?;
                 if let Some(vote) = decided.filter(|_| is_slashable) {
-                    let mark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
-                    lock(&self.marks).entry(key).or_default().vote = Some(mark);
+                    let watermark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
+                    lock(&self.watermarks).entry(key).or_default().vote = Some(watermark);
                 }
                 own.in_time.clone()?;
                 self.in_time(slot, decision)
@@ -116,9 +117,10 @@ impl Judge {
         let keys = entries.filter_map(|duty| {
             Some((duty.validator_index, Arc::clone(&plan.own.get(&duty.validator_index)?.keys)))
         });
-        let marks = lock(&self.marks).get(&decision.id.validator_key()).copied().unwrap_or_default();
+        let watermarks =
+            lock(&self.watermarks).get(&decision.id.validator_key()).copied().unwrap_or_default();
         let setup =
-            factory.runner_setup(runner_plan.role(), sheet.slot, Arc::new(keys.collect()), marks.block);
+            factory.runner_setup(runner_plan.role(), sheet.slot, Arc::new(keys.collect()), watermarks.block);
         let checked = setup.value_check(runner_plan).check(&decision.value);
         checked.map_err(|refusal| Why::value_refused(refusal.reason))?;
         setup
@@ -132,7 +134,7 @@ impl Judge {
         }
         if role == DutyRole::Proposer {
             self.covers(sheet, &task.public_key)?;
-            lock(&self.marks).entry(task.public_key).or_default().block = Some(sheet.slot);
+            lock(&self.watermarks).entry(task.public_key).or_default().block = Some(sheet.slot);
         }
         Ok(())
     }

@@ -3,7 +3,7 @@ use std::sync::atomic::AtomicBool;
 use crypto::bls::SecretKey;
 use test_support::beacon_node::{Answer, FakeNode, PATH_FINALITY};
 use test_support::until;
-use vault::Marks;
+use vault::Watermarks;
 
 use super::*;
 use crate::safety::tests::log::Log;
@@ -47,9 +47,9 @@ impl World {
         self.armory.arm(vec![ShareToArm { place, secret: ShareKey::Plain(secret), since }], arming)
     }
 
-    fn marks(&self, number: u8) -> Option<Marks> {
+    fn watermarks(&self, number: u8) -> Option<Watermarks> {
         let share = SecretKey::from_be_bytes(&[number; 32]).unwrap().public_key().to_bytes();
-        self.vault.marks(&[share]).unwrap()[0]
+        self.vault.watermarks(&[share]).unwrap()[0]
     }
 
     fn time_of(&self, slot: Slot) -> Option<u64> {
@@ -64,8 +64,8 @@ fn a_share_waits_for_the_epoch_after_the_block_that_gave_it() {
     let epoch = network.epoch_of(now);
     let waits = |number, since| {
         world.arm(number, since, Arming::Anew).unwrap();
-        let marks = world.marks(number).unwrap();
-        (marks.target, marks.slot)
+        let watermarks = world.watermarks(number).unwrap();
+        (watermarks.target, watermarks.slot)
     };
     let until = |epoch: Epoch| (epoch, network.last_slot(epoch));
     assert_eq!(waits(1, world.time_of(now)), until(epoch.next()));
@@ -95,16 +95,20 @@ fn nothing_is_armed_by_a_clock_that_contradicts_the_chain() {
     let head = now.saturating_add(64);
     world.head.store(head.get(), Ordering::Relaxed);
     world.arm(2, Some(0), Arming::Anew).unwrap();
-    let marks = world.marks(2).unwrap();
-    assert_eq!((marks.target, marks.slot), (network.epoch_of(head), head));
+    let watermarks = world.watermarks(2).unwrap();
+    assert_eq!((watermarks.target, watermarks.slot), (network.epoch_of(head), head));
 
     world.head.store(now.get() - 600, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).expect("the registry goes on");
     world.armory.look().unwrap();
-    assert_eq!((world.vault.ready(), world.marks(1).unwrap().target), (1, Epoch(1)), "the share waits alone");
+    assert_eq!(
+        (world.vault.ready(), world.watermarks(1).unwrap().target),
+        (1, Epoch(1)),
+        "the share waits alone"
+    );
     world.head.store(now.get(), Ordering::Relaxed);
     world.armory.look().unwrap();
-    assert_eq!((world.vault.ready(), world.marks(1).unwrap().target), (2, network.epoch_of(now)));
+    assert_eq!((world.vault.ready(), world.watermarks(1).unwrap().target), (2, network.epoch_of(now)));
 }
 
 #[test]
@@ -116,7 +120,7 @@ fn a_waiting_period_that_is_not_known_is_not_stored() {
         let refused = world.arm(1, since, Arming::Anew).unwrap_err().to_string();
         assert!(refused.contains("either the clock is ahead"), "{refused}");
     }
-    assert_eq!(world.marks(1), None);
+    assert_eq!(world.watermarks(1), None);
 }
 
 #[test]
@@ -126,7 +130,7 @@ fn one_failed_question_for_the_justified_epoch_silences_no_share() {
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
     world.armory.justified.0.store(5, Ordering::Relaxed);
     world.armory.look().unwrap();
-    assert_eq!(world.marks(1).unwrap().source, Epoch(5));
+    assert_eq!(world.watermarks(1).unwrap().source, Epoch(5));
 }
 
 #[test]
@@ -143,10 +147,10 @@ fn the_registry_does_not_wait_for_a_look_once_the_disk_works() {
 fn a_restart_waits_for_nothing_with_shares_that_are_armed() {
     let world = World::new();
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    let marks = world.marks(1);
+    let watermarks = world.watermarks(1);
     world.head.store(0, Ordering::Relaxed);
     world.arm(1, None, Arming::Resume).unwrap();
-    assert_eq!(world.marks(1), marks);
+    assert_eq!(world.watermarks(1), watermarks);
     world.arm(2, None, Arming::Resume).unwrap();
     assert_eq!(world.vault.ready(), 1, "one that the history does not know needs a floor");
 }
@@ -156,16 +160,16 @@ fn a_share_without_its_history_leaves_out_the_next_block_too() {
     let world = World::new();
     let now = world.clock.slot();
     world.arm(1, None, Arming::Resume).unwrap();
-    assert!(world.marks(1).unwrap().slot > now);
+    assert!(world.watermarks(1).unwrap().slot > now);
 }
 
 #[test]
 fn a_takeover_leaves_out_the_next_block_too() {
     let world = World::new();
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    let floor = world.marks(1).unwrap().slot;
+    let floor = world.watermarks(1).unwrap().slot;
     world.armory.raise_to_present().unwrap();
-    assert!(world.marks(1).unwrap().slot > floor);
+    assert!(world.watermarks(1).unwrap().slot > floor);
 }
 
 #[test]
@@ -173,7 +177,7 @@ fn a_node_that_starts_before_genesis_may_sign_the_first_block() {
     let world = World::with_genesis(unix_millis() / 1_000 + 3_600);
     world.arm(1, None, Arming::Resume).unwrap();
     world.armory.raise_to_present().unwrap();
-    assert_eq!(world.marks(1).unwrap().slot, Slot(0));
+    assert_eq!(world.watermarks(1).unwrap().slot, Slot(0));
 }
 
 fn place(number: u8) -> SharePlace {
@@ -185,7 +189,7 @@ fn place(number: u8) -> SharePlace {
 fn a_node_that_starts_in_the_first_slot_leaves_out_the_next_block() {
     let world = World::with_genesis(unix_millis() / 1_000 - 1);
     world.arm(1, None, Arming::Resume).unwrap();
-    assert!(world.marks(1).unwrap().slot > Slot(0));
+    assert!(world.watermarks(1).unwrap().slot > Slot(0));
 }
 
 #[test]
@@ -212,7 +216,7 @@ fn a_look_does_not_judge_the_clock_unless_a_share_waits_for_it() {
 fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     let world = World::new();
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    let floor = world.marks(1).unwrap();
+    let floor = world.watermarks(1).unwrap();
     let mut data = types::beacon::AttestationData::default();
     (data.source.epoch, data.target.epoch) = (floor.target, floor.target.next());
     data.slot = world.clock.rules().network.first_slot(data.target.epoch);
@@ -221,7 +225,7 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     assert!(world.vault.permit_attestations(data.slot, &[vote])[0].is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
     world.armory.raise_to_present().unwrap();
-    assert!(world.marks(1).unwrap().slot > floor.slot);
+    assert!(world.watermarks(1).unwrap().slot > floor.slot);
 }
 
 #[test]

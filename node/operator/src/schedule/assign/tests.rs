@@ -163,13 +163,13 @@ impl World {
             let operator = &self.operators[place];
             let plan = Plan { own: operator.own.clone(), ..plan() };
             let shares = operator.own.values().map(|own| own.share).collect();
-            let share_marks = operator.signer.share_marks(shares).await;
+            let share_watermarks = operator.signer.share_watermarks(shares).await;
             let factory = RunnerFactory {
                 rules: &self.rules,
                 own: operator.identity.id,
                 committee: &self.committee,
                 slot: SLOT,
-                highest_block: &|share| share_marks.highest_block(share),
+                highest_block: &|share| share_watermarks.highest_block(share),
             };
             let assigned = factory.assign(&plan);
             assert!(assigned.refused.is_empty(), "{:?}", assigned.refused);
@@ -327,8 +327,8 @@ async fn a_block_is_proposed_by_all_and_in_full_by_those_who_have_it() {
         assert_eq!((proposal.block_root(), slot.root), (header.tree_hash_root(), root));
         world.assert_signed(slot.validator, root, &signature_of(proposal));
         let share = operator.own[&slot.validator].share;
-        let share_marks = operator.signer.share_marks(vec![share]).await;
-        assert_eq!(share_marks.highest_block(share), SLOT, "the signing history knows of the block");
+        let share_watermarks = operator.signer.share_watermarks(vec![share]).await;
+        assert_eq!(share_watermarks.highest_block(share), SLOT, "the signing history knows of the block");
     }
 }
 
