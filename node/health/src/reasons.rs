@@ -338,7 +338,7 @@ reasons! {
         says: ("{}", Reason::NoPeers),
         remedy: "Wait. After a few slots without a peer, this becomes `no_peers`.",
     }
-    /// The search for a second copy of this operator hears none of its committees.
+    /// The search for a duplicate instance of this operator hears none of its committees.
     "duplicate_check_inconclusive" DuplicateCheckInconclusive => {
         is: Obstacle, fault: Network, stops: AllDuties, urgency: Page, fitness: Unable,
         explains: [UNHEARD],
@@ -922,7 +922,7 @@ reasons! {
         ),
         remedy: "Lower etcd's election timeout, or raise standby.lease_s to match.",
     }
-    /// The node listens for a second copy of this operator before its first duty.
+    /// The node listens for a duplicate instance of this operator before its first duty.
     "duplicate_check" DuplicateCheck => {
         is: Note, fault: Nobody, stops: AllDuties, urgency: None, fitness: Eligible,
         explains: [],

@@ -39,11 +39,11 @@ use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{ChainWitness, reach};
 use crate::safety::doppelganger::Watch;
+use crate::safety::duplicate_instance::{DuplicateInstance, Presence};
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
 use crate::safety::identity::Identity;
 use crate::safety::lag;
-use crate::safety::second_copy::{Presence, SecondCopy};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::{BegunPreferences, earlier_preferences};
@@ -362,7 +362,7 @@ impl Conductor {
 
     /// Changes once, when another live copy of this operator is heard. This one says nothing more then, and is to be stopped.
     #[must_use]
-    pub fn second_copy(&self) -> watch::Receiver<Option<SecondCopy>> {
+    pub fn duplicate_instance(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.context.identity.voice().listen()
     }
 

@@ -41,7 +41,7 @@ use crate::drops::DropReason;
 use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
-use crate::safety::second_copy::{Presence, said_from};
+use crate::safety::duplicate_instance::{Presence, said_from};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
@@ -92,7 +92,7 @@ impl Intake {
     }
 
     /// Whether an accepted message is ours and made by somebody else. A newcomer's question is answered instead, by whoever is at work.
-    pub(crate) fn is_second_copy(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
+    pub(crate) fn is_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
             return false;
@@ -119,7 +119,7 @@ impl Intake {
         }
         voice.hear(&message.ssv_message, since, || {
             if let Some(own) = identity.own_slots() {
-                own.lease.heard_second_copy();
+                own.lease.heard_duplicate_instance();
             }
             (identity.id, from.to_string())
         })
@@ -200,7 +200,7 @@ impl MessageHandler for Intake {
         let began = std::time::Instant::now();
         let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
-            && !self.is_second_copy(&candidate, &from)
+            && !self.is_duplicate_instance(&candidate, &from)
         {
             if Probe::of(&candidate.message.ssv_message).is_some() {
                 context.guards.quorums.hear_probe(candidate.committee, candidate.slot());

@@ -96,7 +96,7 @@ fn run_until(ms: u64, hosts: usize, events: &mut u64) {
         require!(*events < most, Invariant::Liveness, "a task spins");
         if world::with(after_event) {
             process::kill();
-        } else if world::with(World::check_second_copy) {
+        } else if world::with(World::check_duplicate_instance) {
             // As its operator would, who finds no other copy.
             process::kill();
             process::start();

@@ -29,7 +29,7 @@ const UNHEARD_POLLS: u32 = 6;
 const RENEWALS_PER_LEASE: u32 = 6;
 /// How long a node that stops waits for etcd.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// A schedule that begins no slot for so many slots is stuck. A search for a second copy takes two.
+/// A schedule that begins no slot for so many slots is stuck. A search for a duplicate instance takes two.
 const STUCK_SLOTS: u32 = 3;
 /// So many slots without an active machine are too few for a person to have run the operator elsewhere.
 const SHORT_PAUSE: u64 = 3;
@@ -343,7 +343,7 @@ impl Election {
     /// Ends this machine's term, if it has one.
     async fn resign(&self, why: &str) {
         let Some(term) = self.member.term() else { return };
-        if self.member.shared().heard_second_copy {
+        if self.member.shared().heard_duplicate_instance {
             term.write(&[], |head| Head { is_alone: false, ..head }).await;
         }
         term.end(why);

@@ -63,7 +63,7 @@ pub(crate) struct Shared {
     pub scheduled: Option<Instant>,
     /// The last slot in whose vote other operators were heard.
     pub heard: u64,
-    pub heard_second_copy: bool,
+    pub heard_duplicate_instance: bool,
     /// Why etcd granted no lease at the last attempt.
     pub no_lease: Option<String>,
     /// That etcd granted a longer lease than was asked for.
@@ -206,7 +206,7 @@ impl Lease for Member {
         shared.heard = shared.heard.max(slot.get());
     }
 
-    fn heard_second_copy(&self) {
-        self.shared().heard_second_copy = true;
+    fn heard_duplicate_instance(&self) {
+        self.shared().heard_duplicate_instance = true;
     }
 }

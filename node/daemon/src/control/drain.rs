@@ -46,7 +46,7 @@ pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::
     tracing::info!(slots, "draining: waiting for a gap with no proposal duty");
     let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
-        // A node that searches for a second copy has no duty to lose.
+        // A node that searches for a duplicate instance has no duty to lose.
         let signing = view
             .overview
             .load_full()

@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Armory, Conductor, CryptoPool, Directory, Identity, Lease, OperatorKey, Overview, Parts, Proposals,
-    Safety, SecondCopy, Surveyor,
+    Armory, Conductor, CryptoPool, Directory, DuplicateInstance, Identity, Lease, OperatorKey, Overview,
+    Parts, Proposals, Safety, Surveyor,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -35,7 +35,7 @@ pub(crate) struct OperatorParts {
     pub armory: Arc<Armory>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// The network under a temporary peer id, for the search for a second copy.
+    /// The network under a temporary peer id, for the search for a duplicate instance.
     pub stranger: Option<NetworkConfig>,
     pub registry: Registry,
     pub log: DutyLog,
@@ -122,7 +122,7 @@ async fn follow_registry(
     };
     let mut fork = std::pin::pin!(schedule_change::changed(&beacon, &chain, id));
     let conductor = running.insert(start(parts).await?);
-    let mut copies = conductor.second_copy();
+    let mut copies = conductor.duplicate_instance();
     let overview = conductor.overview();
     place.store(Some(Arc::clone(&overview)));
     let mut taking_over = std::pin::pin!(async {
@@ -159,7 +159,7 @@ pub(crate) fn ended(task: &'static str) -> anyhow::Result<()> {
 }
 
 /// Waits for another live copy of this operator, for ever if there is none.
-async fn heard(copies: &mut watch::Receiver<Option<SecondCopy>>) -> SecondCopy {
+async fn heard(copies: &mut watch::Receiver<Option<DuplicateInstance>>) -> DuplicateInstance {
     if let Ok(copy) = copies.wait_for(Option::is_some).await
         && let Some(copy) = copy.clone()
     {
@@ -232,7 +232,7 @@ mod tests {
     async fn another_live_copy_is_waited_for_without_end_and_asks_for_a_decision() {
         let (tell, mut copies) = watch::channel(None);
         assert!(heard(&mut copies).now_or_never().is_none());
-        let copy = SecondCopy {
+        let copy = DuplicateInstance {
             operator: OperatorId(5),
             slot: types::Slot(9),
             role: types::RunnerRole::Committee,

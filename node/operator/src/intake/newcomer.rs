@@ -19,7 +19,7 @@ use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 use crate::committee::context::Context;
 use crate::intake::Intake;
 use crate::intake::probe::{Kind, Probe};
-use crate::safety::second_copy::Presence;
+use crate::safety::duplicate_instance::Presence;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
 
@@ -115,7 +115,7 @@ impl Newcomer {
         }
         match self.intake.validate_signed(message) {
             Ok(candidate) => {
-                self.intake.is_second_copy(&candidate, &message.from);
+                self.intake.is_duplicate_instance(&candidate, &message.from);
                 if is_probe { Verdict::Accept } else { Verdict::Ignore }
             }
             Err(_) => Verdict::Ignore,
@@ -204,7 +204,7 @@ impl Search<'_> {
         }
         let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
         newcomer.used.add(slot);
-        // The next run would take a replay of an unrecorded question for a second copy.
+        // The next run would take a replay of an unrecorded question for a duplicate instance.
         if !newcomer.context.record_slot(slot, &newcomer.used).await {
             return false;
         }

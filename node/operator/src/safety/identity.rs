@@ -7,8 +7,8 @@ use qbft::Unsigned;
 use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
 use crate::pool::{CryptoPool, PoolClosed, Priority};
+use crate::safety::duplicate_instance::Voice;
 use crate::safety::lease::{Lease, OwnSlots};
-use crate::safety::second_copy::Voice;
 
 /// A remote signer that has the operator key.
 pub trait MessageSigner: Send + Sync {
@@ -73,7 +73,7 @@ pub enum SignError {
     Length,
     /// Another live copy of this operator was heard: this one says nothing more.
     #[error("duplicate instance of this operator detected: this node sends no more messages")]
-    SecondCopy,
+    DuplicateInstance,
 }
 
 impl Identity {
@@ -123,7 +123,7 @@ impl Identity {
     /// [`SignError`].
     pub fn sign(&self, message: Unsigned) -> Result<SignedSsvMessage, SignError> {
         if self.voice.is_doubled() {
-            return Err(SignError::SecondCopy);
+            return Err(SignError::DuplicateInstance);
         }
         self.voice.say(&message.message);
         let signature = self.key.sign(&message.message)?;

@@ -40,7 +40,7 @@ pub trait Lease: Send + Sync {
     fn heard_committee(&self, slot: Slot);
 
     /// A copy of this operator outside the group was heard: the next holder must search for it.
-    fn heard_second_copy(&self);
+    fn heard_duplicate_instance(&self);
 }
 
 /// The slots that this process has claimed.

@@ -1,7 +1,7 @@
 //! The slots in which this operator may have sent messages that its duties know nothing of: those of an earlier run, and the questions of a search.
 //!
 //! Only a wrong clock brings a node to such a slot again. It neither works nor searches there: it could contradict itself, and would take a
-//! replay of its own message for a second copy. See `decisions/0081-used-slots.md`.
+//! replay of its own message for a duplicate instance. See `decisions/0081-used-slots.md`.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

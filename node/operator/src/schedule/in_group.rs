@@ -8,8 +8,8 @@ use types::Slot;
 use super::{AWAY, Doubt, SEARCHING, Schedule, exits};
 use crate::clock::unix_millis;
 use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
+use crate::safety::duplicate_instance::Presence;
 use crate::safety::lease::{OwnSlots, SlotClaim};
-use crate::safety::second_copy::Presence;
 
 /// How often in a slot a machine without the lease looks whether it has it.
 const LOOKS: u64 = 96;

@@ -47,7 +47,7 @@ impl World {
     /// The current host signs a consensus message.
     pub fn check_step(&mut self, id: MessageId, step: &QbftMessage) {
         let &QbftMessage { msg_type: kind, height: slot, round, root, data_round, .. } = step;
-        // The search for a second copy uses round changes that are no part of a consensus.
+        // The search for a duplicate instance uses round changes that are no part of a consensus.
         let is_search =
             kind == QbftMessageType::RoundChange && data_round == Round::NONE && root != Root::ZERO;
         require!(

@@ -14,7 +14,7 @@ pub enum Exemption {
     OwnSteps,
     /// With the traitors, more than f operators of an instance are faulty, and a second value is prepared or decided.
     SecondValue,
-    /// The node took a replay of its own message for a second copy.
+    /// The node took a replay of its own message for a duplicate instance.
     SecondCopy,
 }
 

@@ -4,6 +4,7 @@
 
 pub mod blocks;
 pub mod consensus;
+pub mod duplicate_instance;
 pub mod exemption;
 pub mod instance;
 pub mod ledger;
@@ -11,7 +12,6 @@ pub mod liveness;
 pub mod possible;
 pub mod readiness;
 pub mod repetition;
-pub mod second_copy;
 pub mod slashing;
 pub mod verified;
 

@@ -237,7 +237,7 @@ impl Scenario {
                 self.incidents.push(incident(ahead, 500..start - 4_000));
                 self.incidents.push(incident(Fault::Restore, start - 4_000..start - 3_000));
             }
-            // They search for a second copy twice in one slot, and get the questions of the first search back.
+            // They search for a duplicate instance twice in one slot, and get the questions of the first search back.
             13 if dice.one_in(2) => {
                 self.choose(Choice::SecondCopySearch);
                 self.invite_replays(dice);

@@ -5,7 +5,7 @@ use super::{Choice, Fault, Incident, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
 /// Once the last fault has ended, duties complete within so many slots, whatever it was.
 const RECOVERY: u64 = 2 * SLOTS_PER_EPOCH;
-/// For a lease to expire, the takeover, and the successor's search for a second copy.
+/// For a lease to expire, the takeover, and the successor's search for a duplicate instance.
 pub const TAKEOVER: u64 = 4;
 /// Slots after the recovery in which every validator votes once more, and within which every node must be ready again.
 const PROBATION: u64 = SLOTS_PER_EPOCH + 2;

@@ -217,5 +217,5 @@ impl Lease for Member {
 
     fn heard_committee(&self, _: types::Slot) {}
 
-    fn heard_second_copy(&self) {}
+    fn heard_duplicate_instance(&self) {}
 }

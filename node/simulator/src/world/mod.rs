@@ -29,7 +29,7 @@ use crate::doubles::journal::DutyLog;
 use crate::executor::{draw, host, now};
 use crate::invariants::blocks::Blocks;
 use crate::invariants::exemption::Exemption;
-use crate::invariants::{consensus, readiness, repetition, second_copy, slashing};
+use crate::invariants::{consensus, duplicate_instance, readiness, repetition, slashing};
 use crate::mixer::Mixer;
 use crate::product::sightings::Sightings;
 use crate::scenario::{Choice, Conduct, EQUIPPED, Fault, Incident, Kind, SLOT_MS, SPARE, Scenario, Settings};
@@ -83,7 +83,7 @@ pub struct Machine {
     pub events_left: Option<u64>,
     pub topics: Vec<Topic>,
     pub peer_memory: repetition::PeerMemory,
-    pub spoken: second_copy::Spoken,
+    pub spoken: duplicate_instance::Spoken,
     pub readiness: readiness::Record,
     /// When its process saw the beacon node reach which slot.
     pub sightings: Sightings,
@@ -115,7 +115,7 @@ impl World {
             events_left: None,
             topics: Vec::new(),
             peer_memory: repetition::PeerMemory::default(),
-            spoken: second_copy::Spoken::default(),
+            spoken: duplicate_instance::Spoken::default(),
             readiness: readiness::Record::default(),
             sightings: Sightings::default(),
             memory: proposals::Memory::new(scenario),

@@ -19,8 +19,8 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Armory, ChainWitness, Conductor, CryptoPool, Identity, Justified, Ledger, OperatorKey, Overview, Parts,
-    Safety, SecondCopy, SlotClock,
+    Armory, ChainWitness, Conductor, CryptoPool, DuplicateInstance, Identity, Justified, Ledger, OperatorKey,
+    Overview, Parts, Safety, SlotClock,
 };
 use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
@@ -29,7 +29,7 @@ use crate::scenario::{self, Choice, Conduct, Fault, Incident};
 pub struct Process {
     pub conductor: Conductor,
     pub ledger: Arc<Ledger>,
-    pub second_copy: watch::Receiver<Option<SecondCopy>>,
+    pub duplicate_instance: watch::Receiver<Option<DuplicateInstance>>,
     pub inbox: mpsc::Sender<NetworkEvent>,
     pub remote_signer: Option<Arc<Client>>,
 }
@@ -201,14 +201,14 @@ fn conduct(
     remote_signer: Option<Arc<Client>>,
 ) -> Option<Arc<Overview>> {
     let conductor = Conductor::start(parts).ok()?;
-    let (overview, second_copy) = (conductor.overview(), conductor.second_copy());
+    let (overview, duplicate_instance) = (conductor.overview(), conductor.duplicate_instance());
     let process =
-        Process { ledger: Arc::clone(&overview.ledger), second_copy, conductor, inbox, remote_signer };
+        Process { ledger: Arc::clone(&overview.ledger), duplicate_instance, conductor, inbox, remote_signer };
     with(|world| world.here().process = Some(process));
     Some(overview)
 }
 
-/// The same after a restore: once the watermarks are at the present, where they stay until the search for a second copy is over.
+/// The same after a restore: once the watermarks are at the present, where they stay until the search for a duplicate instance is over.
 async fn take_over(
     parts: Parts,
     armory: Arc<Armory>,

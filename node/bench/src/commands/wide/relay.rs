@@ -111,7 +111,7 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
-        // A new node listens for a second copy of itself under another peer id, for up to three slots. Those would overfill the own committee's mesh.
+        // A new node listens for a duplicate instance of itself under another peer id, for up to three slots. Those would overfill the own committee's mesh.
         stage.world.until(FIRST_VOTES).await?;
         tokio::time::sleep(LOOK).await;
         let (node, port) = (stage.node.peer_id.parse()?, stage.node.port());

@@ -35,7 +35,7 @@ impl Lease for Group {
         self.heard.lock().unwrap().push(slot);
     }
 
-    fn heard_second_copy(&self) {}
+    fn heard_duplicate_instance(&self) {}
 }
 
 fn claim(slot: u64) -> SlotClaim {

@@ -10,8 +10,8 @@ use types::{
 };
 
 use super::lease::Group;
+use crate::safety::duplicate_instance::{Presence, Voice, said_from};
 use crate::safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
-use crate::safety::second_copy::{Presence, Voice, said_from};
 use crate::schedule::plan::tests::gloas_chain;
 
 struct Elsewhere;
@@ -54,7 +54,7 @@ fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_anothe
     };
     identity.sign(about(11)).unwrap();
     assert_eq!([hear(11), hear(12)], [false, true]);
-    assert!(matches!(identity.sign(about(13)), Err(SignError::SecondCopy)));
+    assert!(matches!(identity.sign(about(13)), Err(SignError::DuplicateInstance)));
 }
 
 /// Sixteen messages a slot for each of 500 committees.

@@ -1,4 +1,4 @@
-//! No honest node takes its own messages for those of a second copy.
+//! No honest node takes its own messages for those of a duplicate instance.
 
 use types::Slot;
 
@@ -59,17 +59,17 @@ impl World {
         }
     }
 
-    /// Returns whether the current host's node has stopped for a second copy.
-    pub fn check_second_copy(&mut self) -> bool {
+    /// Returns whether the current host's node has stopped for a duplicate instance.
+    pub fn check_duplicate_instance(&mut self) -> bool {
         let machine = self.here();
         let process = machine.process.as_ref().filter(|_| machine.conduct.is_none());
-        let Some(copy) = process.and_then(|process| process.second_copy.borrow().clone()) else {
+        let Some(copy) = process.and_then(|process| process.duplicate_instance.borrow().clone()) else {
             return false;
         };
         require!(
             Some(copy.slot) <= machine.spoken.untraceable,
             Invariant::NoFalseBlame,
-            "there is no second copy, yet: {copy:?}"
+            "there is no duplicate instance, yet: {copy:?}"
         );
         self.exemptions.insert(Exemption::SecondCopy);
         true

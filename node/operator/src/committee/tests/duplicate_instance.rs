@@ -14,9 +14,9 @@ use crate::intake::probe::tests::question;
 use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::intake::{Intake, MessageHandler};
+use crate::safety::duplicate_instance::Presence;
 use crate::safety::identity::SignError;
 use crate::safety::lease::{Lease, SlotClaim};
-use crate::safety::second_copy::Presence;
 use crate::state::directory::Registered;
 use crate::state::duty_cache::DutyCache;
 use crate::state::registry_view::DirectoryView;
@@ -131,11 +131,11 @@ async fn another_live_copy_is_recognised_and_nothing_more_is_said() {
     let told = identity.voice().listen().borrow().clone().unwrap();
     assert_eq!((told.operator, told.slot, told.role), (world.own, world.slot, RunnerRole::Committee));
     let again = identity.sign(step(&world, QbftMessageType::RoundChange));
-    assert!(matches!(again, Err(SignError::SecondCopy)));
+    assert!(matches!(again, Err(SignError::DuplicateInstance)));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_second_copy() {
+async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_duplicate_instance() {
     let mut world = World::new().await;
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
@@ -185,7 +185,7 @@ fn wishes_made_elsewhere(world: &World, proposal: Slot) -> SignedSsvMessage {
 
 /// Preferences are about slots to come: a node that restarts hears what it said of them itself.
 #[tokio::test(flavor = "multi_thread")]
-async fn preferences_are_a_second_copys_if_they_cannot_be_from_before_the_start() {
+async fn preferences_are_a_duplicate_instances_if_they_cannot_be_from_before_the_start() {
     for (epochs_at_work, is_doubled) in [(0, false), (1, true)] {
         let mut world = World::in_gloas().await;
         let other = neighbour(&mut world).await;
@@ -337,7 +337,7 @@ async fn a_newcomer_ends_at_an_answer() {
 /// The lease of a machine that has not heard of a takeover. It remembers what it is told.
 #[derive(Default)]
 struct Believed {
-    second_copy: std::sync::OnceLock<()>,
+    duplicate_instance: std::sync::OnceLock<()>,
     heard: std::sync::OnceLock<Slot>,
 }
 
@@ -360,13 +360,13 @@ impl Lease for Believed {
         self.heard.get_or_init(|| slot);
     }
 
-    fn heard_second_copy(&self) {
-        self.second_copy.set(()).unwrap();
+    fn heard_duplicate_instance(&self) {
+        self.duplicate_instance.set(()).unwrap();
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn in_a_standby_group_a_second_copy_is_one_that_speaks_in_our_slot() {
+async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot() {
     let lease = Arc::<Believed>::default();
     let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
@@ -380,7 +380,7 @@ async fn in_a_standby_group_a_second_copy_is_one_that_speaks_in_our_slot() {
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
         assert_eq!(intake.verdicts.refusals(), []);
-        assert_eq!([identity.voice().is_doubled(), lease.second_copy.get().is_some()], [is_copy; 2]);
+        assert_eq!([identity.voice().is_doubled(), lease.duplicate_instance.get().is_some()], [is_copy; 2]);
     }
 }
 

@@ -16,7 +16,7 @@
 //! after cannot trip the rule either: when the memory is full its oldest slot is forgotten, and messages of that slot and of those
 //! before it are not judged any more.
 //!
-//! From the first such message on this process signs no message any more ([`crate::SignError::SecondCopy`]), and the node ends with the
+//! From the first such message on this process signs no message any more ([`crate::SignError::DuplicateInstance`]), and the node ends with the
 //! exit code that says that a person must choose.
 //!
 //! **Bound**: [`REMEMBERED`] messages, 32 bytes each; the oldest slot leaves first.
@@ -42,7 +42,7 @@ type Digest = [u8; 32];
 
 /// How another copy of this operator showed itself.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SecondCopy {
+pub struct DuplicateInstance {
     /// This operator.
     pub operator: OperatorId,
     /// The duty it spoke about.
@@ -53,7 +53,7 @@ pub struct SecondCopy {
     pub from: String,
 }
 
-impl fmt::Display for SecondCopy {
+impl fmt::Display for DuplicateInstance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { operator, slot, role, from } = self;
         write!(
@@ -138,7 +138,7 @@ pub(crate) enum Presence {
 #[derive(Clone)]
 pub(crate) struct Voice {
     memory: Arc<Mutex<Memory>>,
-    heard: Arc<watch::Sender<Option<SecondCopy>>>,
+    heard: Arc<watch::Sender<Option<DuplicateInstance>>>,
     presence: Arc<watch::Sender<Presence>>,
     in_vain: Arc<AtomicBool>,
     has_worked: Arc<AtomicBool>,
@@ -154,7 +154,7 @@ impl Default for Voice {
 }
 
 impl Voice {
-    /// Messages for slots after `start` count from now on. Without this call nobody is a second copy. To be called again with each search: after a
+    /// Messages for slots after `start` count from now on. Without this call nobody is a duplicate instance. To be called again with each search: after a
     /// start under a clock that was ahead nobody would be heard until that slot had come.
     pub(crate) fn begin(&self, start: Slot) {
         let mut memory = self.memory();
@@ -213,7 +213,7 @@ impl Voice {
             let is_first = heard.is_none();
             if is_first {
                 let (operator, from) = told();
-                *heard = Some(SecondCopy { operator, slot, role: message.msg_id.role(), from });
+                *heard = Some(DuplicateInstance { operator, slot, role: message.msg_id.role(), from });
             }
             is_first
         });
@@ -236,7 +236,7 @@ impl Voice {
     }
 
     /// Changes once, when another copy is heard.
-    pub(crate) fn listen(&self) -> watch::Receiver<Option<SecondCopy>> {
+    pub(crate) fn listen(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.heard.subscribe()
     }
 
