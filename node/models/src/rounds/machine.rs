@@ -96,7 +96,7 @@ pub enum Input {
     Fetched,
     Message { from: usize, said: Said },
     Timeout { round: u8 },
-    Pass,
+    SkipFirstRound,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
