@@ -472,7 +472,7 @@ fn log_outcome(slot: Slot, committee: CommitteeId, effect: &Effect) {
         Effect::BadPartialSignature { operator, validator } => {
             tracing::warn!(%slot, %committee, %operator, %validator, "invalid partial signature from an operator");
         }
-        Effect::Disagrees { operator, slot: SignatureId { validator, root } } => {
+        Effect::Disagrees { operator, id: SignatureId { validator, root } } => {
             tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
         }
         Effect::BeginConsensus

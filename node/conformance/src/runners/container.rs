@@ -48,7 +48,7 @@ pub(super) fn run(vector: &Vector<'_>) -> Result<()> {
     let shares = vector.archive.keys.share_keys.iter().map(|(operator, key)| (*operator, *key));
     let validator = ValidatorKeys::parse(&PublicKeyBytes::try_from(test.validator.bytes())?, shares)?;
     let keys: CommitteeKeys = [(slot.validator, Arc::new(validator))].into_iter().collect();
-    let tasks = [RecombineTask { slot, parts: collector.signatures(slot) }];
+    let tasks = [RecombineTask { id: slot, parts: collector.signatures(slot) }];
     let mut rng = ChaCha20Rng::seed_from_u64(7);
     let results = recombine(&tasks, &keys, &mut CoefficientCache::default(), &mut rng);
     let result = results.into_iter().next().context("no result")?.result;

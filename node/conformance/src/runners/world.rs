@@ -149,10 +149,10 @@ impl<'a> World<'a> {
             Effect::Submit(submission) => {
                 self.output.beacon_roots.extend(beacon::submission_roots(&submission));
                 let slots = match submission {
-                    Submission::Block { slot, .. } | Submission::Envelope { slot, .. } => vec![slot],
-                    Submission::Objects(objects) => objects.into_iter().map(|object| object.slot).collect(),
+                    Submission::Block { id: slot, .. } | Submission::Envelope { id: slot, .. } => vec![slot],
+                    Submission::Objects(objects) => objects.into_iter().map(|object| object.id).collect(),
                 };
-                Some(Input::Submitted { slots, result: Ok(()) })
+                Some(Input::Submitted { ids: slots, result: Ok(()) })
             }
             Effect::Broadcast(unsigned) => {
                 self.publish(unsigned)?;

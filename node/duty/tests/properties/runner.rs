@@ -121,7 +121,7 @@ fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done {
 
 fn submit(submission: &Submission, rng: &mut Rng) -> Done {
     let slots = match submission {
-        Submission::Block { slot, proposal, decided } => {
+        Submission::Block { id: slot, proposal, decided } => {
             assert_eq!(decided.block_root(), proposal.block_root());
             let signature = &proposal.as_ssz_bytes()[4..100];
             assert!(signature == whole(slot.validator, slot.root).0, "submitted what is not signed");
@@ -130,13 +130,13 @@ fn submit(submission: &Submission, rng: &mut Rng) -> Done {
         Submission::Envelope { .. } => panic!("no payload is built here"),
         Submission::Objects(objects) => {
             for object in objects {
-                let expected = whole(object.slot.validator, object.slot.root);
+                let expected = whole(object.id.validator, object.id.root);
                 assert!(object.signature == expected, "submitted what is not signed");
             }
-            objects.iter().map(|object| object.slot).collect()
+            objects.iter().map(|object| object.id).collect()
         }
     };
-    Done::Owed(Input::Submitted { slots, result: beacon(rng) })
+    Done::Owed(Input::Submitted { ids: slots, result: beacon(rng) })
 }
 
 pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {

@@ -83,7 +83,7 @@ pub fn whole(validator: ValidatorIndex, root: Root) -> SignatureBytes {
 /// Stands for recombination: whole if the first parts of a quorum are good, else whoever lied.
 pub fn recombine(tasks: &[RecombineTask]) -> Vec<Recombined> {
     let one = |task: &RecombineTask| {
-        let slot = task.slot;
+        let slot = task.id;
         assert!(task.parts.len() >= QUORUM, "recombination of less than a quorum");
         let is_bad = |(operator, signature): &&(OperatorId, SignatureBytes)| {
             *signature != part(slot.validator, *operator, slot.root)
@@ -93,7 +93,7 @@ pub fn recombine(tasks: &[RecombineTask]) -> Vec<Recombined> {
         } else {
             Ok(whole(slot.validator, slot.root))
         };
-        Recombined { slot, result }
+        Recombined { id: slot, result }
     };
     tasks.iter().map(one).collect()
 }

@@ -284,13 +284,13 @@ impl World {
             }
             Effect::Submit(submission) => {
                 let slots = match &submission {
-                    Submission::Block { slot, .. } | Submission::Envelope { slot, .. } => vec![*slot],
-                    Submission::Objects(objects) => objects.iter().map(|object| object.slot).collect(),
+                    Submission::Block { id: slot, .. } | Submission::Envelope { id: slot, .. } => vec![*slot],
+                    Submission::Objects(objects) => objects.iter().map(|object| object.id).collect(),
                 };
                 node.objects.push(submission);
-                inputs.push_back(Input::Submitted { slots, result: self.beacon });
+                inputs.push_back(Input::Submitted { ids: slots, result: self.beacon });
             }
-            Effect::Disagrees { operator, slot } => node.disagreed.push((operator, slot.root)),
+            Effect::Disagrees { operator, id: slot } => node.disagreed.push((operator, slot.root)),
             Effect::Reached(_) => {}
             Effect::BadPartialSignature { operator, .. } => {
                 node.blamed.insert(operator);
@@ -369,18 +369,18 @@ impl World {
     pub fn check_submitted(&self, place: usize) {
         for submission in &self.nodes[place].objects {
             match submission {
-                Submission::Block { slot, proposal, .. } => {
+                Submission::Block { id: slot, proposal, .. } => {
                     self.check(slot.validator, slot.root, &signature_of(proposal));
                 }
-                Submission::Envelope { slot, contents } => {
+                Submission::Envelope { id: slot, contents } => {
                     let signature = contents.signed_execution_payload_envelope.signature;
                     self.check(slot.validator, slot.root, &signature);
                 }
                 Submission::Objects(objects) => {
                     for object in objects {
                         let root = Domains::default().signing_root(&object.object);
-                        assert_eq!(root, object.slot.root);
-                        self.check(object.slot.validator, root, &object.signature);
+                        assert_eq!(root, object.id.root);
+                        self.check(object.id.validator, root, &object.signature);
                     }
                 }
             }

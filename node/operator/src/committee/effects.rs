@@ -79,7 +79,7 @@ impl Interpreter {
     /// The search for bad partial signatures delays their whole batch, so a committee that had some stays out of the others' for a while.
     /// Riders are in no batch of others.
     pub(crate) fn note_failures(&mut self, slot: Slot, input: &Input, riders: &BTreeSet<ValidatorIndex>) {
-        let counts = |one: &duty::Recombined| one.result.is_err() && !riders.contains(&one.slot.validator);
+        let counts = |one: &duty::Recombined| one.result.is_err() && !riders.contains(&one.id.validator);
         if matches!(input, Input::Recombined { results, .. } if results.iter().any(counts)) {
             let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(APART_EPOCHS);
             self.apart_until = self.apart_until.max(slot.saturating_add(slots));
@@ -141,7 +141,7 @@ impl Interpreter {
                 self.context.guards.watch.saw_block(&submission);
                 self.submit(run, submission);
             }
-            Effect::Disagrees { operator, slot } => self.name_difference(run, operator, slot.root),
+            Effect::Disagrees { operator, id: slot } => self.name_difference(run, operator, slot.root),
             Effect::Reached(Milestone::Decided { round }) => {
                 run.is_decided.store(true, Ordering::Relaxed);
                 run.report_blocks();
@@ -434,7 +434,7 @@ impl Interpreter {
     ///
     /// Lower ranks share no batch, as their owners can register shares that never recombine.
     fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
-        let is_riding = |task: &mut RecombineTask| run.riders.contains(&task.slot.validator);
+        let is_riding = |task: &mut RecombineTask| run.riders.contains(&task.id.validator);
         let is_vote = run.id.role() == RunnerRole::Committee;
         let riding: Vec<_> = tasks.extract_if(.., |task| is_vote && is_riding(task)).collect();
         if riding.is_empty() || !tasks.is_empty() {
@@ -496,7 +496,7 @@ impl Interpreter {
         let mailbox = self.mailbox.clone();
         tokio::spawn(async move {
             for (slots, result) in submit(&context, scope, submission).await {
-                answer(&mailbox, id, Input::Submitted { slots, result }).await;
+                answer(&mailbox, id, Input::Submitted { ids: slots, result }).await;
             }
         });
     }
@@ -555,7 +555,7 @@ const APART_EPOCHS: u64 = 64;
 fn by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
     let mut groups: Vec<Vec<RecombineTask>> = Vec::new();
     for task in &tasks {
-        let same = |group: &Vec<RecombineTask>| group.iter().any(|other| other.slot.root == task.slot.root);
+        let same = |group: &Vec<RecombineTask>| group.iter().any(|other| other.id.root == task.id.root);
         match groups.iter().position(same).and_then(|place| groups.get_mut(place)) {
             Some(group) => group.push(task.clone()),
             None => groups.push(vec![task.clone()]),
@@ -575,7 +575,7 @@ mod tests {
 
     fn task(validator: u64, root: u8) -> RecombineTask {
         let slot = SignatureId { validator: ValidatorIndex(validator), root: Root::repeat_byte(root) };
-        RecombineTask { slot, parts: Vec::new() }
+        RecombineTask { id: slot, parts: Vec::new() }
     }
 
     #[test]

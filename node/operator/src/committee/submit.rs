@@ -150,16 +150,16 @@ pub(crate) async fn submit(
         context.ledger.note(one, |record| record.note_answer(said));
     };
     match submission {
-        duty::runner::Submission::Block { slot, proposal, decided } => {
+        duty::runner::Submission::Block { id: slot, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
             context.ledger.note(scope, |record| note_signed(record, root, facts));
             answers(vec![slot], block(context, (scope.slot, slot.validator), root, &proposal).await, note)
         }
-        duty::runner::Submission::Envelope { slot, contents } => {
+        duty::runner::Submission::Envelope { id: slot, contents } => {
             answers(vec![slot], payload(context, scope.slot, &contents).await, note)
         }
         duty::runner::Submission::Objects(objects) => {
-            let all: Vec<_> = objects.iter().map(|object| object.slot).collect();
+            let all: Vec<_> = objects.iter().map(|object| object.id).collect();
             match objects_of_one_kind(context, scope.slot, objects).await {
                 // This operator's part is done: the others' nodes may have a relay, and the registration is kept for when ours gets one.
                 Err(error) if error.is_without_relay() => {
@@ -257,7 +257,7 @@ async fn objects_of_one_kind(
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
     let (mut votes, mut preferences, mut registrations) = (Vec::new(), Vec::new(), Vec::new());
-    for SignedShareObject { slot: SignatureId { validator, .. }, object, signature } in objects {
+    for SignedShareObject { id: SignatureId { validator, .. }, object, signature } in objects {
         match object {
             ShareObject::Aggregate(AggregateObject::Phase0(message)) => {
                 aggregates.push(message.sign(signature));

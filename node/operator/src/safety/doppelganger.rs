@@ -240,7 +240,7 @@ impl Watch {
 
     /// The whole signature of a block.
     pub(crate) fn saw_block(&self, submission: &duty::runner::Submission) {
-        if let duty::runner::Submission::Block { slot, .. } = submission {
+        if let duty::runner::Submission::Block { id: slot, .. } = submission {
             self.saw_quorum(slot.validator);
         }
     }

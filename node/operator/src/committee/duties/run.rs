@@ -362,7 +362,7 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
         Effect::BadPartialSignature { operator, validator } => {
             note_operator(ledger, scope, *operator, *validator, |record| &mut record.bad_partial_signatures);
         }
-        Effect::Disagrees { operator, slot: signed } => {
+        Effect::Disagrees { operator, id: signed } => {
             note_operator(ledger, scope, *operator, signed.validator, |record| &mut record.disagreeing);
         }
         Effect::Ended(outcome) => {
@@ -390,11 +390,12 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
 
 fn note_handover(ledger: &Ledger, scope: Scope, now: Option<u64>, submission: &duty::runner::Submission) {
     let validators: Vec<_> = match submission {
-        duty::runner::Submission::Block { slot, .. } | duty::runner::Submission::Envelope { slot, .. } => {
+        duty::runner::Submission::Block { id: slot, .. }
+        | duty::runner::Submission::Envelope { id: slot, .. } => {
             vec![slot.validator]
         }
         duty::runner::Submission::Objects(objects) => {
-            objects.iter().map(|object| object.slot.validator).collect()
+            objects.iter().map(|object| object.id.validator).collect()
         }
     };
     for validator in validators {

@@ -110,7 +110,7 @@ async fn is_taken(world: &World, meanwhile: impl Future<Output = ()>) -> bool {
         validator: Some(VALIDATOR),
     };
     let exit = SignedShareObject {
-        slot: SignatureId { validator: VALIDATOR, root: Root::ZERO },
+        id: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object: ShareObject::Exit(VoluntaryExit { epoch: Epoch(1), validator_index: VALIDATOR }),
         signature: types::SignatureBytes([1; 96]),
     };

@@ -53,7 +53,7 @@ async fn the_quorum_of_its_committee_clears_it() {
     let domain = rules.beacon.domain(BeaconDomainType::Attester, rules.network.epoch_of(world.slot));
     let root = signing::signing_root(data.tree_hash_root(), domain);
     let slot = SignatureId { validator: VALIDATOR, root };
-    let results = vec![Recombined { slot, result: Ok(SignatureBytes([1; 96])) }];
+    let results = vec![Recombined { id: slot, result: Ok(SignatureBytes([1; 96])) }];
     let input = Input::Recombined { stage: Stage::Post, results };
     let id = world.id();
     world.committee.open(CommitteeEvent::Answer { id, input }).await;

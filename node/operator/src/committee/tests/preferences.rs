@@ -71,7 +71,7 @@ async fn wishes_begin_anew_when_the_chain_changes_under_them_and_repeat_nothing(
     // When they have their outcome: here no beacon node takes them.
     let root = signing_root(&world, proposal, second);
     let whole = duty::Recombined {
-        slot: SignatureId { validator: VALIDATOR, root },
+        id: SignatureId { validator: VALIDATOR, root },
         result: Ok(SignatureBytes([1; 96])),
     };
     let input = Input::Recombined { stage: Stage::Pre, results: vec![whole] };

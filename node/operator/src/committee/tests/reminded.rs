@@ -32,7 +32,7 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let scope =
         Scope { slot, committee: id(), role: RunnerRole::ProposerPreferences, validator: Some(VALIDATOR) };
     let signed = SignedShareObject {
-        slot: SignatureId { validator: VALIDATOR, root: Root::ZERO },
+        id: SignatureId { validator: VALIDATOR, root: Root::ZERO },
         object,
         signature: SignatureBytes([1; 96]),
     };

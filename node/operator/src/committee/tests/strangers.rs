@@ -55,7 +55,7 @@ async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothin
         let parts =
             voter.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
         let slot = SignatureId { validator: voter.index, root: Root::ZERO };
-        duty::RecombineTask { slot, parts: parts.take(3).collect() }
+        duty::RecombineTask { id: slot, parts: parts.take(3).collect() }
     };
     let tasks = vec![task(&host, Root::ZERO), task(&rider, Root::repeat_byte(1))];
     let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);

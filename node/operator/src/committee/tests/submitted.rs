@@ -42,7 +42,8 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
     let scope =
         Scope { slot: world.slot, committee: id(), role: RunnerRole::Aggregator, validator: Some(VALIDATOR) };
     let slot = SignatureId { validator: VALIDATOR, root: Root::repeat_byte(1) };
-    let object = SignedShareObject { slot, object: ShareObject::Aggregate(aggregate), signature: SIGNATURE };
+    let object =
+        SignedShareObject { id: slot, object: ShareObject::Aggregate(aggregate), signature: SIGNATURE };
     let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
     assert_eq!(answers.len(), 1);
     answers[0].1
@@ -79,7 +80,7 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
         };
         let slot = SignatureId { validator: VALIDATOR, root: Root::ZERO };
         let object =
-            SignedShareObject { slot, object: ShareObject::Registration(message), signature: SIGNATURE };
+            SignedShareObject { id: slot, object: ShareObject::Registration(message), signature: SIGNATURE };
         let answers = submit(&world.context, scope, Submission::Objects(vec![object])).await;
         assert_eq!((answers[0].1, node.seen(path).len()), (expected, 1), "{words}");
     }

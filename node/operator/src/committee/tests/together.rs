@@ -126,7 +126,7 @@ impl Slate {
             let mut committee = Committee::new(voter.committee, Arc::clone(context), &mailbox);
             if Some(voter.index) == apart {
                 let failed = SignatureId { validator: voter.index, root: Root::ZERO };
-                let results = vec![duty::Recombined { slot: failed, result: Err(Vec::new()) }];
+                let results = vec![duty::Recombined { id: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
                 committee.interpreter.note_failures(slot.saturating_sub(1), &input, &[].into());
             }
@@ -311,7 +311,7 @@ async fn an_operator_that_lies_in_many_committees_still_counts_where_it_does_not
             (*operator, bls::sign(share, if is_lie { Root::ZERO } else { root }))
         };
         let slot = SignatureId { validator: voter.index, root };
-        let tasks = vec![RecombineTask { slot, parts: voter.shares.iter().take(3).map(part).collect() }];
+        let tasks = vec![RecombineTask { id: slot, parts: voter.shares.iter().take(3).map(part).collect() }];
         Parts { committee: voter.committee, keys: voter.keys, tasks }
     };
     let mut results = world.worker.recombine((0..COUNT).map(parts).collect(), Priority::First).await.unwrap();

@@ -73,7 +73,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
     assert_eq!(guarded(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
-    watch.saw_block(&Submission::Block { slot, proposal, decided: Box::new(block) });
+    watch.saw_block(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
     assert!(watch.is_safe(OWN));
 }
 

@@ -214,11 +214,11 @@ impl World {
             Effect::FetchPayloadAttestationData => Input::PayloadAttestationData(self.seen),
             Effect::Submit(submission) => {
                 let slots = match &submission {
-                    Submission::Block { slot, .. } | Submission::Envelope { slot, .. } => vec![*slot],
-                    Submission::Objects(objects) => objects.iter().map(|object| object.slot).collect(),
+                    Submission::Block { id: slot, .. } | Submission::Envelope { id: slot, .. } => vec![*slot],
+                    Submission::Objects(objects) => objects.iter().map(|object| object.id).collect(),
                 };
                 operator.submitted.push(submission);
-                Input::Submitted { slots, result: Ok(()) }
+                Input::Submitted { ids: slots, result: Ok(()) }
             }
             Effect::Ended(outcome) => return operator.outcomes.push(outcome),
             Effect::ArmTimer { .. } | Effect::Reached(_) => return,
@@ -254,8 +254,8 @@ impl World {
             for signed in objects {
                 let domain = self.rules.beacon.domain(signed.object.domain(), Epoch(2));
                 let root = signing::signing_root(signed.object.root(), domain);
-                self.assert_signed(signed.slot.validator, root, &signed.signature);
-                all.push((signed.slot.validator, signed.object.clone()));
+                self.assert_signed(signed.id.validator, root, &signed.signature);
+                all.push((signed.id.validator, signed.object.clone()));
             }
         }
         all
@@ -320,7 +320,7 @@ async fn a_block_is_proposed_by_all_and_in_full_by_those_who_have_it() {
     let domain = world.rules.beacon.domain(BeaconDomainType::Proposer, Epoch(2));
     let root = signing::signing_root(header.tree_hash_root(), domain);
     for operator in &world.operators {
-        let [Submission::Block { proposal, slot, .. }] = operator.submitted.as_slice() else {
+        let [Submission::Block { proposal, id: slot, .. }] = operator.submitted.as_slice() else {
             panic!("a block")
         };
         assert!(!proposal.is_blinded(), "every beacon node has built this block");
