@@ -34,14 +34,14 @@ pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Resul
 /// One entry of a bundle.
 pub(crate) const fn entry(
     signer: OperatorId,
-    slot: SignatureId,
+    id: SignatureId,
     partial_signature: SignatureBytes,
 ) -> PartialSignatureMessage {
     PartialSignatureMessage {
         partial_signature,
-        signing_root: slot.root,
+        signing_root: id.root,
         signer,
-        validator_index: slot.validator,
+        validator_index: id.validator,
     }
 }
 
@@ -66,6 +66,6 @@ pub(crate) fn close(head: &Head, messages: Vec<PartialSignatureMessage>) -> Resu
 }
 
 /// What an entry is a signature of.
-pub(crate) fn slot_of(entry: &PartialSignatureMessage) -> SignatureId {
+pub(crate) fn id_of(entry: &PartialSignatureMessage) -> SignatureId {
     SignatureId { validator: entry.validator_index, root: entry.signing_root }
 }

@@ -57,8 +57,8 @@ impl Collector {
     }
 
     /// Adds one operator's signature; the first one stays unless it is removed.
-    pub fn insert(&mut self, signer: OperatorId, slot: SignatureId, signature: SignatureBytes) -> Insert {
-        if let Some(known) = self.signature(slot, signer) {
+    pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> Insert {
+        if let Some(known) = self.signature(id, signer) {
             return if known == signature { Insert::Same } else { Insert::Conflict };
         }
         let count = self.counts.entry(signer).or_default();
@@ -66,61 +66,61 @@ impl Collector {
             return Insert::Full;
         }
         *count = count.saturating_add(1);
-        let signatures = self.held.entry(slot).or_default();
+        let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
-        let is_more = signatures.len() > self.quorum && self.unsolved.remove(&slot);
+        let is_more = signatures.len() > self.quorum && self.unsolved.remove(&id);
         if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
     /// This quorum made no signature, and nobody is to blame: the next part that comes to it is worth another try.
-    pub fn wait_for_more(&mut self, slot: SignatureId) {
-        if self.has_quorum(slot) {
-            self.unsolved.insert(slot);
+    pub fn wait_for_more(&mut self, id: SignatureId) {
+        if self.has_quorum(id) {
+            self.unsolved.insert(id);
         }
     }
 
     /// Takes one operator's signature out, because it does not verify.
-    pub fn remove(&mut self, slot: SignatureId, signer: OperatorId) {
-        let Some(signatures) = self.held.get_mut(&slot) else { return };
+    pub fn remove(&mut self, id: SignatureId, signer: OperatorId) {
+        let Some(signatures) = self.held.get_mut(&id) else { return };
         if signatures.remove(&signer).is_some()
             && let Some(count) = self.counts.get_mut(&signer)
         {
             *count = count.saturating_sub(1);
         }
         if signatures.is_empty() {
-            self.held.remove(&slot);
+            self.held.remove(&id);
         }
     }
 
     /// The signature an operator gave for this slot.
     #[must_use]
-    pub fn signature(&self, slot: SignatureId, signer: OperatorId) -> Option<SignatureBytes> {
-        self.held.get(&slot)?.get(&signer).copied()
+    pub fn signature(&self, id: SignatureId, signer: OperatorId) -> Option<SignatureBytes> {
+        self.held.get(&id)?.get(&signer).copied()
     }
 
     /// All signatures held for this slot, by operator.
     #[must_use]
-    pub fn signatures(&self, slot: SignatureId) -> Vec<(OperatorId, SignatureBytes)> {
-        self.held.get(&slot).into_iter().flatten().map(|(signer, signature)| (*signer, *signature)).collect()
+    pub fn signatures(&self, id: SignatureId) -> Vec<(OperatorId, SignatureBytes)> {
+        self.held.get(&id).into_iter().flatten().map(|(signer, signature)| (*signer, *signature)).collect()
     }
 
     /// Everything held, by slot and operator.
     pub fn entries(&self) -> impl Iterator<Item = (SignatureId, OperatorId, SignatureBytes)> {
-        self.held.iter().flat_map(|(slot, signatures)| {
-            signatures.iter().map(|(signer, signature)| (*slot, *signer, *signature))
+        self.held.iter().flat_map(|(id, signatures)| {
+            signatures.iter().map(|(signer, signature)| (*id, *signer, *signature))
         })
     }
 
     /// Whether a quorum of signatures is held for this slot.
     #[must_use]
-    pub fn has_quorum(&self, slot: SignatureId) -> bool {
-        self.held.get(&slot).is_some_and(|signatures| signatures.len() >= self.quorum)
+    pub fn has_quorum(&self, id: SignatureId) -> bool {
+        self.held.get(&id).is_some_and(|signatures| signatures.len() >= self.quorum)
     }
 
     /// How many operators signed this slot.
     #[must_use]
-    pub fn count(&self, slot: SignatureId) -> usize {
-        self.held.get(&slot).map_or(0, BTreeMap::len)
+    pub fn count(&self, id: SignatureId) -> usize {
+        self.held.get(&id).map_or(0, BTreeMap::len)
     }
 }
 
@@ -128,7 +128,7 @@ impl Collector {
 mod tests {
     use super::*;
 
-    fn slot(validator: u64) -> SignatureId {
+    fn id(validator: u64) -> SignatureId {
         SignatureId { validator: ValidatorIndex(validator), root: Root::repeat_byte(7) }
     }
 
@@ -139,55 +139,55 @@ mod tests {
     #[test]
     fn the_quorum_is_reported_once() {
         let mut collector = Collector::with_limits(3, 8);
-        assert_eq!(collector.insert(OperatorId(1), slot(5), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(2), slot(5), signature(2)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(2), slot(5), signature(2)), Insert::Same);
-        assert!(!collector.has_quorum(slot(5)));
-        assert_eq!(collector.insert(OperatorId(3), slot(5), signature(3)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(4), slot(5), signature(4)), Insert::Held);
-        assert!(collector.has_quorum(slot(5)));
-        assert_eq!(collector.count(slot(6)), 0);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Same);
+        assert!(!collector.has_quorum(id(5)));
+        assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), Insert::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::Held);
+        assert!(collector.has_quorum(id(5)));
+        assert_eq!(collector.count(id(6)), 0);
     }
 
     #[test]
     fn a_removed_signature_lets_the_quorum_come_again() {
         let mut collector = Collector::with_limits(3, 8);
         for id in 1..=3 {
-            collector.insert(OperatorId(id), slot(5), signature(1));
+            collector.insert(OperatorId(id), id(5), signature(1));
         }
-        collector.remove(slot(5), OperatorId(2));
-        assert!(!collector.has_quorum(slot(5)));
-        assert_eq!(collector.insert(OperatorId(2), slot(5), signature(9)), Insert::NewlyQuorate);
+        collector.remove(id(5), OperatorId(2));
+        assert!(!collector.has_quorum(id(5)));
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(9)), Insert::NewlyQuorate);
     }
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_with_the_next_part() {
         let mut collector = Collector::with_limits(3, 8);
-        let answers = [1, 2, 3].map(|id| collector.insert(OperatorId(id), slot(5), signature(1)));
+        let answers = [1, 2, 3].map(|id| collector.insert(OperatorId(id), id(5), signature(1)));
         assert_eq!(answers[2], Insert::NewlyQuorate);
-        collector.wait_for_more(slot(5));
-        collector.wait_for_more(slot(6));
-        assert_eq!(collector.insert(OperatorId(4), slot(5), signature(4)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(5), slot(5), signature(5)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(5), slot(6), signature(5)), Insert::Held);
+        collector.wait_for_more(id(5));
+        collector.wait_for_more(id(6));
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::NewlyQuorate);
+        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::Held);
     }
 
     #[test]
     fn a_second_signature_of_the_same_operator_is_a_conflict() {
         let mut collector = Collector::with_limits(3, 8);
-        collector.insert(OperatorId(1), slot(5), signature(1));
-        assert_eq!(collector.insert(OperatorId(1), slot(5), signature(2)), Insert::Conflict);
-        assert_eq!(collector.signature(slot(5), OperatorId(1)), Some(signature(1)));
+        collector.insert(OperatorId(1), id(5), signature(1));
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(2)), Insert::Conflict);
+        assert_eq!(collector.signature(id(5), OperatorId(1)), Some(signature(1)));
     }
 
     #[test]
     fn one_operator_cannot_fill_it() {
         let mut collector = Collector::with_limits(3, 2);
-        assert_eq!(collector.insert(OperatorId(1), slot(1), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(1), slot(2), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(1), slot(3), signature(1)), Insert::Full);
-        assert_eq!(collector.insert(OperatorId(2), slot(3), signature(1)), Insert::Held);
-        collector.remove(slot(1), OperatorId(1));
-        assert_eq!(collector.insert(OperatorId(1), slot(3), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Full);
+        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::Held);
+        collector.remove(id(1), OperatorId(1));
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Held);
     }
 }

@@ -90,7 +90,7 @@ impl FromIterator<(ValidatorIndex, Arc<ValidatorKeys>)> for CommitteeKeys {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecombineTask {
     /// Whose signature, over what.
-    pub slot: SignatureId,
+    pub id: SignatureId,
     /// The parts held: a quorum, or more.
     pub parts: Vec<(OperatorId, SignatureBytes)>,
 }
@@ -99,7 +99,7 @@ pub struct RecombineTask {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recombined {
     /// Whose signature, over what.
-    pub slot: SignatureId,
+    pub id: SignatureId,
     /// The verified signature, or the operators whose parts are bad (none named: the keys on record do not fit each other).
     pub result: Result<SignatureBytes, Vec<OperatorId>>,
 }
@@ -125,7 +125,7 @@ pub fn recombine_each(
 ) -> Vec<Recombined> {
     let mut hashed: HashMap<Root, HashedRoot> = HashMap::new();
     for (_, task) in tasks {
-        hashed.entry(task.slot.root).or_insert_with(|| HashedRoot::shared(task.slot.root));
+        hashed.entry(task.id.root).or_insert_with(|| HashedRoot::shared(task.id.root));
     }
     let (mut batch, mut order) = (Vec::new(), Vec::new());
     let mut results: Vec<Result<SignatureBytes, Vec<OperatorId>>> = vec![Err(Vec::new()); tasks.len()];
@@ -145,7 +145,7 @@ pub fn recombine_each(
             };
         }
     }
-    tasks.iter().zip(results).map(|((_, task), result)| Recombined { slot: task.slot, result }).collect()
+    tasks.iter().zip(results).map(|((_, task), result)| Recombined { id: task.id, result }).collect()
 }
 
 fn reconstruction<'a>(
@@ -153,14 +153,14 @@ fn reconstruction<'a>(
     keys: &'a CommitteeKeys,
     hashed: &'a HashMap<Root, HashedRoot>,
 ) -> Option<Reconstruction<'a>> {
-    let known = keys.get(task.slot.validator)?;
+    let known = keys.get(task.id.validator)?;
     let partials = task.parts.iter().filter_map(|(operator, signature)| {
         let share_key = known.shares.get(operator)?;
         Some(Partial { operator: *operator, share_key, signature: *signature })
     });
     Some(Reconstruction {
         validator: &known.validator,
-        root: hashed.get(&task.slot.root)?,
+        root: hashed.get(&task.id.root)?,
         partials: partials.collect(),
     })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use qbft::Committee;
 use types::{OperatorId, PartialSignatureMessage, SignatureBytes, Thresholds};
 
-use crate::bundle::slot_of;
+use crate::bundle::id_of;
 use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::Effect;
@@ -46,8 +46,8 @@ impl SignatureExchange {
 
     /// Holds one signature as it was held before.
     #[cfg(any(test, feature = "restore"))]
-    pub(crate) fn put_back(&mut self, slot: SignatureId, signer: OperatorId, signature: SignatureBytes) {
-        let _ = self.collector.insert(signer, slot, signature);
+    pub(crate) fn put_back(&mut self, id: SignatureId, signer: OperatorId, signature: SignatureBytes) {
+        let _ = self.collector.insert(signer, id, signature);
     }
 
     /// Holds the entries of one operator's bundle, and reports bad signatures that they replace. Returns what newly has a quorum, in the
@@ -61,15 +61,15 @@ impl SignatureExchange {
     ) -> Vec<SignatureId> {
         let mut quorate = Vec::new();
         for entry in entries {
-            let slot = slot_of(entry);
-            let mut answer = self.collector.insert(signer, slot, entry.partial_signature);
+            let id = id_of(entry);
+            let mut answer = self.collector.insert(signer, id, entry.partial_signature);
             if answer == Insert::Conflict && self.replaces(signer, entry, keys) {
-                out.push(Effect::BadPartialSignature { operator: signer, validator: slot.validator });
-                self.collector.remove(slot, signer);
-                answer = self.collector.insert(signer, slot, entry.partial_signature);
+                out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
+                self.collector.remove(id, signer);
+                answer = self.collector.insert(signer, id, entry.partial_signature);
             }
             if answer == Insert::NewlyQuorate {
-                quorate.push(slot);
+                quorate.push(id);
             }
         }
         quorate
@@ -77,35 +77,34 @@ impl SignatureExchange {
 
     /// Two different signatures of one operator: the first stays, unless only the second is one.
     fn replaces(&self, signer: OperatorId, entry: &PartialSignatureMessage, keys: &CommitteeKeys) -> bool {
-        let slot = slot_of(entry);
-        let verifies =
-            |signature: &SignatureBytes| keys.verifies(slot.validator, signer, slot.root, signature);
-        let held = self.collector.signature(slot, signer);
+        let id = id_of(entry);
+        let verifies = |signature: &SignatureBytes| keys.verifies(id.validator, signer, id.root, signature);
+        let held = self.collector.signature(id, signer);
         held.is_some_and(|held| !verifies(&held)) && verifies(&entry.partial_signature)
     }
 
     /// The work that makes whole signatures of these.
-    pub(crate) fn tasks(&mut self, slots: Vec<SignatureId>) -> Vec<RecombineTask> {
-        let task = |slot| RecombineTask { slot, parts: self.collector.signatures(slot) };
-        let tasks: Vec<_> = slots.into_iter().map(task).collect();
-        self.tried.extend(tasks.iter().map(|task| (task.slot, task.parts.len())));
+    pub(crate) fn tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
+        let task = |id| RecombineTask { id, parts: self.collector.signatures(id) };
+        let tasks: Vec<_> = ids.into_iter().map(task).collect();
+        self.tried.extend(tasks.iter().map(|task| (task.id, task.parts.len())));
         tasks
     }
 
     /// Sorts the results of [`Self::tasks`]. Bad parts are dropped, and their operators reported.
     pub(crate) fn sort(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Sorted {
         let mut sorted = Sorted::default();
-        for Recombined { slot, result } in results {
+        for Recombined { id, result } in results {
             match result {
-                Ok(signature) => sorted.whole.push((slot, signature)),
+                Ok(signature) => sorted.whole.push((id, signature)),
                 Err(liars) => {
-                    let validator = slot.validator;
+                    let validator = id.validator;
                     out.extend(
                         liars.iter().map(|&operator| Effect::BadPartialSignature { operator, validator }),
                     );
-                    sorted.failed.push(slot);
-                    if self.drop_bad(slot, &liars) {
-                        sorted.retry.push(slot);
+                    sorted.failed.push(id);
+                    if self.drop_bad(id, &liars) {
+                        sorted.retry.push(id);
                     }
                 }
             }
@@ -114,16 +113,16 @@ impl SignatureExchange {
     }
 
     /// Drops bad parts; true if what is left is still a quorum and worth another try. Where nobody is named, one part more is.
-    fn drop_bad(&mut self, slot: SignatureId, liars: &[OperatorId]) -> bool {
+    fn drop_bad(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
-            let has_more = self.tried.get(&slot).is_some_and(|tried| self.collector.count(slot) > *tried);
+            let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);
             if !has_more {
-                self.collector.wait_for_more(slot);
+                self.collector.wait_for_more(id);
             }
             return has_more;
         }
-        liars.iter().for_each(|operator| self.collector.remove(slot, *operator));
-        self.collector.has_quorum(slot)
+        liars.iter().for_each(|operator| self.collector.remove(id, *operator));
+        self.collector.has_quorum(id)
     }
 }
 
@@ -134,17 +133,17 @@ mod tests {
 
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_when_there_is_more() {
-        let slot = SignatureId { validator: ValidatorIndex(5), root: Root::repeat_byte(7) };
+        let id = SignatureId { validator: ValidatorIndex(5), root: Root::repeat_byte(7) };
         let mut exchange = SignatureExchange::new(3, 8);
         let put = |exchange: &mut SignatureExchange, operator: u8| {
-            exchange.put_back(slot, OperatorId(operator.into()), SignatureBytes([operator; 96]));
+            exchange.put_back(id, OperatorId(operator.into()), SignatureBytes([operator; 96]));
         };
         [1, 2, 3].into_iter().for_each(|operator| put(&mut exchange, operator));
-        assert_eq!(exchange.tasks(vec![slot])[0].parts.len(), 3);
-        assert!(!exchange.drop_bad(slot, &[]), "the same again would fail again");
+        assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 3);
+        assert!(!exchange.drop_bad(id, &[]), "the same again would fail again");
         put(&mut exchange, 4);
-        assert!(exchange.drop_bad(slot, &[]), "the fourth part came while the three were tried");
-        assert_eq!(exchange.tasks(vec![slot])[0].parts.len(), 4);
-        assert!(!exchange.drop_bad(slot, &[]));
+        assert!(exchange.drop_bad(id, &[]), "the fourth part came while the three were tried");
+        assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 4);
+        assert!(!exchange.drop_bad(id, &[]));
     }
 }

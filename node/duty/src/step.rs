@@ -89,7 +89,7 @@ pub enum Input {
     /// The answer to [`Effect::Submit`].
     Submitted {
         /// Which objects this is about.
-        slots: Vec<SignatureId>,
+        ids: Vec<SignatureId>,
         /// How the beacon nodes answered.
         result: Result<(), SubmitError>,
     },
@@ -145,7 +145,7 @@ pub enum Effect {
         /// Who.
         operator: OperatorId,
         /// For which validator, and the signing root that we did not expect.
-        slot: SignatureId,
+        id: SignatureId,
     },
     /// One entry of the duty ended.
     Ended(Outcome),

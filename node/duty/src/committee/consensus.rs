@@ -206,9 +206,9 @@ impl CommitteeRunner {
     }
 
     fn expected(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
-        let slot =
+        let id =
             |task: &SigningTask| SignatureId { validator: task.validator, root: self.root_of(&task.object) };
-        request.tasks.iter().enumerate().map(|(place, task)| (slot(task), place)).collect()
+        request.tasks.iter().enumerate().map(|(place, task)| (id(task), place)).collect()
     }
 
     /// Offers what waits as long as that moves something.

@@ -30,8 +30,8 @@ impl CommitteeRunner {
                 }
             };
             let root = self.root_of(&self.object(entry, &decision.vote));
-            let slot = SignatureId { validator: entry.validator_index, root };
-            messages.push(bundle::entry(signer, slot, partial_signature));
+            let id = SignatureId { validator: entry.validator_index, root };
+            messages.push(bundle::entry(signer, id, partial_signature));
         }
         if messages.is_empty() {
             return Ok(());
@@ -40,7 +40,7 @@ impl CommitteeRunner {
             fork: self.setup.fork,
             id: self.setup.message_id(),
             kind: PartialSignatureType::PostConsensus,
-            slot: self.duty.slot,
+            slot: self.duty.id,
         };
         out.push(Effect::Broadcast(bundle::close(&head, messages)?));
         Ok(())
@@ -75,20 +75,20 @@ impl CommitteeRunner {
             return Err(Refusal::ForeignSigner);
         }
         let mut quorate = self.post.count(signer, &bundle.messages, &self.setup.keys, out);
-        quorate.retain(|slot| decision.expected.contains_key(slot));
+        quorate.retain(|id| decision.expected.contains_key(id));
         self.recombine(quorate, out);
         Ok(())
     }
 
-    fn recombine(&mut self, slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
-        if slots.is_empty() {
+    fn recombine(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+        if ids.is_empty() {
             return;
         }
         if !self.saw_post_quorum {
             self.saw_post_quorum = true;
             out.push(Effect::Reached(Milestone::Quorum(Stage::Post)));
         }
-        out.push(Effect::Recombine { stage: Stage::Post, tasks: self.post.tasks(slots) });
+        out.push(Effect::Recombine { stage: Stage::Post, tasks: self.post.tasks(ids) });
     }
 
     /// Whole signatures go to the beacon nodes; bad parts are dropped, and what is still a quorum is tried again.
@@ -101,8 +101,8 @@ impl CommitteeRunner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let Sorted { whole, failed, retry } = self.post.sort(results, out);
-        failed.iter().for_each(|slot| self.note_bad_parts(*slot));
-        let objects = whole.into_iter().filter_map(|(slot, signature)| self.signed_object(slot, signature));
+        failed.iter().for_each(|id| self.note_bad_parts(*id));
+        let objects = whole.into_iter().filter_map(|(id, signature)| self.signed_object(id, signature));
         let (sync_messages, attestations): (Vec<_>, Vec<_>) =
             objects.partition(|object| object.duty.role == BeaconRole::SyncCommittee);
         if !attestations.is_empty() || !sync_messages.is_empty() {
@@ -110,7 +110,7 @@ impl CommitteeRunner {
         }
         for objects in [attestations, sync_messages] {
             if !objects.is_empty() {
-                out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.slot, objects }));
+                out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.id, objects }));
             }
         }
         self.recombine(retry, out);
@@ -118,9 +118,9 @@ impl CommitteeRunner {
     }
 
     /// The object with its whole signature, once.
-    fn signed_object(&mut self, slot: SignatureId, signature: types::SignatureBytes) -> Option<SignedObject> {
+    fn signed_object(&mut self, id: SignatureId, signature: types::SignatureBytes) -> Option<SignedObject> {
         let decision = self.decision.as_ref()?;
-        let duty = self.duty.validator_duties.get(*decision.expected.get(&slot)?)?.clone();
+        let duty = self.duty.validator_duties.get(*decision.expected.get(&id)?)?.clone();
         let object = self.object(&duty, &decision.vote);
         let open = self.open.get_mut(&super::entry_key(&duty))?;
         if open.submitting {
@@ -130,8 +130,8 @@ impl CommitteeRunner {
         Some(SignedObject { duty, object, signature })
     }
 
-    fn note_bad_parts(&mut self, slot: SignatureId) {
-        let place = self.decision.as_ref().and_then(|d| d.expected.get(&slot).copied());
+    fn note_bad_parts(&mut self, id: SignatureId) {
+        let place = self.decision.as_ref().and_then(|d| d.expected.get(&id).copied());
         if let Some(entry) = place.and_then(|place| self.duty.validator_duties.get(place))
             && let Some(open) = self.open.get_mut(&super::entry_key(entry))
         {

@@ -41,8 +41,8 @@ impl CommitteeRunner {
         runner.consensus = Consensus::restore(progress.controller, runner.duty.slot, progress.running);
         runner.check = progress.view.as_ref().map(|view| Arc::new(BeaconVoteCheck::new(view)));
         runner.view = progress.view;
-        for (slot, signer, signature) in progress.post {
-            runner.post.put_back(slot, signer, signature);
+        for (id, signer, signature) in progress.post {
+            runner.post.put_back(id, signer, signature);
         }
         if let Some(bytes) = progress.decided_value {
             let vote = runner.decode(&bytes)?;

@@ -12,17 +12,17 @@ use crate::collector::SignatureId;
 #[derive(Debug, Default)]
 pub(super) struct Expected {
     tasks: Vec<ShareTask>,
-    slots: Vec<SignatureId>,
+    ids: Vec<SignatureId>,
 }
 
 impl Expected {
     pub(super) fn new(tasks: Vec<ShareTask>, domains: &Domains) -> Self {
-        let slot = |task: &ShareTask| SignatureId {
+        let id = |task: &ShareTask| SignatureId {
             validator: task.validator,
             root: domains.signing_root(&task.object),
         };
-        let slots = tasks.iter().map(slot).collect();
-        Self { tasks, slots }
+        let ids = tasks.iter().map(id).collect();
+        Self { tasks, ids }
     }
 
     pub(super) fn tasks(&self) -> &[ShareTask] {
@@ -30,7 +30,7 @@ impl Expected {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = (&ShareTask, SignatureId)> {
-        self.tasks.iter().zip(self.slots.iter().copied())
+        self.tasks.iter().zip(self.ids.iter().copied())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -38,21 +38,21 @@ impl Expected {
     }
 
     /// The first task of a slot.
-    pub(super) fn task(&self, slot: SignatureId) -> Option<&ShareTask> {
-        self.iter().find_map(|(task, other)| (other == slot).then_some(task))
+    pub(super) fn task(&self, id: SignatureId) -> Option<&ShareTask> {
+        self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 
     /// The place of a slot among all.
-    pub(super) fn place(&self, slot: SignatureId) -> Option<usize> {
-        self.slots.iter().position(|other| *other == slot)
+    pub(super) fn place(&self, id: SignatureId) -> Option<usize> {
+        self.ids.iter().position(|other| *other == id)
     }
 
-    pub(super) fn contains(&self, slot: SignatureId) -> bool {
-        self.slots.contains(&slot)
+    pub(super) fn contains(&self, id: SignatureId) -> bool {
+        self.ids.contains(&id)
     }
 
     pub(super) fn distinct(&self) -> BTreeSet<SignatureId> {
-        self.slots.iter().copied().collect()
+        self.ids.iter().copied().collect()
     }
 
     /// A proposer's bundle after consensus: the block's signature, and with it those of what else belongs to the proposal, in any order. Another
@@ -65,12 +65,12 @@ impl Expected {
         if entries.iter().any(|entry| entry.validator_index != validator) {
             return Err(RefusalCode::UnknownValidatorIndex);
         }
-        if entries.len() > self.slots.len() {
+        if entries.len() > self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);
         }
         let roots: BTreeSet<_> = entries.iter().map(|entry| entry.signing_root).collect();
-        let is_known = |root: &Root| self.slots.iter().any(|slot| slot.root == *root);
-        let has_first = self.slots.first().is_some_and(|slot| roots.contains(&slot.root));
+        let is_known = |root: &Root| self.ids.iter().any(|id| id.root == *root);
+        let has_first = self.ids.first().is_some_and(|id| roots.contains(&id.root));
         if has_first && roots.len() == entries.len() && roots.iter().all(is_known) {
             return Ok(());
         }
@@ -86,11 +86,11 @@ impl Expected {
         if entries.iter().any(|entry| entry.validator_index != validator) {
             return Err(RefusalCode::UnknownValidatorIndex);
         }
-        if entries.len() != self.slots.len() {
+        if entries.len() != self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);
         }
         let mut got: Vec<_> = entries.iter().map(|entry| entry.signing_root).collect();
-        let mut wanted: Vec<_> = self.slots.iter().map(|slot| slot.root).collect();
+        let mut wanted: Vec<_> = self.ids.iter().map(|id| id.root).collect();
         got.sort_unstable();
         wanted.sort_unstable();
         if got == wanted { Ok(()) } else { Err(RefusalCode::WrongSigningRoot) }

@@ -267,8 +267,8 @@ impl Runner {
             Input::SkipFirstRound => self.pass(out),
             Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
-            Input::Submitted { slots, result } => {
-                self.on_submitted(&slots, result, out);
+            Input::Submitted { ids, result } => {
+                self.on_submitted(&ids, result, out);
                 Ok(())
             }
             Input::GiveUp => {

@@ -24,21 +24,21 @@ pub(super) struct Open {
 
 impl Open {
     /// One more object belongs to this entry.
-    pub(super) fn expect(&mut self, slot: SignatureId) {
-        self.pending.insert(slot);
+    pub(super) fn expect(&mut self, id: SignatureId) {
+        self.pending.insert(id);
     }
 
     /// True if the object was not submitted before.
-    pub(super) fn submit(&mut self, slot: SignatureId) -> bool {
-        self.pending.insert(slot);
-        self.submitted.insert(slot)
+    pub(super) fn submit(&mut self, id: SignatureId) -> bool {
+        self.pending.insert(id);
+        self.submitted.insert(id)
     }
 }
 
 impl Runner {
     pub(super) fn on_submitted(
         &mut self,
-        slots: &[SignatureId],
+        ids: &[SignatureId],
         result: Result<(), SubmitError>,
         out: &mut Vec<Effect>,
     ) {
@@ -46,8 +46,8 @@ impl Runner {
         let mut ended = Vec::new();
         for (key, open) in &mut self.open {
             let mut touched = false;
-            for slot in slots {
-                if open.submitted.contains(slot) && open.pending.remove(slot) {
+            for id in ids {
+                if open.submitted.contains(id) && open.pending.remove(id) {
                     touched = true;
                     open.failed = open.failed.or(failed);
                 }
@@ -83,7 +83,7 @@ impl Runner {
             .expected
             .iter()
             .filter(|(task, _)| task.validator == key.0 && task.object.selects_for() == Some(key.1));
-        if proofs.all(|(_, slot)| self.unselected.contains(&slot)) {
+        if proofs.all(|(_, id)| self.unselected.contains(&id)) {
             return End::NotSelected;
         }
         End::Failed(if self.pre.bad_parts {
@@ -122,7 +122,7 @@ impl Runner {
 
     /// Whether those who signed as we did and those who signed something else would have been a quorum together.
     fn disagreement_is_decisive(&self) -> bool {
-        let agreeing = |slot: SignatureId| self.pre.exchange.collector().count(slot);
+        let agreeing = |id: SignatureId| self.pre.exchange.collector().count(id);
         let fewest = self.pre.expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
             && fewest.saturating_add(self.disagreeing.len()) >= quorum_of(&self.setup.committee)
@@ -133,7 +133,7 @@ impl Runner {
         if !self.begun {
             return DutyPhase::Schedule;
         }
-        let is_unanswered = open.submitted.iter().any(|slot| open.pending.contains(slot));
+        let is_unanswered = open.submitted.iter().any(|id| open.pending.contains(id));
         if is_unanswered || (!open.submitted.is_empty() && !self.is_post_of_proposal(Stage::Post)) {
             return DutyPhase::Submission;
         }

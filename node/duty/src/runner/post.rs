@@ -50,10 +50,9 @@ impl Runner {
         self.post.expected = Expected::new(tasks, &self.setup.domains);
         let roles = decision.items.iter().map(|(_, role)| *role);
         let (post, payload) = (&self.post.expected, self.own_payload.as_ref());
-        for ((task, slot), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload))
-        {
+        for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
             if let Some(open) = self.open.get_mut(&(task.validator, role)) {
-                open.expect(slot);
+                open.expect(id);
             }
         }
         self.decision = Some(decision);
@@ -71,7 +70,7 @@ impl Runner {
             .iter()
             .zip(roles)
             .filter(|((task, _), role)| is_own(task, *role))
-            .map(|((task, slot), _)| (task.clone(), slot))
+            .map(|((task, id), _)| (task.clone(), id))
             .collect()
     }
 
@@ -121,7 +120,7 @@ impl Runner {
             }
         }
         let quorate = self.count(Stage::Post, signer, bundle, out);
-        let known = quorate.into_iter().filter(|slot| self.post.expected.contains(*slot)).collect();
+        let known = quorate.into_iter().filter(|id| self.post.expected.contains(*id)).collect();
         self.recombine(Stage::Post, known, out);
         Ok(())
     }
@@ -149,39 +148,38 @@ impl Runner {
     fn submit_post(&mut self, whole: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
-        for (slot, signature) in whole {
+        for (id, signature) in whole {
             let found = self
                 .post
                 .expected
                 .iter()
                 .zip(&decision.items)
-                .find_map(|((task, at), (_, role))| (at == *slot).then_some((task, *role)));
+                .find_map(|((task, at), (_, role))| (at == *id).then_some((task, *role)));
             let Some((task, role)) = found else { continue };
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;
             }
             // What the own duty does not know is submitted too: the committee signed it.
-            let wanted = self.open.get_mut(&(task.validator, role)).is_none_or(|open| open.submit(*slot));
+            let wanted = self.open.get_mut(&(task.validator, role)).is_none_or(|open| open.submit(*id));
             if !wanted {
                 continue;
             }
             if let (ShareObject::Envelope(_), Some(payload)) = (&task.object, &self.own_payload) {
                 let contents = Box::new(payload.clone().sign(*signature));
-                out.push(Effect::Submit(Submission::Envelope { slot: *slot, contents }));
+                out.push(Effect::Submit(Submission::Envelope { id: *id, contents }));
                 continue;
             }
             if let Some(block) = &decision.block {
                 let own = self.own_block.as_ref().filter(|own| own.proposed() == block);
                 let proposal = Box::new(own.map_or(block, OwnBlock::full).clone().sign(*signature));
                 out.push(Effect::Submit(Submission::Block {
-                    slot: *slot,
+                    id: *id,
                     proposal,
                     decided: Box::new(block.clone()),
                 }));
                 continue;
             }
-            let object =
-                SignedShareObject { slot: *slot, object: task.object.clone(), signature: *signature };
+            let object = SignedShareObject { id: *id, object: task.object.clone(), signature: *signature };
             if role == BeaconRole::Aggregator { &mut aggregates } else { &mut contributions }.push(object);
         }
         for objects in [aggregates, contributions] {

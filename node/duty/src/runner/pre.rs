@@ -51,7 +51,7 @@ impl Runner {
             self.end_if_all_seen(out);
             return Ok(());
         }
-        let known = quorate.into_iter().filter(|slot| self.pre.expected.contains(*slot)).collect();
+        let known = quorate.into_iter().filter(|id| self.pre.expected.contains(*id)).collect();
         self.recombine(Stage::Pre, known, out);
         Ok(())
     }
@@ -64,14 +64,14 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) {
         let theirs = bundle.messages.iter().map(|entry| entry.signing_root);
-        let ours = |root: &types::Root| self.pre.expected.iter().any(|(_, slot)| slot.root == *root);
+        let ours = |root: &types::Root| self.pre.expected.iter().any(|(_, id)| id.root == *root);
         let (Some(root), Some(duty)) = (theirs.into_iter().find(|root| !ours(root)), self.plan.validator())
         else {
             return;
         };
         let validator = duty.validator_index;
         if self.disagreeing.insert(operator) {
-            out.push(Effect::Disagrees { operator, slot: SignatureId { validator, root } });
+            out.push(Effect::Disagrees { operator, id: SignatureId { validator, root } });
         }
     }
 
@@ -83,7 +83,7 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let (whole, all_whole) = self.sort_out(Stage::Pre, results, out);
-        let fresh: BTreeSet<SignatureId> = whole.iter().map(|(slot, _)| *slot).collect();
+        let fresh: BTreeSet<SignatureId> = whole.iter().map(|(id, _)| *id).collect();
         self.proofs.extend(whole);
         if !fresh.is_empty() {
             self.use_proofs(&fresh, out);
@@ -97,8 +97,8 @@ impl Runner {
         match &self.plan {
             Plan::Registration(..) | Plan::Exit(..) => self.submit_pre(fresh, out),
             Plan::Proposal(duty) => {
-                let slot = duty.slot;
-                let proof = fresh.iter().find_map(|slot| self.proofs.get(slot)).copied();
+                let slot = duty.id;
+                let proof = fresh.iter().find_map(|id| self.proofs.get(id)).copied();
                 if let (Some(randao_reveal), false) = (proof, self.asked) {
                     (self.fetching, self.asked) = (true, true);
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
@@ -107,7 +107,7 @@ impl Runner {
             Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.select(fresh, out),
             Plan::Contribution(_) => {
                 let all = self.pre.expected.distinct();
-                if all.iter().all(|slot| self.proofs.contains_key(slot)) {
+                if all.iter().all(|id| self.proofs.contains_key(id)) {
                     self.select(&all, out);
                 }
             }
@@ -117,13 +117,13 @@ impl Runner {
     fn submit_pre(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let Some(key) = self.plan.validator().map(entry_key) else { return };
         let mut objects = Vec::new();
-        for slot in fresh {
-            let task = self.pre.expected.task(*slot);
-            if let (Some(task), Some(signature)) = (task, self.proofs.get(slot))
-                && self.open.get_mut(&key).is_some_and(|open| open.submit(*slot))
+        for id in fresh {
+            let task = self.pre.expected.task(*id);
+            if let (Some(task), Some(signature)) = (task, self.proofs.get(id))
+                && self.open.get_mut(&key).is_some_and(|open| open.submit(*id))
             {
                 objects.push(SignedShareObject {
-                    slot: *slot,
+                    id: *id,
                     object: task.object.clone(),
                     signature: *signature,
                 });
@@ -145,12 +145,12 @@ impl Runner {
         let mut order: Vec<SignatureId>;
         if self.is_committee() {
             order = self.proofs.keys().copied().collect();
-            order.sort_by_key(|slot| (slot.root, slot.validator));
+            order.sort_by_key(|id| (id.root, id.validator));
         } else {
             order = fresh.iter().copied().collect();
-            order.sort_by_key(|slot| self.pre.expected.place(*slot));
+            order.sort_by_key(|id| self.pre.expected.place(*id));
         }
-        let selected: Vec<Selected> = order.iter().flat_map(|slot| self.selected_by(*slot)).collect();
+        let selected: Vec<Selected> = order.iter().flat_map(|id| self.selected_by(*id)).collect();
         if selected.is_empty() {
             self.end_if_nobody_is_selected(out);
             return;
@@ -172,12 +172,11 @@ impl Runner {
 
     /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
     /// subcommittee counts twice, as in the reference.
-    fn selected_by(&mut self, slot: SignatureId) -> Vec<Selected> {
-        let (Some(task), Some(proof)) = (self.pre.expected.task(slot), self.proofs.get(&slot).copied())
-        else {
+    fn selected_by(&mut self, id: SignatureId) -> Vec<Selected> {
+        let (Some(task), Some(proof)) = (self.pre.expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
         };
-        let validator = slot.validator;
+        let validator = id.validator;
         let selects = |subject, modulo| self.setup.selection.selects(&Claim { subject, proof, modulo });
         let mut selected = Vec::new();
         let is_meant = |duty: &&ValidatorDuty| {
@@ -198,7 +197,7 @@ impl Runner {
             }
         }
         if selected.is_empty() {
-            self.unselected.insert(slot);
+            self.unselected.insert(id);
         }
         selected
     }

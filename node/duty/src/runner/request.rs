@@ -89,7 +89,7 @@ pub enum Submission {
     /// A block, full or blinded: its kind decides the endpoint.
     Block {
         /// To be given back.
-        slot: SignatureId,
+        id: SignatureId,
         /// The block.
         proposal: Box<AnySignedProposal>,
         /// The same as it was decided: as a rule blinded, so that its root costs no hashing of transactions.
@@ -98,7 +98,7 @@ pub enum Submission {
     /// The envelope of an own payload with its blobs, after its block: a beacon node that does not know the block refuses it.
     Envelope {
         /// To be given back.
-        slot: SignatureId,
+        id: SignatureId,
         /// The envelope.
         contents: Box<SignedEnvelopeContents>,
     },
@@ -110,7 +110,7 @@ pub enum Submission {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedShareObject {
     /// To be given back.
-    pub slot: SignatureId,
+    pub id: SignatureId,
     /// What was signed.
     pub object: ShareObject,
     /// The validator's signature.

@@ -43,8 +43,8 @@ impl Runner {
         let tasks = pre_tasks::pre_tasks(&runner.plan, &runner.setup);
         runner.pre.expected = Expected::new(tasks, &runner.setup.domains);
         for (side, held) in [(&mut runner.pre, progress.pre), (&mut runner.post, progress.post)] {
-            for (slot, signer, signature) in held {
-                side.exchange.put_back(slot, signer, signature);
+            for (id, signer, signature) in held {
+                side.exchange.put_back(id, signer, signature);
             }
         }
         if let Some(bytes) = progress.decided_value {

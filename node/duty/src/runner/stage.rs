@@ -51,19 +51,18 @@ impl Runner {
     ) -> Result<(), Refusal> {
         let signer = self.setup.committee.own();
         let tasks: Vec<SignatureId> = match stage {
-            Stage::Pre => self.pre.expected.iter().map(|(_, slot)| slot).collect(),
-            Stage::Post => self.own_post_tasks().into_iter().map(|(_, slot)| slot).collect(),
+            Stage::Pre => self.pre.expected.iter().map(|(_, id)| id).collect(),
+            Stage::Post => self.own_post_tasks().into_iter().map(|(_, id)| id).collect(),
         };
-        let entry = |(slot, signature): (&SignatureId, &Result<SignatureBytes, Withheld>)| {
-            Some(bundle::entry(signer, *slot, signature.ok()?))
+        let entry = |(id, signature): (&SignatureId, &Result<SignatureBytes, Withheld>)| {
+            Some(bundle::entry(signer, *id, signature.ok()?))
         };
         let messages: Vec<_> = tasks.iter().zip(signatures).filter_map(entry).collect();
         let whole = messages.len() == tasks.len();
         let withheld = signatures.iter().find_map(|signature| signature.err());
         self.state_mut(stage).withheld = withheld.or((!whole).then_some(Withheld::Refused));
         // A block must not be lost with its envelope.
-        let has_first =
-            tasks.first().is_some_and(|slot| messages.iter().any(|m| m.signing_root == slot.root));
+        let has_first = tasks.first().is_some_and(|id| messages.iter().any(|m| m.signing_root == id.root));
         let may_be_partial = self.is_committee() || (self.is_post_of_proposal(stage) && has_first);
         if messages.is_empty() || (!whole && !may_be_partial) {
             return Ok(());
@@ -90,8 +89,8 @@ impl Runner {
         self.state_mut(stage).exchange.count(signer, &bundle.messages, &keys, out)
     }
 
-    pub(super) fn recombine(&mut self, stage: Stage, slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
-        if slots.is_empty() {
+    pub(super) fn recombine(&mut self, stage: Stage, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+        if ids.is_empty() {
             return;
         }
         let state = self.state_mut(stage);
@@ -100,7 +99,7 @@ impl Runner {
             out.push(Effect::Reached(Milestone::Quorum(stage)));
         }
         state.recombining = state.recombining.saturating_add(1);
-        let tasks = state.exchange.tasks(slots);
+        let tasks = state.exchange.tasks(ids);
         out.push(Effect::Recombine { stage, tasks });
     }
 

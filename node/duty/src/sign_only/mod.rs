@@ -64,7 +64,7 @@ struct Asked {
     object: ShareObject,
     kind: PartialSignatureType,
     /// What its signatures are held by.
-    slot: SignatureId,
+    id: SignatureId,
 }
 
 /// The machine of one duty.

@@ -46,8 +46,8 @@ impl SignOnly {
             Input::ObjectsSigned(answers) => self.on_signed(&answers, out),
             Input::Message(message) => self.on_message(&message, out),
             Input::Recombined { results, .. } => self.on_recombined(results, out),
-            Input::Submitted { slots, result } => {
-                self.on_submitted(&slots, result, out);
+            Input::Submitted { ids, result } => {
+                self.on_submitted(&ids, result, out);
                 Ok(())
             }
             Input::GiveUp => {
@@ -78,24 +78,23 @@ impl SignOnly {
         let asked = objects.into_iter().map(|object| {
             let kind = self.kind_of(&object).ok_or(Refusal::WrongPhase)?;
             let root = self.setup.domains.signing_root(&object);
-            Ok(Asked { object, kind, slot: SignatureId { validator, root } })
+            Ok(Asked { object, kind, id: SignatureId { validator, root } })
         });
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
         let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
-        let is_left_out = |asked: &Asked| {
-            self.signed.contains_key(&asked.slot) || (is_spent && is_preferences(&asked.kind))
-        };
+        let is_left_out =
+            |asked: &Asked| self.signed.contains_key(&asked.id) || (is_spent && is_preferences(&asked.kind));
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
         let task = |asked: &&Asked| ShareTask::of(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
-        let slots: Vec<_> = fresh.iter().map(|asked| (asked.slot, asked.kind)).collect();
-        self.signed.extend(slots);
+        let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
+        self.signed.extend(ids);
         if !tasks.is_empty() {
-            out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
+            out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.id, tasks }));
         }
-        let quorate = self.asked.iter().map(|asked| asked.slot).collect::<Vec<_>>();
+        let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
         self.recombine(quorate, out);
         Ok(())
     }
@@ -116,7 +115,7 @@ impl SignOnly {
                 continue;
             };
             match signature {
-                Ok(signature) => entries.push((asked.kind, bundle::entry(signer, asked.slot, *signature))),
+                Ok(signature) => entries.push((asked.kind, bundle::entry(signer, asked.id, *signature))),
                 Err(withheld) => self.withheld = Some(*withheld),
             }
         }
@@ -169,7 +168,7 @@ impl SignOnly {
             return Err(RefusalCode::UnknownValidatorIndex.into());
         }
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
-            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::slot_of(entry))));
+            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::id_of(entry))));
         }
         let quorate = self.parts.count(signer, &bundle.messages, &self.setup.keys, out);
         self.recombine(quorate, out);
@@ -177,14 +176,14 @@ impl SignOnly {
     }
 
     /// Makes whole signatures of what is asked for, has a quorum, and was not handed in yet.
-    fn recombine(&mut self, mut slots: Vec<SignatureId>, out: &mut Vec<Effect>) {
-        slots.retain(|slot| {
-            self.asked.iter().any(|asked| asked.slot == *slot)
-                && self.parts.collector().has_quorum(*slot)
-                && !self.submitted.contains(slot)
+    fn recombine(&mut self, mut ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+        ids.retain(|id| {
+            self.asked.iter().any(|asked| asked.id == *id)
+                && self.parts.collector().has_quorum(*id)
+                && !self.submitted.contains(id)
         });
-        if !slots.is_empty() {
-            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.tasks(slots) });
+        if !ids.is_empty() {
+            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.tasks(ids) });
         }
     }
 
@@ -195,7 +194,7 @@ impl SignOnly {
         self.bad_parts |= !failed.is_empty();
         for kind in KINDS {
             let objects: Vec<_> =
-                whole.iter().filter_map(|(slot, signature)| self.take(kind, *slot, *signature)).collect();
+                whole.iter().filter_map(|(id, signature)| self.take(kind, *id, *signature)).collect();
             if !objects.is_empty() {
                 out.push(Effect::Submit(Submission::Objects(objects)));
             }
@@ -208,29 +207,24 @@ impl SignOnly {
     fn take(
         &mut self,
         kind: PartialSignatureType,
-        slot: SignatureId,
+        id: SignatureId,
         signature: SignatureBytes,
     ) -> Option<SignedShareObject> {
-        let asked = self.asked.iter().find(|asked| asked.slot == slot && asked.kind == kind)?;
-        if !self.submitted.insert(slot) {
+        let asked = self.asked.iter().find(|asked| asked.id == id && asked.kind == kind)?;
+        if !self.submitted.insert(id) {
             return None;
         }
-        Some(SignedShareObject { slot, object: asked.object.clone(), signature })
+        Some(SignedShareObject { id, object: asked.object.clone(), signature })
     }
 
     /// Authorisations for builders are optional: the duty is done with its vote or its preferences.
-    fn on_submitted(
-        &mut self,
-        slots: &[SignatureId],
-        result: Result<(), SubmitError>,
-        out: &mut Vec<Effect>,
-    ) {
-        let answered: Vec<_> = slots.iter().filter(|slot| self.submitted.contains(slot)).collect();
-        let is_extra = |slot: &SignatureId| {
+    fn on_submitted(&mut self, ids: &[SignatureId], result: Result<(), SubmitError>, out: &mut Vec<Effect>) {
+        let answered: Vec<_> = ids.iter().filter(|id| self.submitted.contains(id)).collect();
+        let is_extra = |id: &SignatureId| {
             let mut asked = self.asked.iter();
-            asked.any(|a| a.slot == *slot && a.kind == PartialSignatureType::BuilderRequestAuth)
+            asked.any(|a| a.id == *id && a.kind == PartialSignatureType::BuilderRequestAuth)
         };
-        if answered.iter().all(|slot| is_extra(slot)) {
+        if answered.iter().all(|id| is_extra(id)) {
             return;
         }
         let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
@@ -248,10 +242,10 @@ impl SignOnly {
     fn name_disagreeing(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
-        for (&operator, &slot) in &self.seen {
-            let agrees = slot == ours.slot || self.parts.collector().signature(ours.slot, operator).is_some();
-            if !agrees && !self.signed.contains_key(&slot) {
-                out.push(Effect::Disagrees { operator, slot });
+        for (&operator, &id) in &self.seen {
+            let agrees = id == ours.id || self.parts.collector().signature(ours.id, operator).is_some();
+            if !agrees && !self.signed.contains_key(&id) {
+                out.push(Effect::Disagrees { operator, id });
             }
         }
     }
@@ -272,7 +266,7 @@ impl SignOnly {
                 FailureReason::NeverStarted
             };
         };
-        if self.submitted.contains(&main.slot) {
+        if self.submitted.contains(&main.id) {
             return FailureReason::SubmissionUnanswered;
         }
         if self.bad_parts {
