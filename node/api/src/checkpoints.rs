@@ -5,7 +5,7 @@
 
 use std::io::{self, BufWriter, Write};
 use std::num::NonZeroU64;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use api_client::checkpoints::Offers;
@@ -13,6 +13,7 @@ use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use common::sync::Mutex;
 use futures::stream;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde::Deserialize;
@@ -78,7 +79,7 @@ impl Default for Serving {
 impl Serving {
     /// When a piece of this size may go.
     fn place(&self, bytes: usize, pace: NonZeroU64) -> Instant {
-        let mut next = self.next_piece.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut next = self.next_piece.lock();
         let place = (*next).max(Instant::now());
         let bytes = u64::try_from(bytes).unwrap_or(u64::MAX);
         *next = place + Duration::from_micros(bytes.saturating_mul(1_000_000) / pace);

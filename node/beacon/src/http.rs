@@ -21,10 +21,11 @@ use crate::http::error::{CallError, ItemFailure, SettingsError};
 use bytes::Bytes;
 use common::Secrets;
 use common::http::BodyError;
+use common::sync::Mutex;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode};
 use serde::Deserialize;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
@@ -284,20 +285,20 @@ impl Http {
 
     /// How far our clock is ahead of the node's, by the dates of its answers.
     pub fn clock_offset(&self) -> Option<ClockOffset> {
-        let estimate = self.estimate();
+        let estimate = self.estimate.lock();
         estimate.offset_at(unix_micros(), self.steady_micros())
     }
 
     /// When to ask next, for the sake of the date: now or within a second, in microseconds since the Unix epoch.
     pub fn next_sample_time(&self) -> u64 {
-        self.estimate().next_sample_time(unix_micros())
+        self.estimate.lock().next_sample_time(unix_micros())
     }
 
     fn note_date(&self, sent_unix_micros: u64, headers: &HeaderMap) {
         let (received_unix_micros, steady_micros) = (unix_micros(), self.steady_micros());
         let date = text(headers, &DATE).and_then(|text| httpdate::parse_http_date(text).ok());
         let Some(date) = date.and_then(|date| date.duration_since(UNIX_EPOCH).ok()) else { return };
-        self.estimate().note(Exchange {
+        self.estimate.lock().note(Exchange {
             sent_unix_micros,
             received_unix_micros,
             steady_micros,
@@ -307,11 +308,6 @@ impl Http {
 
     fn steady_micros(&self) -> u64 {
         u64::try_from(self.born.elapsed().as_micros()).unwrap_or(u64::MAX)
-    }
-
-    // A panic while holding the lock leaves plain data behind, all of which is valid.
-    fn estimate(&self) -> MutexGuard<'_, OffsetEstimate> {
-        self.estimate.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn build(&self, request: &Request) -> RequestBuilder {

@@ -29,7 +29,8 @@ use crate::http::{Http, Reply, Request};
 use crate::node::health::{Health, Identity};
 use crate::node::requests::{RequestKind, Requests};
 use crate::node::score::Score;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use common::sync::Mutex;
+use std::sync::MutexGuard;
 use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use types::Slot;
@@ -72,8 +73,7 @@ impl Node {
 
     /// The condition. Held for a few instructions only, never across an await.
     pub fn health(&self) -> MutexGuard<'_, Health> {
-        // A panic while holding the lock leaves plain data behind, all of which is valid.
-        self.health.lock().unwrap_or_else(PoisonError::into_inner)
+        self.health.lock()
     }
 
     /// How far the node is from a perfect one.

@@ -3,10 +3,11 @@
 use std::fmt::Display;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use common::text;
 use rustls::crypto::aws_lc_rs::default_provider;
 use rustls::pki_types::pem::PemObject;
@@ -38,15 +39,11 @@ impl Certificate {
             .spawn(move || follow(&followed, &chain, &key, stamps))?;
         Ok(certificate)
     }
-
-    fn pair(&self) -> MutexGuard<'_, Arc<CertifiedKey>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl ResolvesServerCert for Certificate {
     fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        Some(Arc::clone(&self.pair()))
+        Some(Arc::clone(&self.0.lock()))
     }
 }
 
@@ -63,7 +60,7 @@ fn follow(certificate: &Weak<Certificate>, chain: &Path, key: &Path, mut served:
         match read(chain, key) {
             Ok(renewed) => {
                 tracing::info!(file = %chain.display(), "serving a renewed certificate for key ceremonies");
-                *certificate.pair() = renewed;
+                *certificate.0.lock() = renewed;
                 served = now;
             }
             Err(error) if now != warned => {

@@ -2,9 +2,10 @@
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use common::connections::network_of;
+use common::sync::Mutex;
 
 /// The permits of one kind of resource.
 #[derive(Debug)]
@@ -28,14 +29,10 @@ impl ConcurrencyLimit {
         Arc::new(Self { per_address, total, taken: Mutex::default() })
     }
 
-    fn taken(&self) -> MutexGuard<'_, HashMap<IpAddr, usize>> {
-        self.taken.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// `None` if this address, or all together, are at the limit.
     #[must_use]
     pub fn take(self: &Arc<Self>, from: IpAddr) -> Option<Permit> {
-        let (address, mut taken) = (network_of(from), self.taken());
+        let (address, mut taken) = (network_of(from), self.taken.lock());
         let own = taken.get(&address).copied().unwrap_or(0);
         if own >= self.per_address || taken.values().sum::<usize>() >= self.total {
             return None;
@@ -47,7 +44,7 @@ impl ConcurrencyLimit {
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut taken = self.limit.taken();
+        let mut taken = self.limit.taken.lock();
         if let Some(own) = taken.get_mut(&self.address) {
             *own = own.saturating_sub(1);
             if *own == 0 {
@@ -70,6 +67,6 @@ mod tests {
         let last = limit.take(other);
         assert!(last.is_some() && limit.take(other).is_none(), "all are taken");
         drop((held, last));
-        assert!(limit.taken().is_empty() && limit.take(one).is_some());
+        assert!(limit.taken.lock().is_empty() && limit.take(one).is_some());
     }
 }

@@ -3,8 +3,8 @@
 use std::fs;
 use std::net::IpAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
@@ -12,6 +12,7 @@ use axum::body::{Body, Bytes, to_bytes};
 use axum::extract::Request;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use common::sync::Mutex;
 use dkg::message::{ResultData, limits};
 use dkg::operator::Operator;
 use dkg::proof::SignedProof;
@@ -114,7 +115,7 @@ impl Handler {
         let path = request.uri().path().to_owned();
         let is_long = matches!(route, Route::Resign | Route::Reshare);
         let permit = if is_long { self.large.take(from) } else { None };
-        if !self.limits().admit(from, route, now) || (is_long && permit.is_none()) {
+        if !self.limits.lock().admit(from, route, now) || (is_long && permit.is_none()) {
             return Problem::TooMany.answer(from, route, &path);
         }
         let body = match read_body(request.into_body(), limit).await {
@@ -132,10 +133,6 @@ impl Handler {
             Ok(body) => (StatusCode::OK, body).into_response(),
             Err(problem) => problem.answer(from, route, &path),
         }
-    }
-
-    fn limits(&self) -> MutexGuard<'_, RateLimit> {
-        self.limits.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Forgets abandoned ceremonies.
@@ -211,7 +208,7 @@ impl Handler {
     }
 
     fn admit_validators(&self, from: IpAddr, route: Route, validators: usize) -> Result<(), Problem> {
-        let is_admitted = self.limits().admit_more(from, route, validators.saturating_sub(1));
+        let is_admitted = self.limits.lock().admit_more(from, route, validators.saturating_sub(1));
         if is_admitted { Ok(()) } else { Err(Problem::TooMany) }
     }
 

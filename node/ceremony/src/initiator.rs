@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use anyhow::Context;
 use common::Reporter;
+use common::sync::Mutex;
 use crypto::rsa::OperatorPrivateKey;
 use dkg::committee::Committee;
 use dkg::envelope::Signer;
@@ -314,14 +314,13 @@ impl<'o> Initiator<'o> {
         let shares = serde_json::to_vec(&files::keyshares(made))?;
         let proofs = serde_json::to_vec(&made.proofs)?;
         let body = initiator::results(&self.signer, validator, &deposit, &shares, &proofs)?;
-        let silent = || silent.lock().unwrap_or_else(PoisonError::into_inner);
-        let to: Vec<_> = validator.committee.ids().filter(|id| !silent().contains(id)).collect();
+        let to: Vec<_> = validator.committee.ids().filter(|id| !silent.lock().contains(id)).collect();
         let answers = self.operators.post(to, "results", &body, limits::ERROR).await;
         for (id, answer) in answers {
             let fault = match answer {
                 Answer::Body(_) => continue,
                 Answer::Refused(body) => Fault::Refused(initiator::error_text(&body)),
-                Answer::Silent(why) if silent().insert(id) => Fault::Silent(why),
+                Answer::Silent(why) if silent.lock().insert(id) => Fault::Silent(why),
                 Answer::Silent(_) => continue,
             };
             let failure = Failure { faults: vec![(id, fault)], other: None };

@@ -6,9 +6,10 @@
 //! **Bound**: [`MAX_ANSWERS`] answers, and [`MAX_BYTES`] of them; the oldest leave first.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use alloy_primitives::{B256, keccak256};
+use common::sync::Mutex;
 use tokio::sync::OnceCell;
 
 /// As many as there are ceremonies at once, with their three rounds.
@@ -23,10 +24,6 @@ type Answer = Arc<OnceCell<Vec<u8>>>;
 pub struct ReplayCache(Mutex<VecDeque<(B256, Answer)>>);
 
 impl ReplayCache {
-    fn answers(&self) -> MutexGuard<'_, VecDeque<(B256, Answer)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The answer that the same body got before, or is getting; otherwise that of `work`. A refusal is not kept: it may be temporary.
     ///
     /// # Errors
@@ -45,7 +42,7 @@ impl ReplayCache {
     }
 
     fn entry(&self, request: B256) -> Answer {
-        let mut answers = self.answers();
+        let mut answers = self.0.lock();
         if let Some((_, answer)) = answers.iter().find(|(other, _)| *other == request) {
             return Arc::clone(answer);
         }
@@ -55,7 +52,7 @@ impl ReplayCache {
     }
 
     fn evict(&self, request: B256) {
-        let mut answers = self.answers();
+        let mut answers = self.0.lock();
         answers.retain(|(other, answer)| *other != request || answer.initialized());
         let size = |(_, answer): &(B256, Answer)| answer.get().map_or(0, Vec::len);
         let mut bytes: usize = answers.iter().map(size).sum();
@@ -75,7 +72,7 @@ mod tests {
     async fn a_repetition_gets_the_first_answer_and_a_refusal_is_not_kept() {
         let replays = ReplayCache::default();
         let refused = replays.answer("/init", b"a", async { Err("busy") }).await;
-        assert_eq!((refused, replays.answers().len()), (Err("busy"), 0));
+        assert_eq!((refused, replays.0.lock().len()), (Err("busy"), 0));
         for (path, body, made, got) in
             [("/init", b"a", 1, 1), ("/init", b"a", 2, 1), ("/dkg", b"a", 3, 3), ("/init", b"b", 4, 4)]
         {
@@ -91,11 +88,11 @@ mod tests {
         for number in 0_u8..9 {
             replays.answer("/reshare", &[number], long()).await.unwrap();
         }
-        assert_eq!(replays.answers().len(), 4);
+        assert_eq!(replays.0.lock().len(), 4);
         for number in 0..MAX_ANSWERS + 9 {
             let empty = async { Ok::<_, Infallible>(Vec::new()) };
             replays.answer("/init", &number.to_le_bytes(), empty).await.unwrap();
         }
-        assert_eq!(replays.answers().len(), MAX_ANSWERS);
+        assert_eq!(replays.0.lock().len(), MAX_ANSWERS);
     }
 }

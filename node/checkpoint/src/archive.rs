@@ -13,9 +13,10 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use common::files;
+use common::sync::Mutex;
 use types::Root;
 use types::rules::NetworkRules;
 
@@ -56,10 +57,6 @@ struct Shared {
     heads: Mutex<VecDeque<Head>>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Archive {
     /// That of a data folder, as it is now. One that is absent or unusable is not [whole](Self::is_whole). Nothing is written.
     #[must_use]
@@ -75,7 +72,7 @@ impl Archive {
             reach: Mutex::default(),
             heads: Mutex::default(),
         }));
-        *lock(&archive.0.reach) = archive.view().ok().map(|view| view.scanned.0);
+        *archive.0.reach.lock() = archive.view().ok().map(|view| view.scanned.0);
         archive
     }
 
@@ -97,7 +94,7 @@ impl Archive {
     }
 
     fn reach(&self) -> Option<Reach> {
-        lock(&self.0.reach).clone()
+        self.0.reach.lock().clone()
     }
 
     /// Whether checkpoints can be written.
@@ -151,7 +148,7 @@ impl Archive {
     /// # Errors
     /// [`CheckpointError`]
     pub fn head_at(&self, block: u64, hash: Root) -> Result<Head, CheckpointError> {
-        let mut heads = lock(&self.0.heads);
+        let mut heads = self.0.heads.lock();
         if let Some(head) = heads.iter().find(|head| (head.block, head.block_hash) == (block, hash)) {
             return Ok(*head);
         }
@@ -225,7 +222,7 @@ impl Archive {
     }
 
     fn extend(&self, bytes: &[u8], note: impl FnOnce(&mut Reach)) -> Result<(), CheckpointError> {
-        let written = lock(&self.0.reach).as_mut().map_or(Ok(()), |reach| {
+        let written = self.0.reach.lock().as_mut().map_or(Ok(()), |reach| {
             let tail = OpenOptions::new().write(true).open(self.0.folder.join(TAIL))?;
             // What a crash has left of a range must not come to light behind a shorter one.
             tail.set_len(reach.length)?;
@@ -272,7 +269,7 @@ impl Archive {
 
     /// Removes the files, and lets `make` make new ones. It tells whether it did.
     fn replace(&self, make: impl FnOnce(&Path) -> io::Result<bool>) -> Result<(), CheckpointError> {
-        let (mut heads, mut reach, folder) = (lock(&self.0.heads), lock(&self.0.reach), &self.0.folder);
+        let (mut heads, mut reach, folder) = (self.0.heads.lock(), self.0.reach.lock(), &self.0.folder);
         heads.clear();
         *reach = None;
         // Without its tail, what a crash leaves of the folder is no archive.
@@ -299,7 +296,7 @@ impl Archive {
     }
 
     pub(crate) fn fold(&self, least: u64) -> Result<(), CheckpointError> {
-        let _unreplaced = lock(&self.0.heads);
+        let _unreplaced = self.0.heads.lock();
         let Some(&oldest) = self.offered().get(OFFERED - 1) else { return Ok(()) };
         let view = self.view()?;
         let (reach, places) = &view.scanned;
@@ -325,7 +322,7 @@ impl Archive {
     }
 
     fn change_base(&self, (block, hash): Block, draft: &Path) -> Result<(), CheckpointError> {
-        let mut reach = lock(&self.0.reach);
+        let mut reach = self.0.reach.lock();
         // A reorganisation may have taken the block back.
         if reach.as_ref().is_none_or(|reach| reach.hashes.get(&block) != Some(&hash)) {
             return Ok(fs::remove_file(draft)?);

@@ -14,6 +14,7 @@ pub mod redact;
 mod report;
 mod safe_url;
 pub mod secrets;
+pub mod sync;
 pub mod text;
 pub mod time;
 #[cfg(feature = "client")]

@@ -3,9 +3,10 @@
 mod supply;
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use api_client::checkpoints::Sources;
+use common::sync::Mutex;
 use futures::future::BoxFuture;
 use health::Reason;
 use registry::{CheckpointSource, Completeness, Finding, Follower, Registry, ShareProofs, UnprovenShares};
@@ -31,7 +32,7 @@ impl Fetcher {
     }
 
     pub(crate) fn last(&self) -> (usize, Vec<String>) {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.last.lock().clone()
     }
 }
 
@@ -50,7 +51,7 @@ impl CheckpointSource for Fetcher {
             let found =
                 sources.fetch(&self.rules, newer_than, to).await.map_err(|error| error.to_string())?;
             found.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            *self.last.lock().unwrap_or_else(PoisonError::into_inner) = (found.sources.len(), found.warnings);
+            *self.last.lock() = (found.sources.len(), found.warnings);
             Ok(found.head.digest)
         })
     }

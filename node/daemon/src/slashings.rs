@@ -9,9 +9,10 @@ mod proof;
 pub(crate) mod watch;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, bail, ensure};
+use common::sync::Mutex;
 use health::Reason;
 use operator::{AssignedValidator, Cause, Overview};
 use tokio::sync::Notify;
@@ -61,7 +62,7 @@ impl Slashings {
 
     /// The node's validators, with the slashings that their status does not show yet.
     pub(crate) fn validators(&self, overview: &Overview) -> Vec<AssignedValidator> {
-        let (mut all, found) = (overview.validators(), self.found());
+        let (mut all, found) = (overview.validators(), self.found.lock());
         // Once it has left, its status tells, also that its stake is free again.
         for one in all.iter_mut().filter(|one| !matches!(one.cause, Cause::Left { .. })) {
             one.slashed |= found.proven.contains_key(&one.public_key);
@@ -82,7 +83,7 @@ impl Slashings {
         api::SlashingBrake {
             is_on: self.is_on,
             stopped: engaged.into_iter().map(stopped).collect(),
-            unconfirmed: self.found().unconfirmed.iter().map(ToString::to_string).collect(),
+            unconfirmed: self.found.lock().unconfirmed.iter().map(ToString::to_string).collect(),
         }
     }
 
@@ -108,11 +109,6 @@ impl Slashings {
         );
         self.news.notify_one();
         Ok(Released { owner, slashed })
-    }
-
-    // The lock is held for plain map operations that do not panic half-way.
-    fn found(&self) -> MutexGuard<'_, Found> {
-        self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -15,8 +15,8 @@ pub(crate) mod standby_group;
 mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex};
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
@@ -25,6 +25,7 @@ use api::{
 };
 use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, ForkNotice};
+use common::sync::Mutex;
 use duty::FailureReason;
 use journal::{DutyLog, DutyRecord, Figures, Flaw};
 use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};

@@ -133,7 +133,7 @@ async fn start_tasks(
         acknowledged: Arc::new(arc_swap::ArcSwap::from_pointee(setup.config.committees.acknowledged())),
         operator_names: arc_swap::ArcSwap::from_pointee(names),
         disks: crate::disks::Disks::watch(&setup.config.data_dir)?,
-        aftermath: std::sync::Mutex::default(),
+        aftermath: common::sync::Mutex::default(),
         key_lock,
         stop: stop.clone(),
     });

@@ -8,9 +8,10 @@ mod webhook;
 mod worker;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use futures::StreamExt as _;
 use futures::stream::FuturesUnordered;
 use schemars::JsonSchema;
@@ -166,10 +167,6 @@ impl Subscription {
     fn is_active(&self) -> bool {
         self.subscriber.borrow().is_some()
     }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 /// The log with its subscribers. Cheap to clone.
@@ -214,7 +211,7 @@ impl Deliveries {
     /// # Errors
     /// The journal failed; nothing changes then.
     pub fn replace(&self, subscribers: Vec<Subscriber>) -> Result<(), EventsError> {
-        let _replacing = self.replacing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _replacing = self.replacing.lock();
         let before = self.subscriptions.borrow().clone();
         let listed: Vec<_> = self.log.transact(|transaction| {
             let subscribe = |new: &Subscriber| match before.iter().find(|one| one.name == new.name) {
@@ -270,7 +267,7 @@ impl Deliveries {
     pub fn status(&self) -> EventsStatus {
         let log = self.log.status();
         let status = |subscription: &Arc<Subscription>| {
-            let State { progress, problem } = &*subscription.state();
+            let State { progress, problem } = &*subscription.state.lock();
             let Progress { cursor, delivered, left_out, dead_letters, .. } = *progress;
             SubscriberStatus {
                 name: subscription.name.clone(),

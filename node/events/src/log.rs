@@ -5,9 +5,10 @@ mod write;
 
 use std::fmt::Display;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use common::sync::Mutex;
 use registry::Finalized;
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;

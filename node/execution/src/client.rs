@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Bytes, U64};
+use common::sync::Mutex;
 use common::{Backoff, Secrets, tls};
 use futures::future::join_all;
 use jsonrpsee::core::client::{BatchResponse, ClientT, Error as RpcError, Subscription, SubscriptionClientT};
@@ -51,16 +52,11 @@ pub struct Counter(Arc<Mutex<BTreeMap<&'static str, Timings>>>);
 impl Counter {
     /// Those since the process began.
     pub fn requests(&self) -> BTreeMap<&'static str, Timings> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 
     fn request(&self, method: &'static str, began: Instant) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .entry(method)
-            .or_default()
-            .observe(began.elapsed());
+        self.0.lock().entry(method).or_default().observe(began.elapsed());
     }
 }
 
@@ -160,7 +156,7 @@ impl Client {
 
     /// True every ten seconds: a long reading over this connection tells how far it is.
     pub fn is_report_due(&self) -> bool {
-        let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reported = self.reported.lock();
         let is_due = reported.elapsed() >= REPORT_EVERY;
         if is_due {
             *reported = Instant::now();

@@ -1,10 +1,11 @@
 //! The configured execution clients, with the request limits and the failure count of each.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use common::SafeUrl;
+use common::sync::Mutex;
 use tokio::sync::watch;
 use url::Url;
 
@@ -73,13 +74,9 @@ impl Other {
         &self.endpoint.name
     }
 
-    fn connected(&self) -> MutexGuard<'_, Option<Arc<Client>>> {
-        self.connected.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Its connection, if it serves the chain of the client in use.
     pub(crate) async fn client(&self, in_use: &Client) -> Result<Arc<Client>, CallError> {
-        if let Some(client) = self.connected().clone() {
+        if let Some(client) = self.connected.lock().clone() {
             return Ok(client);
         }
         let mut client = self.endpoint.connect(&self.counter, self.timeout).await?;
@@ -88,12 +85,12 @@ impl Other {
         if found != expected {
             return Err(CallError::Lost(format!("it serves chain {found}, not {expected}")));
         }
-        Ok(Arc::clone(self.connected().insert(Arc::new(client))))
+        Ok(Arc::clone(self.connected.lock().insert(Arc::new(client))))
     }
 
     /// The next question goes over a new connection.
     pub(crate) fn disconnect(&self) {
-        *self.connected() = None;
+        *self.connected.lock() = None;
     }
 }
 

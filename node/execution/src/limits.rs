@@ -1,6 +1,6 @@
 //! The request sizes and methods that a client accepts: learnt from its refusals, remembered for as long as the process runs.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use common::sync::Mutex;
 
 /// Blocks that logs are asked of at once, at first and at most.
 const BLOCKS: (u64, u64) = (200, 2000);
@@ -130,12 +130,8 @@ impl Limits {
     /// For questions about a few accounts, whose answers are short: many providers take 10,000 blocks.
     pub fn for_few_logs() -> Self {
         let limits = Self::default();
-        limits.learnt().blocks = Size::new(10_000, 10_000);
+        limits.0.lock().blocks = Size::new(10_000, 10_000);
         limits
-    }
-
-    fn learnt(&self) -> MutexGuard<'_, Learnt> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn size(learnt: &mut Learnt, kind: Kind) -> &mut Size {
@@ -148,44 +144,44 @@ impl Limits {
 
     /// How much to ask for at once; never 0.
     pub(crate) fn now(&self, kind: Kind) -> u64 {
-        Self::size(&mut self.learnt(), kind).now()
+        Self::size(&mut self.0.lock(), kind).now()
     }
 
     /// So much was answered.
     pub(crate) fn answered(&self, kind: Kind, size: u64) {
-        Self::size(&mut self.learnt(), kind).answered(size);
+        Self::size(&mut self.0.lock(), kind).answered(size);
     }
 
     /// So much was refused; false when there is nothing smaller to ask for.
     pub(crate) fn refused(&self, kind: Kind, size: u64) -> bool {
-        Self::size(&mut self.learnt(), kind).refused(size)
+        Self::size(&mut self.0.lock(), kind).refused(size)
     }
 
     /// An answer was larger than is good for memory: no more than this is asked for next.
     pub(crate) fn shrink_to(&self, kind: Kind, size: u64) {
-        Self::size(&mut self.learnt(), kind).shrink_to(size);
+        Self::size(&mut self.0.lock(), kind).shrink_to(size);
     }
 
     /// Whether it gives headers without the list of transactions.
     pub(crate) fn headers(&self) -> Has {
-        self.learnt().headers
+        self.0.lock().headers
     }
 
     pub(crate) fn note_headers(&self, has: bool) {
-        self.learnt().headers = if has { Has::Yes } else { Has::No };
+        self.0.lock().headers = if has { Has::Yes } else { Has::No };
     }
 
     pub(crate) fn forget_headers(&self) {
-        self.learnt().headers = Has::Unknown;
+        self.0.lock().headers = Has::Unknown;
     }
 
     /// Whether it gives the receipts of a block.
     pub fn receipts(&self) -> Has {
-        self.learnt().receipts
+        self.0.lock().receipts
     }
 
     pub(crate) fn note_receipts(&self, has: bool) {
-        self.learnt().receipts = if has { Has::Yes } else { Has::No };
+        self.0.lock().receipts = if has { Has::Yes } else { Has::No };
     }
 }
 

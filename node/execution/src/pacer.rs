@@ -1,9 +1,10 @@
 //! Holds back the requests of a reading that nobody waits for.
 
 use std::num::NonZeroU32;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use tokio::time::{Instant, sleep, sleep_until};
 
 /// Between two looks at whether the clients are needed.
@@ -41,7 +42,7 @@ impl Pacer {
 
     fn take_turn(&self, calls: usize, now: Instant) -> Instant {
         let Some(per_second) = self.per_second else { return now };
-        let mut next = self.next_turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut next = self.next_turn.lock();
         let turn = now.checked_sub(SLACK).unwrap_or(now).max(*next);
         *next = turn + Duration::from_secs(calls as u64) / per_second.get();
         turn
@@ -55,7 +56,7 @@ mod tests {
     #[test]
     fn each_call_of_a_batch_takes_a_turn_and_a_pause_saves_none_up() {
         let pacer = Pacer::new(NonZeroU32::new(50), Arc::new(|| false));
-        let start = *pacer.next_turn.lock().unwrap();
+        let start = *pacer.next_turn.lock();
         let turn = |calls, at| (pacer.take_turn(calls, start + Duration::from_secs(at)) - start).as_millis();
         assert_eq!([turn(100, 0), turn(1, 0), turn(1, 1)], [0, 2_000, 2_020]);
         assert_eq!([turn(100, 60), turn(1, 60)], [59_900, 61_900]);

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use checkpoint::{Coverage, Head, ProofStore, Wanted};
 use common::Reporter;
+use common::sync::Mutex;
 use contracts_abi::RegistryEvent;
 use execution::reading::{self, ReadError};
 use execution::{CallError, Client, Clients, Header, Query};
@@ -84,10 +85,6 @@ impl Chain {
     }
 }
 
-fn lock(wanted: &Mutex<Wanted>) -> MutexGuard<'_, Wanted> {
-    wanted.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Collector {
     /// For what this checkpoint wants. Receipts are read from block `first` on: the contract's first, or the one after an earlier run's.
     #[must_use]
@@ -97,11 +94,11 @@ impl Collector {
 
     /// Fills the store. Returns how much has a proof then, and why the rest has none.
     pub async fn run(self, clients: &Clients, reporter: &dyn Reporter) -> (Coverage, Option<MissingProofs>) {
-        if lock(&self.wanted).coverage().is_complete() {
+        if self.wanted.lock().coverage().is_complete() {
             return (Coverage::default(), None);
         }
         let collected = Box::pin(self.collect(clients, reporter)).await;
-        let coverage = lock(&self.wanted).coverage();
+        let coverage = self.wanted.lock().coverage();
         (coverage, (!coverage.is_complete()).then(|| collected.err().unwrap_or(MissingProofs::Pruned)))
     }
 
@@ -121,7 +118,7 @@ impl Collector {
         work: impl FnOnce(&ProofStore, &mut Wanted) -> io::Result<T> + Send + 'static,
     ) -> Result<T, MissingProofs> {
         let (store, wanted) = (self.store.clone(), Arc::clone(&self.wanted));
-        let done = tokio::task::spawn_blocking(move || work(&store, &mut lock(&wanted))).await;
+        let done = tokio::task::spawn_blocking(move || work(&store, &mut wanted.lock())).await;
         done.map_err(io::Error::other)
             .and_then(|done| done)
             .map_err(|error| MissingProofs::Failed(format!("cannot store receipt proofs: {error}")))
@@ -209,7 +206,7 @@ impl Collector {
     }
 
     async fn prove_registrations(&self, chain: &Chain, reporter: &dyn Reporter) -> Result<(), MissingProofs> {
-        let blocks = lock(&self.wanted).blocks().split_off(&self.first);
+        let blocks = self.wanted.lock().blocks().split_off(&self.first);
         if blocks.is_empty() {
             return Ok(());
         }
@@ -237,7 +234,7 @@ impl Collector {
     async fn prove_recipients(&self, chain: &Chain) -> Result<(), MissingProofs> {
         let (mut end, mut width) = (Some(self.checkpoint.block), *SEARCH.end());
         let (mut outcome, mut misses) = (Ok(()), 0);
-        while let Some(last) = end.filter(|last| *last >= self.first && lock(&self.wanted).lacks_recipients())
+        while let Some(last) = end.filter(|last| *last >= self.first && self.wanted.lock().lacks_recipients())
         {
             let first = last.saturating_sub(width.saturating_sub(1)).max(self.first);
             let mut blocks = match self.last_choices(chain, first..=last).await {
@@ -281,7 +278,7 @@ impl Collector {
             for log in found.blocks.iter().flat_map(|block| &block.logs) {
                 if let Ok(Some(RegistryEvent::FeeRecipientAddressUpdated { owner, recipient })) =
                     contracts_abi::decode(&log.topics, &log.data)
-                    && lock(&self.wanted).needs_recipient(owner, recipient)
+                    && self.wanted.lock().needs_recipient(owner, recipient)
                 {
                     chosen.insert(owner, log.block().number);
                 }

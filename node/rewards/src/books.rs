@@ -11,9 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use anyhow::{Context, ensure};
+use common::sync::Mutex;
 use types::{Epoch, Root};
 
 use crate::calendar::{Day, Times};
@@ -68,7 +69,7 @@ impl Books {
     /// The folder cannot be read.
     pub fn open(data_dir: &Path) -> io::Result<Self> {
         let books = Self::at(data_dir, true, Days::in_data_dir(data_dir).times());
-        books.index().files =
+        books.index.lock().files =
             books.stored()?.into_iter().map(|(epoch, is_final)| (epoch, (0, is_final))).collect();
         Ok(books)
     }
@@ -113,14 +114,14 @@ impl Books {
 
     /// Finds the files of earlier runs, and adds to their days those that are in none. Blocks.
     pub(crate) fn list(&self) -> io::Result<()> {
-        let _writing = self.writing();
+        let _writing = self.writing.lock();
         for draft in days::names(&self.folder)?.iter().filter(|name| name.ends_with(".new")) {
             fs::remove_file(self.folder.join(draft))?;
         }
         let stored = self.stored()?;
         for (epoch, is_final) in &stored {
             let length = fs::metadata(self.path(*epoch, *is_final))?.len();
-            self.index().files.insert(*epoch, (length, *is_final));
+            self.index.lock().files.insert(*epoch, (length, *is_final));
         }
         let Some(times) = self.times else { return Ok(()) };
         // An open epoch is in no day yet, and neither is one with claims.
@@ -135,7 +136,7 @@ impl Books {
             if !counted.1.contains(&epoch.get()) {
                 behind.insert(day, epoch);
                 if self.claims(epoch).is_ok_and(|claims| !claims.is_empty()) {
-                    self.index().claimed.insert(epoch);
+                    self.index.lock().claimed.insert(epoch);
                 }
             }
         }
@@ -144,21 +145,27 @@ impl Books {
     }
 
     pub(crate) fn has(&self, epoch: Epoch) -> bool {
-        self.index().files.contains_key(&epoch)
+        self.index.lock().files.contains_key(&epoch)
     }
 
     pub(crate) fn first(&self) -> Option<Epoch> {
-        self.index().files.keys().next().copied()
+        self.index.lock().files.keys().next().copied()
     }
 
     /// The epochs that are not final, oldest first.
     pub(crate) fn open_epochs(&self) -> Vec<Epoch> {
-        self.index().files.iter().filter(|(_, (_, is_final))| !is_final).map(|(epoch, _)| *epoch).collect()
+        self.index
+            .lock()
+            .files
+            .iter()
+            .filter(|(_, (_, is_final))| !is_final)
+            .map(|(epoch, _)| *epoch)
+            .collect()
     }
 
     /// The epochs with claims, oldest first.
     pub(crate) fn claimed_epochs(&self) -> Vec<Epoch> {
-        self.index().claimed.iter().copied().collect()
+        self.index.lock().claimed.iter().copied().collect()
     }
 
     /// The last block that an epoch depends on; `None` if its file is damaged or gone. Blocks.
@@ -192,8 +199,11 @@ impl Books {
 
     /// Adds an epoch that is not final, or replaces such a one. Blocks.
     pub(crate) fn write(&self, epoch: Epoch, account: &Account) -> anyhow::Result<()> {
-        let _writing = self.writing();
-        ensure!(!self.index().files.get(&epoch).is_some_and(|(_, is_final)| *is_final), "the epoch is final");
+        let _writing = self.writing.lock();
+        ensure!(
+            !self.index.lock().files.get(&epoch).is_some_and(|(_, is_final)| *is_final),
+            "the epoch is final"
+        );
         let (summary, bytes) = file::encode(account, Vec::new())?;
         // First, as that may make the room which the disk lacks.
         self.prune(u64::try_from(bytes.len())?)?;
@@ -202,10 +212,10 @@ impl Books {
 
     /// Changes the payments and claims of an epoch, be it final. Blocks.
     pub(crate) fn amend(&self, epoch: Epoch, change: impl FnOnce(&mut Account)) -> anyhow::Result<()> {
-        let _writing = self.writing();
+        let _writing = self.writing.lock();
         let (summary, validators, is_final) = self.load(epoch, true).inspect_err(|error| {
             if is_lost(error) {
-                self.index().claimed.remove(&epoch);
+                self.index.lock().claimed.remove(&epoch);
             }
         })?;
         let mut account = file::account(&summary, validators.unwrap_or_default());
@@ -220,7 +230,7 @@ impl Books {
         days::replace(&self.path(epoch, is_final), bytes)?;
         let mut sums = Sums::default();
         summary.clusters.iter().for_each(|cluster| sums.add(&cluster.sums));
-        let mut index = self.index();
+        let mut index = self.index.lock();
         index.files.insert(epoch, (u64::try_from(bytes.len())?, is_final));
         index.reasons.remove(&epoch);
         index.claimed.remove(&epoch);
@@ -230,7 +240,8 @@ impl Books {
     }
 
     fn prune(&self, coming: u64) -> io::Result<()> {
-        let sizes: Vec<_> = self.index().files.iter().map(|(epoch, (bytes, _))| (*epoch, *bytes)).collect();
+        let sizes: Vec<_> =
+            self.index.lock().files.iter().map(|(epoch, (bytes, _))| (*epoch, *bytes)).collect();
         let on_disk = |bytes: u64| bytes.next_multiple_of(BLOCK_BYTES);
         let mut total = sizes.iter().map(|(_, bytes)| on_disk(*bytes)).sum::<u64>() + on_disk(coming);
         for (epoch, bytes) in sizes {
@@ -249,7 +260,7 @@ impl Books {
 
     /// Drops an epoch that is not final. Blocks.
     pub(crate) fn remove(&self, epoch: Epoch) -> io::Result<()> {
-        let _writing = self.writing();
+        let _writing = self.writing.lock();
         self.delete(epoch)
     }
 
@@ -260,7 +271,7 @@ impl Books {
                 Ok(()) | Err(_) => {}
             }
         }
-        let mut index = self.index();
+        let mut index = self.index.lock();
         index.files.remove(&epoch);
         index.claimed.remove(&epoch);
         Ok(())
@@ -268,16 +279,16 @@ impl Books {
 
     /// Blocks. A rename that a crash takes back is made again.
     pub(crate) fn make_final(&self, epoch: Epoch) -> io::Result<()> {
-        let _writing = self.writing();
+        let _writing = self.writing.lock();
         fs::rename(self.path(epoch, false), self.path(epoch, true))?;
-        self.index().files.entry(epoch).and_modify(|(_, is_final)| *is_final = true);
+        self.index.lock().files.entry(epoch).and_modify(|(_, is_final)| *is_final = true);
         self.add_to_day(epoch, false)
     }
 
     /// Adds to an epoch's day all of its epochs that are final and have no claims; and this one in any case if its file `is_going`.
     fn add_to_day(&self, epoch: Epoch, is_going: bool) -> io::Result<()> {
         let Some(times) = self.times else { return Ok(()) };
-        let (day, claimed) = (times.day_of(epoch.get()), self.index().claimed.clone());
+        let (day, claimed) = (times.day_of(epoch.get()), self.index.lock().claimed.clone());
         let mut due = self.final_epochs(times, day);
         due.retain(|one| !claimed.contains(one));
         due.extend(is_going.then_some(epoch));
@@ -300,7 +311,7 @@ impl Books {
     }
 
     fn final_epochs(&self, times: Times, day: Day) -> Vec<Epoch> {
-        let index = self.index();
+        let index = self.index.lock();
         let of_day = index.files.range(Epoch(times.first_of(day))..);
         let of_day = of_day.take_while(|(epoch, _)| times.day_of(epoch.get()) == day);
         of_day.filter(|(_, (_, is_final))| *is_final).map(|(epoch, _)| *epoch).collect()
@@ -333,7 +344,7 @@ impl Books {
         let mut all = self.days.list()?;
         let mut chain = None;
         if let Some(times) = self.times {
-            let index = self.index();
+            let index = self.index.lock();
             let settled = index.files.iter().filter(|(_, (_, is_final))| *is_final);
             all.extend(settled.map(|(epoch, _)| times.day_of(epoch.get())));
             chain = Some((days::TIMES.to_owned(), Ok(serde_json::to_vec(&times)?)));
@@ -351,7 +362,7 @@ impl Books {
 
     /// Notes why an epoch has no account.
     pub(crate) fn lacks(&self, epoch: Epoch, why: String) {
-        let mut index = self.index();
+        let mut index = self.index.lock();
         index.reasons.insert(epoch, why);
         if index.reasons.len() > KEEP_REASONS {
             index.reasons.pop_first();
@@ -362,7 +373,7 @@ impl Books {
     /// The newest epoch that was asked for since the start.
     #[must_use]
     pub fn newest(&self) -> Option<(Epoch, Sums)> {
-        self.index().newest.clone()
+        self.index.lock().newest.clone()
     }
 
     /// Why an epoch has no file, and whether it is yet to be asked for.
@@ -370,7 +381,7 @@ impl Books {
         if !self.is_kept {
             return ("not requested: beacon.read_rewards is off".to_owned(), false);
         }
-        let index = self.index();
+        let index = self.index.lock();
         let is_pending = index.reasons.range(epoch..).next().is_none()
             && index.files.range(epoch.saturating_add(1)..).next().is_none();
         let reason = index.reasons.get(&epoch).cloned();
@@ -379,19 +390,11 @@ impl Books {
 
     /// The last epoch up to this one that has a reason for having no file.
     pub(crate) fn last_reason(&self, until: Epoch) -> Option<Epoch> {
-        self.index().reasons.range(..=until).next_back().map(|(epoch, _)| *epoch)
+        self.index.lock().reasons.range(..=until).next_back().map(|(epoch, _)| *epoch)
     }
 
     pub(crate) fn path(&self, epoch: Epoch, is_final: bool) -> PathBuf {
         self.folder.join(format!("{:010}", epoch.get())).with_extension(if is_final { "" } else { OPEN })
-    }
-
-    fn index(&self) -> MutexGuard<'_, Index> {
-        self.index.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn writing(&self) -> MutexGuard<'_, ()> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

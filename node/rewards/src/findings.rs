@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
-use std::sync::{Mutex, PoisonError};
 
 use beacon::{BlockHeader, NodeName, Payment};
+use common::sync::Mutex;
 use types::text::printable;
 use types::{Root, Slot, ValidatorIndex};
 
@@ -197,7 +197,7 @@ pub(crate) struct FirstBlocks(Mutex<BTreeMap<(Slot, Root), i64>>);
 
 impl FirstBlocks {
     pub(crate) fn note(&self, block: &BlockHeader, gwei: i64) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         all.insert((block.slot, block.root), gwei);
         if all.len() > 16 {
             all.pop_first();
@@ -205,7 +205,7 @@ impl FirstBlocks {
     }
 
     pub(crate) fn reward(&self, block: &BlockHeader) -> Option<i64> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(&(block.slot, block.root)).copied()
+        self.0.lock().get(&(block.slot, block.root)).copied()
     }
 }
 

@@ -6,11 +6,11 @@
 //! **Bound**: an entry for each kind of question and each node that was ever configured.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::bail;
 use beacon::{CallError, NodeName, RewardSource};
+use common::sync::Mutex;
 use tokio::time::sleep;
 use types::Slot;
 
@@ -104,7 +104,8 @@ impl<'a> Pace<'a> {
     ) -> anyhow::Result<T> {
         let key = (source.name().clone(), question);
         let rest = self
-            .timed()
+            .timed
+            .lock()
             .iter()
             .filter(|((name, kind), _)| *name == key.0 && (*kind == question || question.is_costly()))
             .map(|(_, it)| *it)
@@ -117,12 +118,12 @@ impl<'a> Pace<'a> {
                 "slow response ({millis} ms): rewards queries to this beacon node are paused until slot {rests_until} to protect duties"
             );
         }
-        let expected = self.timed().get(&key).map(|it| it.millis);
+        let expected = self.timed.lock().get(&key).map(|it| it.millis);
         self.turn_for(expected).await;
         let began = self.calendar.now();
         let answer = answer.await;
         let millis = self.calendar.now().saturating_sub(began);
-        let mut all = self.timed();
+        let mut all = self.timed.lock();
         if millis > self.part(100 - EARLY).max(NEVER_SLOW_MILLIS) {
             let slow = all.get(&key).map_or(0, |it| it.slow);
             let rests_until = self.slot().saturating_add(self.slots_per_epoch << slow.min(DOUBLINGS));
@@ -166,9 +167,5 @@ impl<'a> Pace<'a> {
 
     fn slot(&self) -> Slot {
         Slot(self.calendar.now() / self.slot_millis)
-    }
-
-    fn timed(&self) -> MutexGuard<'_, BTreeMap<(NodeName, Question), Timed>> {
-        self.timed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

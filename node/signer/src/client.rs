@@ -1,9 +1,10 @@
 //! A node's side of `capstan signer`.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use operator::{MessageSigner, SignError, unix_millis};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
@@ -133,7 +134,7 @@ impl Client {
         if !verdicts.iter().any(|verdict| matches!(verdict, Verdict::NotLoaded(_))) {
             return Ok(verdicts);
         }
-        let _alone = self.loading.lock().unwrap_or_else(PoisonError::into_inner);
+        let _alone = self.loading.lock();
         // Another duty may have loaded them meanwhile.
         let verdicts = read(self.ask(&sign_question(requests))?)?;
         let lacking =
@@ -165,7 +166,7 @@ impl Client {
         if self.instance.load(Ordering::Relaxed) != about.instance {
             self.shares.note_held(|_| false);
             let fork = self.find_unknown_fork()?;
-            *self.unknown_fork.lock().unwrap_or_else(PoisonError::into_inner) = fork;
+            *self.unknown_fork.lock() = fork;
             self.instance.store(about.instance, Ordering::Relaxed);
         }
         let released = self.shares.released(BATCH);
@@ -173,7 +174,7 @@ impl Client {
             self.ask(&Question::Unload(batch(released.iter().map(|signer| (*signer).into()))))?;
             self.shares.note_dropped(&released);
         }
-        let _alone = self.loading.lock().unwrap_or_else(PoisonError::into_inner);
+        let _alone = self.loading.lock();
         let missing = self.shares.missing(BATCH);
         if !missing.is_empty() {
             self.load(&missing)?;
@@ -286,9 +287,7 @@ impl RemoteSigner for Client {
 
     fn status(&self) -> Status {
         let mut status = self.health.status(&self.shares);
-        if let Some(ForkRow { fork, epoch, .. }) =
-            *self.unknown_fork.lock().unwrap_or_else(PoisonError::into_inner)
-        {
+        if let Some(ForkRow { fork, epoch, .. }) = *self.unknown_fork.lock() {
             let why = format!(
                 "from epoch {epoch} on ({fork}) the signer refuses every message: update it to the node's version and network file"
             );

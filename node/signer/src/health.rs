@@ -1,8 +1,8 @@
 //! Whether a signer is up, and what it has done.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::sync::Mutex;
 use types::SignatureBytes;
 use vault::Refused;
 
@@ -45,11 +45,11 @@ impl Health {
 
     /// While the signer is down requests fail at once, so that no thread and no duty waits for it.
     pub(crate) fn require_up(&self) -> Result<(), SignerError> {
-        self.lock().problem.clone().map_or(Ok(()), Err)
+        self.0.lock().problem.clone().map_or(Ok(()), Err)
     }
 
     pub(crate) fn note_up(&self, version: Option<String>, round_trip: Duration) {
-        let mut status = self.lock();
+        let mut status = self.0.lock();
         if status.problem.take().is_some() || status.round_trip.is_none() {
             tracing::info!(address = status.address, "the signer is up");
         }
@@ -58,7 +58,7 @@ impl Health {
 
     /// Marks the signer as down, unless the error concerns one request only.
     pub(crate) fn note_error(&self, error: &SignerError) {
-        let mut status = self.lock();
+        let mut status = self.0.lock();
         if matches!(error, SignerError::Refused(_) | SignerError::Busy) {
             tracing::warn!(address = status.address, "{error}");
         } else if status.problem.replace(error.clone()).is_none_or(|old| old.to_string() != error.to_string())
@@ -68,7 +68,7 @@ impl Health {
     }
 
     pub(crate) fn count<'a>(&self, answers: impl IntoIterator<Item = &'a Result<SignatureBytes, Refused>>) {
-        let mut status = self.lock();
+        let mut status = self.0.lock();
         for answer in answers {
             let count = match answer {
                 Ok(_) => &mut status.signed,
@@ -81,15 +81,11 @@ impl Health {
 
     pub(crate) fn status(&self, shares: &Shares) -> Status {
         let (shares_loaded, shares_missing) = shares.counts();
-        let mut status = Status { shares_loaded, shares_missing, ..self.lock().clone() };
+        let mut status = Status { shares_loaded, shares_missing, ..self.0.lock().clone() };
         if status.problem.is_none() && shares.is_none_taken() {
             status.problem =
                 Some(SignerError::Unfit("the signer rejected all shares: see the node's log".to_owned()));
         }
         status
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Status> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -3,8 +3,10 @@
 //! **Bound**: [`CONNECTIONS`]; a further request waits for one, and fails after the timeout.
 
 use std::collections::VecDeque;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, PoisonError};
 use std::time::Duration;
+
+use common::sync::Mutex;
 
 use crate::connection::Connection;
 use crate::error::SignerError;
@@ -39,7 +41,8 @@ impl Pool {
         timeout: Duration,
         open: impl FnOnce() -> Result<Connection, SignerError>,
     ) -> Result<Borrowed<'_>, SignerError> {
-        let waited = self.freed.wait_timeout_while(self.lock(), timeout, |state| state.in_use >= CONNECTIONS);
+        let waited =
+            self.freed.wait_timeout_while(self.state.lock(), timeout, |state| state.in_use >= CONNECTIONS);
         let (mut state, waited) = waited.unwrap_or_else(PoisonError::into_inner);
         if waited.timed_out() {
             return Err(SignerError::Busy);
@@ -53,23 +56,19 @@ impl Pool {
 
     /// When one connection has failed, the others are most likely dead too.
     pub(crate) fn close_idle(&self) {
-        self.lock().idle.clear();
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock().idle.clear();
     }
 }
 
 impl Borrowed<'_> {
     pub(crate) fn give_back(self) {
-        self.reservation.0.lock().idle.push_back(self.connection);
+        self.reservation.0.state.lock().idle.push_back(self.connection);
     }
 }
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.0.lock().in_use -= 1;
+        self.0.state.lock().in_use -= 1;
         self.0.freed.notify_one();
     }
 }

@@ -9,9 +9,10 @@ use std::io::{self, BufReader, Read, Write};
 use std::net::{Shutdown, SocketAddr};
 use std::os::unix::fs::{FileTypeExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, UnixListener, UnixSocket, UnixStream};
@@ -203,7 +204,7 @@ impl Server {
     }
 
     fn log_refusal(&self, why: &str) {
-        let (total, logged) = &mut *self.refusals.lock().unwrap_or_else(PoisonError::into_inner);
+        let (total, logged) = &mut *self.refusals.lock();
         *total = total.saturating_add(1);
         if logged.is_none_or(|at| at.elapsed() >= LOG_INTERVAL) {
             *logged = Some(Instant::now());

@@ -1,9 +1,10 @@
 //! What `capstan signer` answers. A node is authenticated, but may be faulty or in an attacker's hands.
 
 use std::error::Error;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use operator::unix_millis;
@@ -134,7 +135,7 @@ impl Service {
     /// A key below 2^192 fails too. Its text may be a single digit, which a multiple of a real ciphertext hits by chance, and that "yes" would
     /// tell a byte of the real share. A random share is so small once in 2^62.
     fn decrypt(&self, ciphertext: &Ciphertext) -> Option<SecretKey> {
-        let mut failed = self.failed_decryptions.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut failed = self.failed_decryptions.lock();
         let begun = Instant::now();
         let secret = self.key.decrypt_share(&ciphertext.bytes, &ciphertext.share).ok();
         let secret =

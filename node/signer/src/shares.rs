@@ -3,9 +3,9 @@
 //! **Bound**: one entry for each share that the registry has armed in this process.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use types::{PublicKeyBytes, SignatureBytes};
 use vault::{EncryptedShare, Refused, Request, Signer, Watermarks};
 
@@ -33,7 +33,7 @@ pub(crate) struct Shares(Mutex<BTreeMap<PublicKeyBytes, Entry>>);
 
 impl Shares {
     pub(crate) fn hold(&self, share: EncryptedShare, watermarks: Watermarks) {
-        self.lock().insert(share.signer.share, Entry { share, watermarks, state: State::Missing });
+        self.0.lock().insert(share.signer.share, Entry { share, watermarks, state: State::Missing });
     }
 
     pub(crate) fn release(&self, signer: Signer) {
@@ -47,7 +47,8 @@ impl Shares {
             State::Rejected(at) => at.elapsed() >= RETRY,
             State::Loaded | State::Released => false,
         };
-        self.lock()
+        self.0
+            .lock()
             .values()
             .filter(is_due)
             .take(limit)
@@ -57,7 +58,8 @@ impl Shares {
 
     /// A share that the node still wants.
     pub(crate) fn get(&self, signer: &Signer) -> Option<(EncryptedShare, Watermarks)> {
-        self.lock()
+        self.0
+            .lock()
             .get(&signer.share)
             .filter(|entry| entry.state != State::Released)
             .map(|entry| (entry.share.clone(), entry.watermarks))
@@ -65,7 +67,8 @@ impl Shares {
 
     /// Up to `limit` shares that the signer is to drop.
     pub(crate) fn released(&self, limit: usize) -> Vec<Signer> {
-        self.lock()
+        self.0
+            .lock()
             .values()
             .filter(|entry| entry.state == State::Released)
             .take(limit)
@@ -74,7 +77,8 @@ impl Shares {
     }
 
     pub(crate) fn note_dropped(&self, signers: &[Signer]) {
-        self.lock()
+        self.0
+            .lock()
             .retain(|_, entry| entry.state != State::Released || !signers.contains(&entry.share.signer));
     }
 
@@ -84,7 +88,7 @@ impl Shares {
 
     /// Notes which shares the signer holds now.
     pub(crate) fn note_held(&self, is_held: impl Fn(&PublicKeyBytes) -> bool) {
-        for (share, entry) in self.lock().iter_mut().filter(|(_, entry)| entry.state != State::Released) {
+        for (share, entry) in self.0.lock().iter_mut().filter(|(_, entry)| entry.state != State::Released) {
             if is_held(share) {
                 entry.state = State::Loaded;
             } else if entry.state == State::Loaded {
@@ -94,7 +98,7 @@ impl Shares {
     }
 
     pub(crate) fn note_signed(&self, requests: &[Request], answers: &[Result<SignatureBytes, Refused>]) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         for (request, _) in requests.iter().zip(answers).filter(|(_, answer)| answer.is_ok()) {
             if let Some(entry) = all.get_mut(&request.signer.share) {
                 entry.watermarks = request.message.raise(entry.watermarks);
@@ -104,14 +108,14 @@ impl Shares {
 
     /// Whether the signer has rejected a share and holds none.
     pub(crate) fn is_none_taken(&self) -> bool {
-        let all = self.lock();
+        let all = self.0.lock();
         all.values().all(|entry| entry.state != State::Loaded)
             && all.values().any(|entry| matches!(entry.state, State::Rejected(_)))
     }
 
     /// How many are loaded, and how many are not.
     pub(crate) fn counts(&self) -> (usize, usize) {
-        self.lock().values().fold((0, 0), |(loaded, missing), entry| match entry.state {
+        self.0.lock().values().fold((0, 0), |(loaded, missing), entry| match entry.state {
             State::Loaded => (loaded + 1, missing),
             State::Missing | State::Rejected(_) => (loaded, missing + 1),
             State::Released => (loaded, missing),
@@ -119,13 +123,10 @@ impl Shares {
     }
 
     fn set(&self, signer: &Signer, state: State) {
-        if let Some(entry) = self.lock().get_mut(&signer.share).filter(|entry| entry.state != State::Released)
+        if let Some(entry) =
+            self.0.lock().get_mut(&signer.share).filter(|entry| entry.state != State::Released)
         {
             entry.state = state;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Entry>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

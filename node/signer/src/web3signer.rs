@@ -6,10 +6,11 @@ mod gloas;
 pub(crate) mod lanes;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
 use futures::{StreamExt, stream};
@@ -175,7 +176,7 @@ impl Web3Signer {
     async fn read_list(&self) -> Result<bool, SignerError> {
         let held = self.api.keys().await;
         let failure = held.as_ref().err().map(ToString::to_string);
-        let was_failing = std::mem::replace(&mut *self.list_failure(), failure).is_some();
+        let was_failing = std::mem::replace(&mut *self.list_failure.lock(), failure).is_some();
         self.is_list_stale.fetch_or(held.is_err(), Ordering::Relaxed);
         match &held {
             Ok(held) => self.shares.note_held(|share| held.contains(share)),
@@ -186,10 +187,6 @@ impl Web3Signer {
             }
         }
         Ok(held.is_ok())
-    }
-
-    fn list_failure(&self) -> MutexGuard<'_, Option<String>> {
-        self.list_failure.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn try_maintain(&self) -> Result<bool, SignerError> {
@@ -286,7 +283,7 @@ impl RemoteSigner for Web3Signer {
         // Signatures are still asked for, and the first shows that it has the shares.
         if status.problem.is_none() && !self.does_sign.load(Ordering::Relaxed) {
             let unfit = |why| format!("web3signer does not list its keys, so no shares are imported ({why})");
-            status.problem = self.list_failure().clone().map(unfit).map(SignerError::Unfit);
+            status.problem = self.list_failure.lock().clone().map(unfit).map(SignerError::Unfit);
         }
         status
     }

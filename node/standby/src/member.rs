@@ -1,9 +1,10 @@
 //! This process in its group: the vault's fence, the conductor's lease, and what the status shows.
 
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
+use std::sync::{Arc, MutexGuard, mpsc};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use health::{Fitness, Reason};
 use operator::{Lease, SlotClaim};
 use tokio::runtime::Handle;
@@ -135,9 +136,8 @@ impl Member {
         self.shared().jumps.within(self.slot_length * CLOCK_SETTLING)
     }
 
-    // The lock is held for plain assignments that do not panic half-way.
     pub(crate) fn shared(&self) -> MutexGuard<'_, Shared> {
-        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shared.lock()
     }
 
     fn count_refusal<T>(&self, written: Option<T>) -> Option<T> {

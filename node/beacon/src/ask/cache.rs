@@ -5,9 +5,9 @@
 //! The newest [`KEPT`] questions are remembered (one a slot from Electra on, up to 64 before).
 
 use crate::http::error::{BeaconError, NodeName};
+use common::sync::Mutex;
 use futures::future::{BoxFuture, FutureExt, Shared};
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Slot};
 
@@ -51,7 +51,7 @@ impl DataCache {
     }
 
     fn find_or_insert(&self, question: Question, make: impl FnOnce() -> Fetch) -> Fetch {
-        let mut fetches = self.fetches.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut fetches = self.fetches.lock();
         if let Some((_, fetch)) = fetches.iter().find(|(known, _)| *known == question) {
             return fetch.clone();
         }
@@ -64,7 +64,7 @@ impl DataCache {
     }
 
     fn forget(&self, failed: &Fetch) {
-        let mut fetches = self.fetches.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut fetches = self.fetches.lock();
         fetches.retain(|(_, fetch)| !fetch.ptr_eq(failed));
     }
 }

@@ -9,8 +9,9 @@ use crate::http::error::{ChainError, NodeName};
 use crate::http::event::NodeId;
 use crate::node::chain::Reported;
 use crate::node::forks;
+use common::sync::Mutex;
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use tokio::sync::watch;
 use types::rules::BeaconSpec;
 use types::{NetworkRules, PresetName, Root};
@@ -64,7 +65,7 @@ impl Agreement {
 
     /// Holds what a node reports against what is known; the first one that passes settles the chain.
     pub fn judge(&self, node: &NodeName, reported: &Reported) -> Result<(), ChainError> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let verdict = self.meets_expectations(node, reported).and_then(|()| match &state.settled {
             Some((first, known)) => agrees(first, known, node, reported),
             None => Ok(()),
@@ -89,17 +90,17 @@ impl Agreement {
 
     /// The chain, if a node has settled it.
     pub fn spec(&self) -> Option<Arc<BeaconSpec>> {
-        self.state().settled.as_ref().map(|(_, reported)| Arc::clone(&reported.spec))
+        self.state.lock().settled.as_ref().map(|(_, reported)| Arc::clone(&reported.spec))
     }
 
     /// What was said when the chain was settled: this process runs by it.
     pub fn settled(&self) -> Option<Reported> {
-        self.state().settled.as_ref().map(|(_, reported)| reported.clone())
+        self.state.lock().settled.as_ref().map(|(_, reported)| reported.clone())
     }
 
     /// A node was probed, whatever came of it.
     pub fn note_attempt(&self, node: NodeId) {
-        let is_first = self.state().attempted.insert(node);
+        let is_first = self.state.lock().attempted.insert(node);
         // Whoever still waits for the chain hears of each further round too.
         if is_first || self.changed.receiver_count() > 0 {
             self.changed.send_modify(|count| *count = count.wrapping_add(1));
@@ -122,7 +123,7 @@ impl Agreement {
     }
 
     fn verdict(&self) -> Option<Result<Arc<BeaconSpec>, ChainError>> {
-        let state = self.state();
+        let state = self.state.lock();
         if state.attempted.len() < self.nodes {
             return None;
         }
@@ -140,11 +141,6 @@ impl Agreement {
 
     fn root_is_known(&self) -> bool {
         self.expected.genesis_validators_root.is_some()
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        // Every value in there is whole between two statements.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn meets_expectations(&self, node: &NodeName, reported: &Reported) -> Result<(), ChainError> {

@@ -4,10 +4,10 @@ use crate::http::error::CallError;
 use crate::http::json::read_json;
 use crate::http::quoted::Quoted;
 use crate::http::{Reply, Request};
+use common::sync::Mutex;
 use serde::Deserialize;
 use std::collections::VecDeque;
 use std::fmt::Display;
-use std::sync::{Mutex, PoisonError};
 use types::{Root, Slot};
 
 /// Blocks remembered, the oldest leaves first: heads of some forty slots from three nodes that disagree.
@@ -19,7 +19,7 @@ pub(crate) struct Heads(Mutex<VecDeque<(Root, Slot)>>);
 
 impl Heads {
     pub fn note(&self, root: Root, slot: Slot) {
-        let mut heads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut heads = self.0.lock();
         if heads.iter().any(|(known, _)| *known == root) {
             return;
         }
@@ -31,7 +31,7 @@ impl Heads {
 
     /// The slot of a block, if it was heard of.
     pub fn slot_of(&self, root: Root) -> Option<Slot> {
-        let heads = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let heads = self.0.lock();
         heads.iter().find(|(known, _)| *known == root).map(|(_, slot)| *slot)
     }
 }

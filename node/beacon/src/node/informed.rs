@@ -9,7 +9,7 @@ use crate::http::error::CallError;
 use crate::node::Node;
 use crate::node::supervise::Supervision;
 use common::Backoff;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use tokio::time::{Instant, sleep};
 
 /// What to do about a node that refuses them.
@@ -40,13 +40,13 @@ pub(crate) struct Untold {
 impl Supervision {
     /// Remembers what nodes that come back are to be told.
     pub fn remember(&self, batches: Vec<Request>) {
-        let mut held = self.preparations.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.preparations.lock();
         *held = Preparations { round: held.round.saturating_add(1), batches: batches.into() };
     }
 
     /// What was remembered last.
     pub fn remembered(&self) -> Preparations {
-        self.preparations.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.preparations.lock().clone()
     }
 
     /// A node may not know what all are to know: whoever tells it tells all again.

@@ -3,9 +3,9 @@
 //! **Bound**: [`MAX_KINDS`] combinations of call and status; a failure with a further one is counted under status 0.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use common::sync::Mutex;
 use types::timings::Timings;
 
 const MAX_KINDS: usize = 128;
@@ -26,7 +26,7 @@ pub(crate) struct Requests(Mutex<BTreeMap<RequestKind, Timings>>);
 
 impl Requests {
     pub fn note(&self, mut kind: RequestKind, took: Duration) {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         if all.len() >= MAX_KINDS && !all.contains_key(&kind) {
             kind.failure = kind.failure.and(Some(0));
         }
@@ -34,7 +34,7 @@ impl Requests {
     }
 
     pub fn all(&self) -> BTreeMap<RequestKind, Timings> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 }
 

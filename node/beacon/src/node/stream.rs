@@ -20,11 +20,12 @@ use crate::node::informed::note_reopened;
 use crate::node::set::NodeSet;
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
+use common::sync::Mutex;
 use reqwest::Response;
 use std::collections::VecDeque;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -88,7 +89,7 @@ impl Sink {
             EventKind::Reorg(reorg) => (Topic::Reorg, reorg.slot.0, reorg.new_head_block),
             EventKind::Finalized(finalized) => (Topic::Finalized, finalized.epoch.0, finalized.block),
         };
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.seen.lock();
         if seen.contains(&key) {
             return false;
         }

@@ -4,8 +4,8 @@
 //! its sync report alone changes nothing here.
 
 use crate::http::event::NodeId;
+use common::sync::Mutex;
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 use types::{Root, Slot};
 
@@ -42,7 +42,7 @@ pub(crate) struct Verdicts {
 impl Verdicts {
     /// Replaces what this node said of this block before.
     pub fn note(&self, node: NodeId, root: Root, validity: Validity) {
-        let mut words = self.words();
+        let mut words = self.words.lock();
         words.retain(|word| (word.node, word.root) != (node, root));
         if words.iter().filter(|word| word.node == node).count() >= KEPT
             && let Some(oldest) = words.iter().position(|word| word.node == node)
@@ -57,12 +57,12 @@ impl Verdicts {
 
     /// One node that has verified a block outweighs all that have not.
     pub fn of(&self, root: Root) -> Validity {
-        validity(&self.words(), root)
+        validity(&self.words.lock(), root)
     }
 
     /// The optimistic blocks, the newest first.
     pub fn optimistic(&self) -> Vec<(Slot, Root)> {
-        let words = self.words();
+        let words = self.words.lock();
         let open = |word: &Word| match validity(&words, word.root) {
             Validity::Optimistic(slot) => Some((slot, word.root)),
             Validity::Unknown | Validity::Verified => None,
@@ -72,11 +72,6 @@ impl Verdicts {
         blocks.sort_unstable_by(|a, b| b.cmp(a));
         blocks.dedup();
         blocks
-    }
-
-    fn words(&self) -> MutexGuard<'_, VecDeque<Word>> {
-        // Every word in there is whole between two statements.
-        self.words.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -108,7 +103,7 @@ mod tests {
         let root = |slot: u64| Root::left_padding_from(&slot.to_be_bytes());
         verdicts.note(NodeId(0), root(0), Validity::Optimistic(Slot(0)));
         (1..1_000).for_each(|slot| verdicts.note(NodeId(1), root(slot), Validity::Optimistic(Slot(slot))));
-        assert_eq!(verdicts.words().len(), KEPT + 1);
+        assert_eq!(verdicts.words.lock().len(), KEPT + 1);
         assert_eq!(verdicts.of(root(0)), Validity::Optimistic(Slot(0)));
         assert_eq!(verdicts.of(root(1)), Validity::Unknown);
     }

@@ -4,12 +4,13 @@
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::Limits;
+use crate::sync::Mutex;
 
 /// One customer's addresses: with IPv6 that is a network of 64 bits.
 #[must_use]
@@ -38,22 +39,18 @@ impl Place {
     /// Marks the connection as being answered.
     #[must_use]
     pub fn answering(self) -> Answering {
-        *self.waits_since() = None;
+        *self.waits_since.lock() = None;
         Answering(self)
     }
 
     pub(super) fn is_answering(&self) -> bool {
-        self.waits_since().is_none()
-    }
-
-    fn waits_since(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.waits_since.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waits_since.lock().is_none()
     }
 }
 
 impl Drop for Answering {
     fn drop(&mut self) {
-        *self.0.waits_since() = Some(Instant::now());
+        *self.0.waits_since.lock() = Some(Instant::now());
     }
 }
 
@@ -99,7 +96,7 @@ impl Places {
         let (mut waiting, mut by_network) = (Vec::new(), HashMap::<IpAddr, usize>::new());
         for (position, Taken { network, place, .. }) in self.taken.iter().enumerate() {
             if only_of.is_none_or(|only| only == *network)
-                && let Some(since) = *place.waits_since()
+                && let Some(since) = *place.waits_since.lock()
             {
                 waiting.push((position, network, since));
                 *by_network.entry(*network).or_default() += 1;

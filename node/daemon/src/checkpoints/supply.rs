@@ -6,12 +6,13 @@ use std::io::{self, BufWriter, Write};
 use std::num::{NonZeroU32, NonZeroU64};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
 use api_client::checkpoints::{Offer, Offers, Proofs, Source, Sources};
 use checkpoint::{Archive, CheckpointError, Coverage, Head, ProofStore, Wanted};
+use common::sync::Mutex;
 use common::{Backoff, Reporter, files};
 use execution::{Clients, IsBusy, Pacer};
 use registry::{Collector, MissingProofs, Registry, Timing};
@@ -69,8 +70,7 @@ impl Gatherer {
         let collector = || Collector::new(self.store.clone(), head, wanted.clone(), first);
         let mut outcome = collector().run(clients, reporter).await;
         let is_pruned = |missing: &Option<MissingProofs>| *missing == Some(MissingProofs::Pruned);
-        let sources =
-            self.files.lock().unwrap_or_else(PoisonError::into_inner).take_if(|_| is_pruned(&outcome.1));
+        let sources = self.files.lock().take_if(|_| is_pruned(&outcome.1));
         let Some(sources) = sources else { return outcome };
         for source in sources.all() {
             // A node gives one operator's at a time, and a file all, whichever is named.
@@ -181,7 +181,7 @@ impl Supply {
         let first = before.map_or(self.rules.deploy_block, |old| old.block.saturating_add(1));
         let (coverage, missing) = Box::pin(self.gatherer.gather((head, &wanted), first, clients, &Log)).await;
         let proofs = Proofs::from(coverage);
-        *self.counted.lock().unwrap_or_else(PoisonError::into_inner) = Some((head, proofs));
+        *self.counted.lock() = Some((head, proofs));
         match missing {
             Some(failed @ MissingProofs::Failed(_)) => return Err(failed.into()),
             Some(why) if before.is_none() => {
@@ -228,7 +228,7 @@ impl api::Checkpoints for Served {
                 "this node's registry is not verified as complete yet: use another source, or wait until its status shows it as complete".to_owned()
             });
         }
-        let counted = *self.supply.counted.lock().unwrap_or_else(PoisonError::into_inner);
+        let counted = *self.supply.counted.lock();
         let proofs = |head| counted.filter(|(of, _)| *of == head).map(|(_, proofs)| proofs);
         let offer = |head: Head| Offer { proofs: proofs(head), ..head.into() };
         let checkpoints: Result<_, _> =

@@ -87,7 +87,7 @@ impl World {
         slashings.keep_brakes_in(&Arc::new(vault));
         let ours = Arc::new(Mutex::new(ours(&[])));
         let listed = Arc::clone(&ours);
-        let list = move || listed.lock().unwrap().clone();
+        let list = move || listed.lock().clone();
         let is_active = Arc::new(AtomicBool::new(true));
         let active = Arc::clone(&is_active);
         let may_write = move || active.load(Ordering::Relaxed);
@@ -160,7 +160,7 @@ impl World {
 
     /// This node says that validator 0 was slashed in this epoch.
     fn slash(&self, node: usize, epoch: u64) {
-        *self.ours.lock().unwrap() = ours(&[0]);
+        *self.ours.lock() = ours(&[0]);
         // The mock's stake is free 256 epochs after the exit, and must be locked for 64 after a slashing.
         self.chains[node]
             .change(key(0), |one| (one.status, one.exit_epoch) = ("exited_slashed", epoch + 64 - 256));
@@ -193,7 +193,7 @@ async fn a_double_vote_in_aggregates_stops_its_owner_and_not_who_signed_beside_i
         world.slashings.release(NEIGHBOUR).await.unwrap_err().to_string().contains("no brake is engaged")
     );
     assert_eq!(world.slashings.release(OWNER).await.unwrap().slashed, [key(0)]);
-    world.slashings.found().proven.clear();
+    world.slashings.found.lock().proven.clear();
     assert_eq!(world.judge(pair()).await, Some(Verdict::Proven), "as after a restart");
     assert_eq!((world.braked(), world.notes()), ([false; 2], String::new()));
     world.judge(world.double_vote(&[1], &[1], NOW)).await;
@@ -205,7 +205,7 @@ async fn without_the_setting_or_after_a_day_a_slashing_is_reported_and_stops_nob
     for (is_on, epoch) in [(false, NOW), (true, NOW - RECENT_EPOCHS - 1)] {
         let world = World::start(1, is_on).await;
         assert_eq!(world.judge(world.double_vote(&[0], &[0, STRANGER], epoch)).await, Some(Verdict::Proven));
-        assert!(world.slashings.found().proven.contains_key(&key(0)));
+        assert!(world.slashings.found.lock().proven.contains_key(&key(0)));
         assert_eq!(world.braked(), [false; 2]);
         world.judge(world.double_vote(&[0], &[0], NOW - RECENT_EPOCHS)).await;
         assert_eq!(world.braked(), [is_on, false], "an old slashing hides no new one");
@@ -327,13 +327,13 @@ async fn slashings_that_want_a_second_node_hide_none_that_proves_itself() {
 async fn the_node_that_gives_indices_and_statuses_hides_no_slashing_from_two_others() {
     for index in [Some(ValidatorIndex(0)), Some(ValidatorIndex(STRANGER)), None] {
         let (world, mut rounds) = (World::start(3, true).await, Asked::default());
-        world.ours.lock().unwrap().clear();
+        world.ours.lock().clear();
         world.watch.ask(&mut rounds).await;
         // The second of the two is a round behind.
         for (node, is_braked) in [(1, false), (2, true)] {
             world.slash(node, NOW);
-            *world.ours.lock().unwrap() = ours(&[]);
-            world.ours.lock().unwrap()[0].index = index;
+            *world.ours.lock() = ours(&[]);
+            world.ours.lock()[0].index = index;
             world.watch.ask(&mut rounds).await;
             assert_eq!(world.braked(), [is_braked, false], "{index:?}");
         }
@@ -350,7 +350,7 @@ async fn a_node_that_leaves_out_some_of_many_validators_is_a_witness_for_the_oth
         key.0[40..].copy_from_slice(&u64::try_from(n).unwrap().to_be_bytes());
         Own { key, index: None, owner: NEIGHBOUR, is_said_slashed: false }
     });
-    *world.ours.lock().unwrap() = ours(&[]).into_iter().chain(more).collect();
+    *world.ours.lock() = ours(&[]).into_iter().chain(more).collect();
     let slashed = json!({ "pubkey": key(0), "slashed": true, "withdrawable_epoch": (NOW + 64).to_string() });
     let second = json!({ "data": [{ "index": "0", "validator": slashed }] }).to_string();
     world.chains[2].node.then(PATH_VALIDATORS, [Answer::Json(504, "{}".to_owned()), Answer::ok(&second)]);
@@ -373,9 +373,9 @@ async fn without_a_doubt_only_the_brake_asks_once_an_epoch_and_never_the_only_no
 async fn the_question_about_all_reports_no_slashing_of_long_ago() {
     let world = World::start(2, true).await;
     (0..2).for_each(|node| world.slash(node, NOW - RECENT_EPOCHS - 1));
-    *world.ours.lock().unwrap() = ours(&[]);
+    *world.ours.lock() = ours(&[]);
     world.ask().await;
-    assert!(world.slashings.found().proven.is_empty());
+    assert!(world.slashings.found.lock().proven.is_empty());
 }
 
 #[tokio::test]
@@ -385,7 +385,7 @@ async fn proven_slashings_use_up_no_budget() {
     let pair = world.double_block(0, 0);
     for _ in 0..=(1 << 18) / LEAST_COST {
         world.tell(0, &pair);
-        until("it is proven", async || world.slashings.found().proven.remove(&key(0)).is_some()).await;
+        until("it is proven", async || world.slashings.found.lock().proven.remove(&key(0)).is_some()).await;
     }
 }
 

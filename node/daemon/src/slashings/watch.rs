@@ -4,10 +4,11 @@
 //! were accused or whose status is slashed, and once an epoch about all. It reads past blocks for what was missed.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use beacon::{BeaconNodes, HeardSlashing, SaidSlashed, Slashing};
+use common::sync::Mutex;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use operator::{AssignedValidator, Cause, Condition, SlotClock, Unusable};
@@ -80,6 +81,7 @@ pub(super) struct Watch {
     ours: Box<dyn Fn() -> Vec<Own> + Send + Sync>,
     /// False while another machine of the standby group is active.
     may_write: Box<dyn Fn() -> bool + Send + Sync>,
+    /// Locked before [`Slashings::found`] where both are needed.
     suspects: Mutex<HashMap<PublicKeyBytes, Suspect>>,
 }
 
@@ -196,10 +198,10 @@ impl Watch {
         let is_recent = self.is_recent(proof::epoch_of(&heard.slashing, self.clock.rules()));
         let mut accused: Vec<_> =
             heard.slashing.offenders().filter_map(|index| ours.get(&index)).copied().collect();
-        let found = self.slashings.found();
+        let found = self.slashings.found.lock();
         accused.retain(|one| found.proven.get(&one.key).is_none_or(|was_recent| is_recent && !was_recent));
         drop(found);
-        let (until, mut suspects) = (self.clock.epoch().saturating_add(OPEN_EPOCHS), self.suspects());
+        let (until, mut suspects) = (self.clock.epoch().saturating_add(OPEN_EPOCHS), self.suspects.lock());
         for one in &accused {
             suspects.entry(one.key).or_insert(Suspect { until, is_open: false }).until = until;
         }
@@ -239,12 +241,12 @@ impl Watch {
                     validators,
                     "slashing not confirmed: too few beacon nodes agree on the keys of its signers; check a block explorer and the beacon nodes"
                 );
-                let mut suspects = self.suspects();
+                let mut suspects = self.suspects.lock();
                 for one in accused {
                     suspects.entry(one.key).and_modify(|suspect| suspect.is_open = true);
                 }
                 drop(suspects);
-                let found = &mut *self.slashings.found();
+                let found = &mut *self.slashings.found.lock();
                 found
                     .unconfirmed
                     .extend(accused.iter().map(|one| one.key).filter(|key| !found.proven.contains_key(key)));
@@ -257,7 +259,7 @@ impl Watch {
     fn believe(&self, Own { key, owner, .. }: &Own, is_recent: bool, proof: &str) {
         let vault = self.slashings.vault.get().filter(|_| is_recent && self.slashings.is_on);
         let has_engaged = vault.is_some_and(|vault| vault.engage_brake(*owner, *key));
-        let mut found = self.slashings.found();
+        let mut found = self.slashings.found.lock();
         found.unconfirmed.remove(key);
         let before = found.proven.get(key).copied();
         found.proven.insert(*key, is_recent || before == Some(true));
@@ -302,7 +304,7 @@ impl Watch {
                 continue;
             };
             // The record says `slashed` for ever, also when the stake has long been withdrawn.
-            if !is_recent && !own.is_said_slashed && !self.suspects().contains_key(&own.key) {
+            if !is_recent && !own.is_said_slashed && !self.suspects.lock().contains_key(&own.key) {
                 continue;
             }
             // A status has no signature, so that of the only node is not enough to brake.
@@ -332,7 +334,8 @@ impl Watch {
         let mut ours: HashMap<_, _> = (self.ours)().into_iter().map(|one| (one.key, one)).collect();
         let braked: HashSet<_> =
             self.slashings.brakes().iter().map(|brake| (brake.owner, brake.validator)).collect();
-        let (now, mut suspects, mut found) = (self.clock.epoch(), self.suspects(), self.slashings.found());
+        let (now, mut suspects, mut found) =
+            (self.clock.epoch(), self.suspects.lock(), self.slashings.found.lock());
         found.proven.retain(|key, _| ours.contains_key(key));
         asked.old.retain(|key| ours.contains_key(key));
         suspects.retain(|key, suspect| suspect.until >= now && ours.contains_key(key));
@@ -349,7 +352,7 @@ impl Watch {
     }
 
     fn note_unconfirmed(&self, unproven: &[SaidSlashed]) {
-        let (suspects, mut found) = (self.suspects(), self.slashings.found());
+        let (suspects, mut found) = (self.suspects.lock(), self.slashings.found.lock());
         let open = suspects.iter().filter(|(_, suspect)| suspect.is_open).map(|(key, _)| *key);
         let all = open.chain(unproven.iter().map(|one| one.public_key));
         found.unconfirmed = all.filter(|key| !found.proven.contains_key(key)).collect();
@@ -364,16 +367,11 @@ impl Watch {
             unproven.iter().map(|one| one.epoch).filter(|named| *named <= epoch).chain(latest).collect();
         for epoch in epochs.into_iter().rev() {
             for slot in (network.first_slot(epoch).get()..=network.last_slot(epoch).min(now).get()).rev() {
-                if self.slashings.found().unconfirmed.is_empty() {
+                if self.slashings.found.lock().unconfirmed.is_empty() {
                     return;
                 }
                 let _empty_slot = self.beacon.block_votes(Slot(slot)).await;
             }
         }
-    }
-
-    // The lock is held for plain map operations that do not panic half-way. It is taken before that of `Found`.
-    fn suspects(&self) -> MutexGuard<'_, HashMap<PublicKeyBytes, Suspect>> {
-        self.suspects.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

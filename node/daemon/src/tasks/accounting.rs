@@ -12,9 +12,10 @@ mod weights;
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
 use operator::{Selected, Selection};
@@ -89,7 +90,7 @@ pub struct Accounting {
 impl Accounting {
     /// A node's validators, found without a look at all the others.
     pub(crate) fn rows(&self, set: &ValidatorSet, selection: &Selection) -> Vec<Arc<ValidatorRow>> {
-        self.selected.lock().unwrap_or_else(PoisonError::into_inner).of(selection, set).cloned().collect()
+        self.selected.lock().of(selection, set).cloned().collect()
     }
 
     /// The clusters of a node's validators.
@@ -109,12 +110,12 @@ impl Accounting {
 
     /// What was read of a cluster.
     pub fn cluster(&self, key: &ClusterKey) -> ClusterAccount {
-        self.lock().clusters.get(key).cloned().unwrap_or_default()
+        self.accounts.lock().clusters.get(key).cloned().unwrap_or_default()
     }
 
     /// With the block at which they were read.
     pub fn terms(&self, id: OperatorId) -> Option<(u64, OperatorTerms)> {
-        self.lock().operators.get(&id).and_then(|account| account.terms.to_owned())
+        self.accounts.lock().operators.get(&id).and_then(|account| account.terms.to_owned())
     }
 
     /// Reads a round in each slot, for ever. After a failure the next execution client is asked, after a pause that grows to an epoch.
@@ -160,7 +161,9 @@ impl Accounting {
                 Ok(open) => (client, pause) = (open, 1),
                 Err(error) => {
                     tracing::debug!(%error, "balances and fees could not be read");
-                    for account in self.lock().clusters.values_mut().filter(|account| account.due <= round) {
+                    for account in
+                        self.accounts.lock().clusters.values_mut().filter(|account| account.due <= round)
+                    {
                         account.problem = Some(error.to_string());
                     }
                     (resume, pause) = (round.saturating_add(pause), rules.slots_per_epoch().min(pause * 2));
@@ -175,7 +178,7 @@ impl Accounting {
         clusters: BTreeMap<ClusterKey, Membership>,
         operators: impl Iterator<Item = OperatorId>,
     ) {
-        let mut accounts = self.lock();
+        let mut accounts = self.accounts.lock();
         let mut before = std::mem::take(&mut *accounts);
         accounts.weights = before.weights;
         for (key, membership) in clusters {
@@ -189,7 +192,7 @@ impl Accounting {
 
     /// Has those operators read again that have declared or changed a fee since they were read.
     fn notice_fees(&self, activity: &Activity) {
-        let mut accounts = self.lock();
+        let mut accounts = self.accounts.lock();
         for (place, entry) in activity.entries.iter().rev().take(NEWEST_EVENTS) {
             if let Action::OperatorFeeDeclared { operator, .. } | Action::OperatorFeeExecuted { operator, .. } =
                 &entry.action
@@ -203,11 +206,17 @@ impl Accounting {
 
     /// Gives clusters without a tuple that of the node's checkpoints: the client may have dropped the logs of their last change.
     async fn recall_tuples(&self, archive: checkpoint::Archive, round: u64) {
-        if !self.lock().clusters.values().any(|account| account.tuple.is_none() && account.due <= round) {
+        if !self
+            .accounts
+            .lock()
+            .clusters
+            .values()
+            .any(|account| account.tuple.is_none() && account.due <= round)
+        {
             return;
         }
         let Ok(Ok(rows)) = tokio::task::spawn_blocking(move || archive.clusters()).await else { return };
-        let mut accounts = self.lock();
+        let mut accounts = self.accounts.lock();
         for row in rows.into_iter().rev() {
             if let Some(account) = accounts.clusters.get_mut(&(row.owner, row.operators.clone())) {
                 account.tuple.get_or_insert(ClusterRef { operator_ids: row.operators, cluster: row.tuple });
@@ -222,8 +231,8 @@ impl Accounting {
         rules: &NetworkRules,
         round: u64,
     ) -> Result<bool, ChainError> {
-        let operators = due(&self.lock().operators, round, |account| account.due);
-        let clusters = due(&self.lock().clusters, round, |account| account.due);
+        let operators = due(&self.accounts.lock().operators, round, |account| account.due);
+        let clusters = due(&self.accounts.lock().clusters, round, |account| account.due);
         if operators.is_empty() && clusters.is_empty() {
             return Ok(true);
         }
@@ -234,13 +243,18 @@ impl Accounting {
             Err(error) => error.to_string(),
         };
         for key in &unread {
-            self.lock().clusters.get_mut(key).into_iter().for_each(|account| account.miss(round, &problem));
+            self.accounts
+                .lock()
+                .clusters
+                .get_mut(key)
+                .into_iter()
+                .for_each(|account| account.miss(round, &problem));
         }
         for id in operators {
-            self.lock().operators.entry(id).or_default().due = next;
+            self.accounts.lock().operators.entry(id).or_default().due = next;
             let Ok(terms) = client.operator_terms(id).await else { return Ok(false) };
             let Ok(declared) = client.declared_fee(id).await else { return Ok(false) };
-            self.lock().note_terms((head, terms), declared);
+            self.accounts.lock().note_terms((head, terms), declared);
         }
         Ok(unread.is_empty())
     }
@@ -264,11 +278,11 @@ impl Accounting {
                     answer => answer?,
                 };
                 let key = (owner, tuple.operator_ids.clone());
-                let (expected, raises) = self.lock().prospects(&key);
+                let (expected, raises) = self.accounts.lock().prospects(&key);
                 let outlook = Some(Outlook::read(client, (owner, &tuple), funds, expected, raises).await?);
                 unread.retain(|other| *other != key);
                 let (membership, funds) = (self.cluster(&key).membership, Some((head, funds)));
-                let mut accounts = self.lock();
+                let mut accounts = self.accounts.lock();
                 // The beacon chain may have been read meanwhile.
                 let due = if accounts.weights.ether(&key) == expected { due } else { 0 };
                 let account = ClusterAccount {
@@ -295,10 +309,6 @@ impl Accounting {
             });
             (end, step) = (first, step.saturating_mul(4));
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Accounts> {
-        self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

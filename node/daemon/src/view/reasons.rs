@@ -1,7 +1,5 @@
 //! Collects the reasons of all parts. Which of them are obstacles, and which comes first, is for [`health`] to say.
 
-use std::sync::PoisonError;
-
 use health::{Cause, Code, Disk, Reason, Report, Role, judge};
 use types::OperatorId;
 
@@ -70,7 +68,7 @@ impl View {
     pub(super) fn judged(&self, mut reasons: Vec<Reason>) -> Report {
         reasons.extend(self.standby.iter().flat_map(|member| member.status().reasons));
         if let Some(known) = self.known.load_full() {
-            let mut aftermath = self.aftermath.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut aftermath = self.aftermath.lock();
             let recovering = aftermath.look(&reasons, known.clock.slot());
             reasons.extend(recovering);
         }

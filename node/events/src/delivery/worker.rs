@@ -51,7 +51,7 @@ impl Worker<'_> {
     pub(super) async fn serve(log: &EventLog, subscription: &Subscription) {
         let mut successor = subscription.subscriber.subscribe();
         let Some(subscriber) = successor.borrow_and_update().clone() else { return };
-        let progress = subscription.state().progress;
+        let progress = subscription.state.lock().progress;
         let worker = Worker {
             log,
             subscription,
@@ -233,13 +233,13 @@ impl Worker<'_> {
             log.transact(|transaction| transaction.put(JournalTable::Cursors, &key, &progress))
         };
         self.log.blocking(store).await?;
-        self.subscription.state().progress = progress;
+        self.subscription.state.lock().progress = progress;
         Ok(())
     }
 
     /// Shows progress and problem in the status, and logs when a problem begins or ends.
     fn set_status(&self, problem: Option<String>) {
-        let (subscriber, mut state) = (&self.subscriber.name, self.subscription.state());
+        let (subscriber, mut state) = (&self.subscriber.name, self.subscription.state.lock());
         match (&state.problem, &problem) {
             (None, Some(problem)) => tracing::warn!(subscriber, problem, "event delivery failed"),
             (Some(_), None) => tracing::info!(subscriber, "event delivery resumed"),

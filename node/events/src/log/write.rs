@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 use std::fmt::Display;
-use std::sync::PoisonError;
 
 use registry::Finalized;
 use serde::Serialize;
@@ -44,7 +43,7 @@ impl EventLog {
         batch: Batch<JournalTable>,
         work: impl FnOnce(&mut Transaction<'_>) -> Result<R, EventsError>,
     ) -> Result<R, EventsError> {
-        let _writing = self.0.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = self.0.writing.lock();
         let mut transaction = Transaction { log: self, batch, rows: 0, head: self.head() };
         let answer = work(&mut transaction)?;
         transaction.commit()?;

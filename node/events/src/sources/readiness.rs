@@ -6,8 +6,9 @@
 //! **Bound**: [`WAITING`] changes wait; the oldest leave, and a `log.gap` counts them.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use health::{Cause, Report};
 use types::OperatorId;
 
@@ -57,7 +58,7 @@ impl ReadinessEvents {
         health: &Report,
         failure: Option<String>,
     ) -> Result<(), EventsError> {
-        let (mut unwritten, now) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), unix_millis());
+        let (mut unwritten, now) = (self.0.lock(), unix_millis());
         unwritten.add(Seen::new(now, operator, health));
         if let Some(because) = failure {
             unwritten.outage.get_or_insert((now, because));
@@ -165,7 +166,7 @@ mod tests {
             events.report(&Journal::broken().log, None, &obstacles(is_ready), None).unwrap_err();
         }
         {
-            let mut unwritten = events.0.lock().unwrap();
+            let mut unwritten = events.0.lock();
             unwritten.outage.as_mut().unwrap().0 = 1_000;
             unwritten.changes[0].at = 2_000;
         }
@@ -196,7 +197,7 @@ mod tests {
     fn changes_beyond_the_bound_are_counted() {
         let (events, journal) = (ReadinessEvents::default(), Journal::new());
         for number in 0..WAITING + 2 {
-            events.0.lock().unwrap().add(Seen::new(0, None, &obstacles(number % 2 == 1)));
+            events.0.lock().add(Seen::new(0, None, &obstacles(number % 2 == 1)));
         }
         events.report(&journal.log, None, &obstacles(true), None).unwrap();
         let all = journal.all();

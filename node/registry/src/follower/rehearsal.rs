@@ -1,7 +1,8 @@
 //! What a first start would make of a checkpoint. It is one: the same follower runs in a temporary directory, with a vault that holds no key.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use execution::BlockRef;
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 use url::Url;
@@ -74,7 +75,7 @@ struct Stage {
 
 impl Armer for Stage {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
-        Ok(self.firsts.lock().unwrap_or_else(PoisonError::into_inner).claim(given))
+        Ok(self.firsts.lock().claim(given))
     }
 
     fn rebind(&self, _firsts: &[SharePlace]) -> Result<(), ArmFailed> {
@@ -83,7 +84,7 @@ impl Armer for Stage {
 
     fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
         let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
-        let mut since = self.since.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut since = self.since.lock();
         *since = shares.iter().map(|share| share.since.unwrap_or(now)).max().max(*since);
         Ok(())
     }
@@ -144,7 +145,7 @@ pub async fn rehearse(
     let (basis, set) = keeper.ok_or_else(|| failed(RegistryError::Worker))?;
     let own = set.validators().values().filter(|row| set.own_share(&row.key).is_some());
     let (liquidated, active): (Vec<_>, Vec<_>) = own.partition(|row| row.liquidated);
-    let since = *stage.since.lock().unwrap_or_else(PoisonError::into_inner);
+    let since = *stage.since.lock();
     Ok(Rehearsed {
         block: basis.block,
         digest: basis.digest,

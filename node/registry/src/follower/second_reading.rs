@@ -7,9 +7,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use execution::BlockRef;
 use execution::Clients;
 use execution::reading::ReadError;
@@ -59,12 +60,6 @@ struct DeferredArmer {
     since: Mutex<BTreeMap<PublicKeyBytes, u64>>,
 }
 
-impl DeferredArmer {
-    fn since(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, u64>> {
-        self.since.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Armer for DeferredArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         self.vault.claim(given)
@@ -72,7 +67,7 @@ impl Armer for DeferredArmer {
 
     fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
         let known = shares.iter().filter_map(|share| Some((share.place.validator, share.since?)));
-        self.since().extend(known);
+        self.since.lock().extend(known);
         Ok(())
     }
 
@@ -81,7 +76,7 @@ impl Armer for DeferredArmer {
     }
 
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        let mut since = self.since();
+        let mut since = self.since.lock();
         places.iter().for_each(|place| {
             since.remove(&place.validator);
         });
@@ -357,7 +352,7 @@ impl SecondReading {
             Ok((keeper, plan))
         });
         let (keeper, plan) = anew.await.map_err(|_| SecondError::Worker)??;
-        self.aside.since().clear();
+        self.aside.since.lock().clear();
         (self.keeper, self.plan) = (Some(keeper), plan);
         Ok(())
     }
@@ -380,7 +375,7 @@ impl SecondReading {
     /// What the state in use changes over to. On another branch than before (`newest` is the time of its newest block), shares that were given to us lately are
     /// armed anew: who had the validator before may not be silent yet.
     pub(crate) fn other(&self, newest: Option<u64>) -> Option<Other<'_>> {
-        let (keeper, since) = (self.keeper.as_ref()?, self.aside.since().clone());
+        let (keeper, since) = (self.keeper.as_ref()?, self.aside.since.lock().clone());
         let again = newest.map_or_else(BTreeSet::new, |newest| {
             let lately = newest.saturating_sub(LONG_SILENT.as_secs());
             // After a restart the time is not known.

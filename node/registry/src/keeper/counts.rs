@@ -3,8 +3,9 @@
 //! **Bound**: one entry for each event of the contract and for each JSON-RPC method in use.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use types::Root;
 use types::timings::Timings;
 
@@ -34,16 +35,12 @@ impl Counter {
         Self { events: Arc::default(), requests }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Counts> {
-        self.events.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn counts(&self) -> Counts {
-        Counts { requests: self.requests.requests(), ..self.lock().clone() }
+        Counts { requests: self.requests.requests(), ..self.events.lock().clone() }
     }
 
     pub(crate) fn events(&self, tally: &Tally) {
-        let mut counts = self.lock();
+        let mut counts = self.events.lock();
         for ((topic, is_skipped), more) in tally {
             let Some((_, name)) = contracts_abi::known_topics().find(|(known, _)| known == topic) else {
                 continue;

@@ -7,8 +7,9 @@
 //! A history that is read twice is verified once ([`Verdicts`]).
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use contracts_abi::RegistryEvent;
 use crypto::bls::{self, PublicKey, Signature, SignedBy};
 use crypto::owner_nonce;
@@ -38,30 +39,26 @@ pub(crate) struct Verdicts {
 }
 
 impl Verdicts {
-    fn known(&self) -> MutexGuard<'_, HashMap<[u8; 32], bool>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn name((key, signature, owner, nonce): &Claimed) -> [u8; 32] {
         let hash = Sha256::new().chain_update(key.0).chain_update(signature.0).chain_update(owner);
         hash.chain_update(nonce.to_le_bytes()).finalize().into()
     }
 
     fn get(&self, claimed: &Claimed) -> Option<bool> {
-        self.known().get(&Self::name(claimed)).copied()
+        self.known.lock().get(&Self::name(claimed)).copied()
     }
 
     fn remember(&self, judged: &[(Claimed, bool)]) {
         #[cfg(test)]
         self.verified.fetch_add(judged.len(), std::sync::atomic::Ordering::SeqCst);
-        let mut known = self.known();
+        let mut known = self.known.lock();
         let room = VERDICTS_MOST.saturating_sub(known.len());
         known.extend(judged.iter().take(room).map(|(claimed, holds)| (Self::name(claimed), *holds)));
     }
 
     /// No further reading is to come.
     pub(crate) fn forget(&self) {
-        *self.known() = HashMap::new();
+        *self.known.lock() = HashMap::new();
     }
 }
 

@@ -1,9 +1,9 @@
 //! Whether a web3signer can sign for Gloas. It tells no version, but it reads a request and checks the root before it looks for the key:
 //! a payload attestation for a key that cannot exist gets "not found" only from one that would sign it.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use reqwest::StatusCode;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::{BeaconFork, ChainRules, PublicKeyBytes, Root};
@@ -29,7 +29,7 @@ pub(super) struct Gloas(Mutex<State>);
 impl Gloas {
     /// Asks if Gloas is scheduled and the answer may have changed.
     pub(super) async fn check(&self, api: &Web3Api, chain: &ChainRules, was_down: bool) {
-        let is_due = match &*self.lock() {
+        let is_due = match &*self.0.lock() {
             State::Unknown => true,
             State::Signs => was_down,
             State::Lacks(asked, _) => was_down || asked.elapsed() >= AGAIN,
@@ -46,7 +46,7 @@ impl Gloas {
         let cause = match api.sign(PublicKeyBytes([0; 48]), &body).await {
             Ok(Reply::Signed(_) | Reply::NoKey) => {
                 tracing::info!("web3signer supports Gloas, with one exception: {NO_ENVELOPE}");
-                *self.lock() = State::Signs;
+                *self.0.lock() = State::Signs;
                 return;
             }
             Ok(Reply::Refused(StatusCode::BAD_REQUEST)) => {
@@ -63,15 +63,11 @@ impl Gloas {
         if was_down || self.lack().is_some_and(|old| old != why) {
             tracing::warn!("{why}");
         }
-        *self.lock() = State::Lacks(Instant::now(), why);
+        *self.0.lock() = State::Lacks(Instant::now(), why);
     }
 
     /// What it cannot sign, and why.
     pub(super) fn lack(&self) -> Option<String> {
-        if let State::Lacks(_, why) = &*self.lock() { Some(why.clone()) } else { None }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        if let State::Lacks(_, why) = &*self.0.lock() { Some(why.clone()) } else { None }
     }
 }

@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufReader, Seek};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use alloy_primitives::Address;
 use api_client::checkpoints::Sources;
 use checkpoint::{CheckpointError, ClusterRow, Operator, Reader, Registration, Row};
+use common::sync::Mutex;
 use contracts_abi::{RegistryEvent, topic};
 use execution::{BlockRef, ContractLog, Query};
 use keyshares::nonce;
@@ -117,9 +118,7 @@ impl Registry {
         let Some((block, file)) = Box::pin(self.fetched()).await? else { return Ok(Before::default()) };
         let (file, mut keys) = (Arc::clone(file), keys.to_vec());
         keys.sort_unstable();
-        let read = tokio::task::spawn_blocking(move || {
-            Before::read(&file.lock().unwrap_or_else(PoisonError::into_inner), owner, &keys)
-        });
+        let read = tokio::task::spawn_blocking(move || Before::read(&file.lock(), owner, &keys));
         Ok(Before { block: Some(*block), ..read.await.map_err(unreadable)?.map_err(unreadable)? })
     }
 

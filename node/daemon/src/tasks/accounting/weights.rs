@@ -103,12 +103,12 @@ fn members(rows: &[Arc<ValidatorRow>]) -> Members {
 impl Accounting {
     /// What the beacon chain had of this node's validators at the last reading.
     pub(crate) fn stakes(&self) -> Arc<BTreeMap<PublicKeyBytes, Stake>> {
-        Arc::clone(&self.lock().weights.stakes)
+        Arc::clone(&self.accounts.lock().weights.stakes)
     }
 
     /// Why the last reading of the beacon chain failed.
     pub fn stake_problem(&self) -> Option<String> {
-        self.lock().weights.problem.clone()
+        self.accounts.lock().weights.problem.clone()
     }
 
     /// Reads the beacon chain whenever that is due, for ever.
@@ -164,8 +164,8 @@ impl Accounting {
         if let (Some(error), None) = (&failure, self.stake_problem()) {
             tracing::warn!(%error, "cannot read validator balances: cluster runways may be shorter than shown");
         }
-        self.lock().weights.stakes = Arc::new(stakes);
-        self.lock().weights.problem = failure.as_ref().map(ToString::to_string);
+        self.accounts.lock().weights.stakes = Arc::new(stakes);
+        self.accounts.lock().weights.problem = failure.as_ref().map(ToString::to_string);
         self.weigh(members);
         failure.is_none()
     }
@@ -180,7 +180,7 @@ impl Accounting {
             (!known.is_empty()).then(|| (cluster.clone(), ether))
         };
         let ether: BTreeMap<_, _> = members.iter().filter_map(weight).collect();
-        let accounts = &mut *self.lock();
+        let accounts = &mut *self.accounts.lock();
         for (key, account) in &mut accounts.clusters {
             if ether.get(key) != accounts.weights.ether.get(key) {
                 account.outdate();
