@@ -20,7 +20,7 @@ const CRATES: [(&str, &str); 4] = [
     ("vault", "doubles::{crypto, store}"),
     (
         "operator",
-        "doubles::{beacon, crypto, journal, network, rand, registry, tokio, tokio_util}, product::{duty, qbft, vault}",
+        "doubles::{beacon, common, crypto, journal, network, rand, registry, tokio, tokio_util}, product::{duty, qbft, vault}",
     ),
 ];
 
@@ -30,7 +30,12 @@ const FILES: [(&str, &str, &str, &str); 4] = [
     ("sightings", "beacon/src/node/sightings.rs", "doubles::beacon::inside", ""),
     ("word", "registry/src/state/word.rs", "doubles::registry::inside", ""),
     ("receipts", "registry/src/state/receipts.rs", "doubles::registry::inside", ""),
-    ("takeover", "daemon/src/tasks/takeover.rs", "product", "doubles::tokio, product::{operator, vault}"),
+    (
+        "takeover",
+        "daemon/src/tasks/takeover.rs",
+        "product",
+        "doubles::{common, tokio}, product::{operator, vault}",
+    ),
 ];
 
 fn main() -> Result<()> {

@@ -16,12 +16,13 @@ pub(crate) mod slashing;
 pub(crate) mod sse;
 
 use crate::http::address::Address;
-use crate::http::clock_offset::{ClockOffset, Exchange, OffsetEstimate, unix_micros};
+use crate::http::clock_offset::{ClockOffset, Exchange, OffsetEstimate};
 use crate::http::error::{CallError, ItemFailure, SettingsError};
 use bytes::Bytes;
 use common::Secrets;
 use common::http::BodyError;
 use common::sync::Mutex;
+use common::time::unix_micros;
 use reqwest::header::{ACCEPT, CONTENT_TYPE, DATE, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Client, Method, RequestBuilder, Response, StatusCode};
 use serde::Deserialize;

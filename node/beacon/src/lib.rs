@@ -50,7 +50,7 @@ pub use ask::broadcast::Submission;
 pub use ask::cache::DataAnswer;
 pub use http::address::different_nodes;
 pub use http::call::{Budget, Budgets, Call};
-pub use http::clock_offset::{ClockOffset, unix_micros};
+pub use http::clock_offset::ClockOffset;
 pub use http::error::{BeaconError, CallError, ChainError, ItemFailure, NodeName, SettingsError};
 pub use http::event::{BeaconEvent, EventKind, Finalized, Head, NodeId, Reorg};
 pub use http::slashing::{SignedMessage, Slashable, Slashing};
@@ -65,3 +65,7 @@ pub use node::slashing_stream::{HeardSlashing, Slashings};
 pub use node::state::version;
 pub use node::status::{NodeStatus, Note, Status, Trouble};
 pub use nodes::{BeaconNodes, ConnectError};
+
+/// Earlier path of [`common::time::unix_micros`].
+#[doc(hidden)]
+pub use common::time::unix_micros;

@@ -1,13 +1,35 @@
-//! The wall clock, and moments as files want them.
+//! The wall clock, and timestamps as text.
+//!
+//! No other module of the program reads the system's time (`app/tests/project/clock.rs` enforces that), so the
+//! simulator has one clock to replace.
 
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use time::OffsetDateTime;
 
-/// Milliseconds since 1970.
+/// The current wall-clock time. Unlike an `Instant`, it jumps when the system's clock is set.
+pub fn now() -> SystemTime {
+    SystemTime::now()
+}
+
+/// The time since the Unix epoch; zero if the clock is set to an earlier date.
+pub fn unix_time() -> Duration {
+    now().duration_since(UNIX_EPOCH).unwrap_or_default()
+}
+
+/// Seconds since the Unix epoch.
+pub fn unix_seconds() -> u64 {
+    unix_time().as_secs()
+}
+
+/// Milliseconds since the Unix epoch.
 pub fn unix_millis() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    unix_micros() / 1_000
+}
+
+/// Microseconds since the Unix epoch.
+pub fn unix_micros() -> u64 {
+    u64::try_from(unix_time().as_micros()).unwrap_or(u64::MAX)
 }
 
 /// ISO 8601 in UTC with milliseconds, such as `2023-12-10T09:46:49.972Z`. What lies beyond the year 9999 is written as its end.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use arc_swap::ArcSwapOption;
+use common::time::unix_millis;
 use execution::IsBusy;
 use health::Reason;
 use operator::{Overview, SlotClock};
@@ -24,7 +25,7 @@ const BUILDING_FROM: u64 = 75;
 pub(crate) fn near_proposals(clock: SlotClock, overview: Arc<ArcSwapOption<Overview>>) -> IsBusy {
     Arc::new(move || {
         let (Some(overview), Some(now)) = (overview.load_full(), clock.now()) else { return false };
-        let millis = operator::unix_millis().saturating_sub(clock.start_of(now));
+        let millis = unix_millis().saturating_sub(clock.start_of(now));
         let percent = millis.saturating_mul(100) / clock.rules().network.slot_millis().max(1);
         let proposes = |slot| overview.proposes(slot) == Some(true);
         is_near(percent, proposes(now), proposes(now.next()))

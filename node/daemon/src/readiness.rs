@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use api::Validator;
 use beacon::{ForkNotice, ForkProblem};
+use common::time::unix_seconds;
 use health::Reason;
 use registry::Problem;
 
@@ -57,7 +58,7 @@ fn of_registry(problem: &Problem) -> Reason {
 /// What a fork means now.
 #[must_use]
 pub fn fork_reason(fork: &ForkNotice) -> Reason {
-    let has_begun = operator::unix_millis() / 1_000 >= fork.begins_at && fork.forbids(fork.epoch);
+    let has_begun = unix_seconds() >= fork.begins_at && fork.forbids(fork.epoch);
     let detail = fork.to_string();
     match (fork.is_urgent(), &fork.problem) {
         (false, ForkProblem::NodeLeftOut { .. }) => Reason::BeaconNodeOutdated { detail },
@@ -153,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_fork_that_cannot_be_followed_impairs_a_day_before_and_disables_once_it_has_begun() {
-        let now = operator::unix_millis() / 1_000;
+        let now = unix_seconds();
         let judged = |begins_at, problem: &ForkProblem| {
             let fork = ForkNotice {
                 fork: "x".to_owned(),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use common::time::unix_time;
 use crypto::rsa::OperatorPublicKey;
 pub use registry::NotTaken;
 use registry::{RegistryConfig, Rehearsed, ShareOpener, Timing};
@@ -74,8 +75,7 @@ async fn run(
     let source = Arc::<Fetcher>::clone(&fetcher);
     let taken =
         Box::pin(registry::rehearse(registry, &history, opener, source, unproven_shares(config))).await?;
-    let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
-    let wait = longest_wait(epoch, now.saturating_sub(Duration::from_secs(taken.since)));
+    let wait = longest_wait(epoch, unix_time().saturating_sub(Duration::from_secs(taken.since)));
     let (sources, warnings) = fetcher.last();
     Ok(Rehearsal { taken, sources, warnings, wait })
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use beacon::{BeaconNodes, Validator};
+use common::time::unix_millis;
 use journal::{DutyRecord, DutyRole};
 use registry::{Activity, Problem, SharedMap, ValidatorRow, ValidatorSet};
 pub use rewards::Books;
@@ -61,7 +62,7 @@ impl Host for Node {
     }
 
     fn now(&self) -> u64 {
-        operator::unix_millis().saturating_sub(self.known.clock.start_of(Slot(0)))
+        unix_millis().saturating_sub(self.known.clock.start_of(Slot(0)))
     }
 
     fn slot(&self) -> Slot {

@@ -26,6 +26,7 @@ use api::{
 use arc_swap::ArcSwapOption;
 use beacon::{BeaconNodes, ForkNotice};
 use common::sync::Mutex;
+use common::time::unix_seconds;
 use duty::FailureReason;
 use journal::{DutyLog, DutyRecord, Figures, Flaw};
 use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
@@ -141,11 +142,7 @@ impl Known {
             block_hash: status.block.map(|block| hex(block.hash.as_slice())),
             block_time: status.block_time,
             head_block: status.head_block,
-            blocks_behind: contract::blocks_behind(
-                &status,
-                &self.clock.rules().network,
-                operator::unix_millis() / 1_000,
-            ),
+            blocks_behind: contract::blocks_behind(&status, &self.clock.rules().network, unix_seconds()),
             client: status.endpoint,
             digest: status.digest.map(|digest| hex(digest.as_slice())),
             completeness: Completeness {

@@ -1,6 +1,6 @@
 //! An event, as it is stored and as subscribers see it.
 
-pub(crate) use common::time::unix_millis;
+use common::time::unix_millis;
 use registry::Finalized;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -107,7 +107,7 @@ impl EventLog {
             chain_id,
             source,
             retention,
-            opened: SystemTime::now(),
+            opened: common::time::now(),
             writing: Mutex::default(),
             head: watch::Sender::default(),
         }));

@@ -6,6 +6,7 @@
 use std::fmt;
 
 use alloy_primitives::U64;
+use common::time::unix_seconds;
 use jsonrpsee::rpc_params;
 use serde::Deserialize;
 use serde_json::Value;
@@ -42,7 +43,7 @@ impl Syncing {
 
     /// Whether this head is not yet that of the chain.
     pub fn lags(self, head: &Header, rules: &NetworkRules) -> bool {
-        let age = (common::time::unix_millis() / 1000).saturating_sub(head.timestamp());
+        let age = unix_seconds().saturating_sub(head.timestamp());
         match self {
             Self::No => false,
             Self::Behind(_) => true,

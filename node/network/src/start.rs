@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
 use discv5::Enr;
 use futures::StreamExt;
@@ -302,8 +302,7 @@ async fn discover(
 
 /// Milliseconds since 1970: a record written after a restart replaces the one from before it, without a file.
 fn sequence() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    common::time::unix_millis()
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use beacon::unix_micros;
+pub use common::time::{unix_micros, unix_millis};
 use types::rules::ChainRules;
 use types::{Epoch, Slot};
 
@@ -17,12 +17,6 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(2);
 #[derive(Debug, Clone)]
 pub struct SlotClock {
     rules: Arc<ChainRules>,
-}
-
-/// Milliseconds since 1970, 0 before.
-#[must_use]
-pub fn unix_millis() -> u64 {
-    unix_micros() / 1_000
 }
 
 impl SlotClock {

@@ -23,9 +23,10 @@ pub(crate) mod unconfirmed;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use common::Backoff;
+use common::time::unix_seconds;
 use execution::BlockRef;
 use execution::Clients;
 use execution::reading::ReadError;
@@ -587,8 +588,7 @@ async fn verify(range: Range, nonces: NextNonces, threads: usize) -> Option<Veri
 
 /// The problem with a client whose newest block is older than this.
 fn staleness(client: &Client, head: &Header, limit: Duration) -> Option<Problem> {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    let age_seconds = now.saturating_sub(head.timestamp());
+    let age_seconds = unix_seconds().saturating_sub(head.timestamp());
     let is_stale = age_seconds > limit.as_secs();
     is_stale.then(|| Problem::HeadStale { url: client.name.to_string(), age_seconds })
 }

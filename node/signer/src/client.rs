@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use common::sync::Mutex;
-use operator::{MessageSigner, SignError, unix_millis};
+use common::time::unix_millis;
+use operator::{MessageSigner, SignError};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use common::sync::Mutex;
+use common::time::unix_millis;
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
-use operator::unix_millis;
 use ssz::Decode;
 use types::{
     ByteList, ChainRules, DomainType, MsgType, NetworkRules, PartialSignatureMessages, QbftMessage, Slot,

@@ -5,6 +5,8 @@
 
 use std::time::{Duration, Instant};
 
+use common::time::unix_micros;
+
 /// Smaller steps do no harm.
 const JUMP: Duration = Duration::from_millis(500);
 
@@ -27,7 +29,7 @@ impl ClockJumps {
     pub(crate) fn within(&mut self, time: Duration) -> bool {
         let now = Reading {
             before: Instant::now(),
-            wall: Duration::from_micros(operator::unix_micros()),
+            wall: Duration::from_micros(unix_micros()),
             after: Instant::now(),
         };
         if self.last.replace(now).is_some_and(|last| is_jump(last, now)) {

@@ -6,8 +6,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::time::unix_millis;
 use health::{Code, Fitness, Reason, Report, Role, judge};
-use operator::{Lease as _, SlotClock, unix_millis};
+use operator::{Lease as _, SlotClock};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};

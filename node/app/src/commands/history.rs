@@ -12,6 +12,7 @@ use anyhow::Context;
 use beacon::{BeaconNodes, Expectations};
 use clap::{Args, Subcommand};
 use common::files::{create_folder, write_new_secret};
+use common::time::unix_seconds;
 use common::words::{by_count, plural};
 use daemon::config::Loaded;
 use daemon::databases::{note_migration, refuse_lost_history, unopened};
@@ -198,7 +199,7 @@ fn export(args: &ExportArgs, out: Output) -> anyhow::Result<()> {
 
 async fn import(args: &ImportArgs, out: Output) -> anyhow::Result<()> {
     let document = history_file::read(&args.file)?;
-    let now = beacon::unix_micros() / 1_000_000;
+    let now = unix_seconds();
     let (folder, config) = args.node.resolve()?;
     let (data_dir, new_folder) = (absolute(&folder)?, !folder.exists());
     if !args.new && !is_confirmed(&folder, config.as_ref()) {

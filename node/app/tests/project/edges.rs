@@ -1,15 +1,16 @@
-//! The edges between the crates of the house, held against the table below (normal, build and dev).
+//! The edges between the crates of the workspace, held against the table below (normal, build and dev).
 //!
 //! `cargo metadata` is asked what depends on what; the table below says what may. A crate that is not in the table fails the
-//! test, so that a new room gets its line here first.
+//! test, so that a new crate gets its line here first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use cargo_metadata::{DependencyKind, Metadata, MetadataCommand, Package};
 
-const WORDS: &[&str] = &["contracts-abi", "types"];
+const DATA: &[&str] = &["contracts-abi", "types"];
 const RULES: &[&str] = &["crypto", "qbft", "duty", "validation", "dkg", "health"];
-const ROOMS: &[&str] = &[
+/// The plumbing and the services that the layers above may use.
+const SERVICES: &[&str] = &[
     "common",
     "keyshares",
     "checkpoint",
@@ -26,18 +27,18 @@ const ROOMS: &[&str] = &[
 /// Parts of the program that nobody else is offered, whose errors are only ever printed.
 const PROGRAM: &[&str] = &["ceremony", "rewards", "daemon", "app"];
 /// Never in the release tree: only dev-dependencies and each other may name them.
-const SIDE: &[&str] =
+pub(crate) const TOOLS: &[&str] =
     &["test-support", "testkit", "simulator", "models", "conformance", "bench", "fuzz", "feature-set"];
 
 /// Who may depend on whom.
 fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
-    let conductor: Vec<&str> = [WORDS, RULES, ROOMS]
+    let operator: Vec<&str> = [DATA, RULES, SERVICES]
         .concat()
         .into_iter()
         .filter(|name| !["store", "dkg", "events"].contains(name))
         .collect();
-    let api = [conductor.as_slice(), &["operator", "events", "rewards"]].concat();
-    let testkit = [WORDS, RULES, ROOMS, &["migrations", "operator"]].concat();
+    let api = [operator.as_slice(), &["operator", "events", "rewards"]].concat();
+    let testkit = [DATA, RULES, SERVICES, &["migrations", "operator"]].concat();
     let everything =
         [testkit.as_slice(), &["staking", "ceremony", "standby", "signer", "rewards", "api", "testkit"]]
             .concat();
@@ -61,7 +62,7 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         (
             "staking",
             [
-                WORDS,
+                DATA,
                 &["crypto", "dkg", "common", "keyshares", "checkpoint", "execution", "beacon", "api-client"],
                 &["health"],
             ]
@@ -85,10 +86,10 @@ fn table() -> BTreeMap<&'static str, Vec<&'static str>> {
         ("network", vec!["common", "types"]),
         ("journal", vec!["types", "store"]),
         ("events", vec!["common", "types", "health", "store", "registry", "journal"]),
-        ("operator", conductor),
+        ("operator", operator),
         ("standby", vec!["common", "types", "health", "crypto", "store", "vault", "operator"]),
         ("signer", vec!["common", "types", "crypto", "store", "vault", "registry", "operator"]),
-        ("rewards", [WORDS, &["common", "duty", "execution", "registry", "beacon", "journal"]].concat()),
+        ("rewards", [DATA, &["common", "duty", "execution", "registry", "beacon", "journal"]].concat()),
         ("api", api),
         ("daemon", everything.clone()),
         ("app", [everything.as_slice(), &["daemon"]].concat()),
@@ -152,11 +153,11 @@ fn every_edge_of_every_kind_is_in_the_table() {
 fn the_side_crates_are_not_in_the_release_tree() {
     let metadata = metadata();
     for package in metadata.workspace_packages() {
-        if SIDE.contains(&package.name.as_str()) {
+        if TOOLS.contains(&package.name.as_str()) {
             continue;
         }
         for dependency in dependencies(package, RELEASED) {
-            assert!(!SIDE.contains(&dependency.as_str()), "{} is built with {dependency}", package.name);
+            assert!(!TOOLS.contains(&dependency.as_str()), "{} is built with {dependency}", package.name);
         }
     }
 }
@@ -189,7 +190,7 @@ fn some_crates_stay_in_their_room() {
         }
         let errors_without_type = dependencies(package, RELEASED).contains("anyhow");
         assert!(
-            !errors_without_type || PROGRAM.contains(&name) || SIDE.contains(&name),
+            !errors_without_type || PROGRAM.contains(&name) || TOOLS.contains(&name),
             "{name} -> anyhow: libraries have typed errors"
         );
     }

@@ -32,7 +32,7 @@ const REGISTRY: Floors = &[
 
 const BEACON: Floors = &[&["http"], &["node"], &["ask"], &["nodes"], &["api"]];
 
-fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
+pub(crate) fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let is_test = path.file_stem().is_some_and(|name| name == "tests");

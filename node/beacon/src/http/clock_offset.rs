@@ -16,7 +16,7 @@
 //! **Bound**: the narrowest ends of each [`SPAN`], for [`KEPT`] of them. A bad oscillator drifts by a few milliseconds meanwhile.
 
 use std::collections::VecDeque;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// What is held in one piece.
 const SPAN: Duration = Duration::from_secs(3);
@@ -34,13 +34,6 @@ const JUMPED_BACK: u8 = 3;
 const SET_MICROS: i64 = 20_000;
 
 const SECOND_MICROS: i64 = 1_000_000;
-
-/// Microseconds since 1970 by our wall clock; 0 on a clock before it.
-#[must_use]
-pub fn unix_micros() -> u64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_micros()).unwrap_or(u64::MAX)
-}
 
 /// One question and the head of its answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

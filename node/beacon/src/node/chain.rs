@@ -2,11 +2,11 @@
 //!
 //! Sources: beacon-APIs `getGenesis`, `getSpec`. What the words mean, and which must be there, is [`BeaconSpec`]'s.
 
-use crate::http::clock_offset::unix_micros;
 use crate::http::error::CallError;
 use crate::http::json::{Data, read_json};
 use crate::http::{Reply, Request};
 use crate::node::forks::{self, Schedule};
+use common::time::unix_seconds;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use types::Slot;
@@ -33,7 +33,7 @@ impl Reported {
 
 /// The slot that our clock shows.
 pub(crate) fn slot_now(spec: &BeaconSpec) -> Slot {
-    let seconds = (unix_micros() / 1_000_000).saturating_sub(spec.genesis.genesis_time);
+    let seconds = unix_seconds().saturating_sub(spec.genesis.genesis_time);
     Slot(seconds.checked_div(spec.seconds_per_slot).unwrap_or_default())
 }
 

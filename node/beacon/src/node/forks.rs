@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use crate::node::set::NodeSet;
+use common::time::unix_seconds;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use types::rules::BeaconSpec;
 use types::{BeaconFork, Epoch, Slot};
 
-use crate::http::clock_offset::unix_micros;
 use crate::http::error::NodeName;
 use crate::node::Node;
 use crate::node::chain::Reported;
@@ -97,7 +97,7 @@ pub(crate) fn lack(ours: &Reported, theirs: &Schedule) -> Option<Lack> {
     let lacking = ours.forks.iter().filter(|(fork, _)| !theirs.contains_key(*fork) && is_known(fork));
     let (fork, Scheduled { epoch, .. }) = lacking.min_by_key(|(_, scheduled)| scheduled.epoch)?;
     let from = start_of(&ours.spec, Epoch(epoch.0.saturating_sub(1)));
-    Some(Lack { fork: fork.clone(), epoch: *epoch, is_left_out: unix_micros() / 1_000_000 >= from })
+    Some(Lack { fork: fork.clone(), epoch: *epoch, is_left_out: unix_seconds() >= from })
 }
 
 /// What is wrong about a fork.
@@ -184,7 +184,7 @@ impl ForkNotice {
     /// that too few beacon nodes are there for, or that most of them lack.
     #[must_use]
     pub fn is_urgent(&self) -> bool {
-        self.is_urgent_at(unix_micros() / 1_000_000)
+        self.is_urgent_at(unix_seconds())
     }
 
     fn is_urgent_at(&self, now: u64) -> bool {
@@ -332,7 +332,7 @@ pub(crate) async fn watch_forks(supervision: Arc<Supervision>, sets: watch::Rece
     }
     let mut said = BTreeMap::new();
     loop {
-        let now = unix_micros() / 1_000_000;
+        let now = unix_seconds();
         let notices = notices(&supervision, &sets.borrow());
         for notice in &notices {
             let state = (notice.problem.clone(), notice.epoch, notice.distance(now));

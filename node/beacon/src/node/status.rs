@@ -1,6 +1,6 @@
 //! The condition of the beacon nodes as it is shown.
 
-use crate::http::clock_offset::{ClockOffset, unix_micros};
+use crate::http::clock_offset::ClockOffset;
 use crate::http::error::NodeName;
 use crate::node::Node;
 use crate::node::informed::WRONG_RECIPIENT;
@@ -9,6 +9,7 @@ use crate::node::score::Score;
 use crate::node::sightings::Times;
 use crate::node::stream::NO_EVENTS;
 use crate::node::supervise::Supervision;
+use common::time::unix_micros;
 use std::time::Instant;
 use types::Slot;
 

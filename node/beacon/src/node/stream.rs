@@ -11,7 +11,6 @@
 //! has told no head at all the other set of topics is tried.
 
 use crate::http::call::Call;
-use crate::http::clock_offset::unix_micros;
 use crate::http::error::CallError;
 use crate::http::event::{BeaconEvent, EventKind, FORMER_TOPICS, Head, TOPICS, says_verified};
 use crate::http::sse::Parser;
@@ -21,6 +20,7 @@ use crate::node::set::NodeSet;
 use crate::node::supervise::Supervision;
 use crate::node::verdicts::Validity;
 use common::sync::Mutex;
+use common::time::unix_micros;
 use reqwest::Response;
 use std::collections::VecDeque;
 use std::pin::pin;

@@ -3,10 +3,11 @@
 //! The result of the request is ignored: the health of the node is judged by its probes.
 
 use crate::http::call::{Budgets, Call};
-use crate::http::clock_offset::{FEWEST, unix_micros};
+use crate::http::clock_offset::FEWEST;
 use crate::http::error::CallError;
 use crate::node::Node;
 use crate::node::state;
+use common::time::unix_micros;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};

@@ -1,7 +1,8 @@
 //! What the dates of answers say about our clock, over real HTTP: client and server here have the same one.
 
 use crate::support::*;
-use beacon::{BeaconNodes, unix_micros};
+use beacon::BeaconNodes;
+use common::time::unix_seconds;
 use types::PublicKeyBytes;
 
 #[tokio::test]
@@ -20,7 +21,7 @@ async fn the_dates_of_answers_bound_the_offset_of_our_clock() {
 /// A node of a chain with slots of an hour, whose slot 100 has just begun by our clock.
 async fn on_a_slow_chain(head: u64, distance: u64, date_ahead: i64) -> (FakeNode, BeaconNodes) {
     let node = FakeNode::start().await;
-    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    let genesis = unix_seconds() - 100 * 3_600;
     node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
     node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));
     node.on(PATH_SYNCING, report(head, distance, &[]));
@@ -63,7 +64,7 @@ async fn a_date_that_the_chain_bears_out_shows_our_clock_to_be_wrong_with_the_fi
 #[tokio::test]
 async fn the_only_node_with_a_block_of_the_future_is_named() {
     let (sound, ahead) = (FakeNode::start().await, FakeNode::start().await);
-    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    let genesis = unix_seconds() - 100 * 3_600;
     for (node, head) in [(&sound, 90), (&ahead, 140)] {
         node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
         node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));

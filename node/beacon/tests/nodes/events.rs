@@ -1,7 +1,8 @@
 //! Events: each once, with its first byte's time, through ends and silences of streams.
 
 use crate::support::*;
-use beacon::{BeaconEvent, BeaconNodes, EventKind, NodeId, unix_micros};
+use beacon::{BeaconEvent, BeaconNodes, EventKind, NodeId};
+use common::time::unix_micros;
 use std::time::Duration;
 use types::{Root, Slot};
 

@@ -1,7 +1,8 @@
 //! A node that was not upgraded for a fork.
 
 use crate::support::*;
-use beacon::{BeaconNodes, EventKind, ForkProblem, Settings, unix_micros};
+use beacon::{BeaconNodes, EventKind, ForkProblem, Settings};
+use common::time::unix_seconds;
 use types::{BeaconFork, CommitteeIndex, Epoch, Root, Slot};
 
 const NEVER: u64 = u64::MAX;
@@ -20,7 +21,7 @@ fn spec(fulu: u64) -> Answer {
 }
 
 fn genesis() -> u64 {
-    unix_micros() / 1_000_000 - 16 * 3_600
+    unix_seconds() - 16 * 3_600
 }
 
 /// One node without the fork, and two with it.

@@ -1,7 +1,8 @@
 //! The justified epoch of several nodes, on which source floors are built.
 
 use crate::support::*;
-use beacon::{BeaconError, BeaconNodes, Settings, unix_micros};
+use beacon::{BeaconError, BeaconNodes, Settings};
+use common::time::unix_seconds;
 use std::time::Duration;
 use types::{Epoch, Root};
 
@@ -82,7 +83,7 @@ async fn a_node_that_could_dispute_it_is_waited_for_but_not_for_ever() {
 
 /// Makes it slot 100 by our clock, in epoch 12, for an hour.
 fn in_slot_100(nodes: &[&FakeNode]) {
-    let genesis = unix_micros() / 1_000_000 - 100 * 3_600;
+    let genesis = unix_seconds() - 100 * 3_600;
     for node in nodes {
         node.on(PATH_GENESIS, changed(GENESIS, "genesis_time", &genesis.to_string()));
         node.on(PATH_SPEC, changed(SPEC, "SECONDS_PER_SLOT", "3600"));

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use common::time::unix_millis;
 use journal::{DutyRole, Outcome};
 use types::Slot;
 
@@ -56,7 +57,7 @@ pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::
             return Ok(Drained { last_slot: None });
         };
         let (now, slot_millis) = (known.clock.slot(), known.clock.rules().network.slot_millis());
-        let millis = operator::unix_millis().saturating_sub(known.clock.start_of(now));
+        let millis = unix_millis().saturating_sub(known.clock.start_of(now));
         let percent = millis.saturating_mul(100) / slot_millis.max(1);
         let duties = if percent < DUTIES_BEGUN { Vec::new() } else { overview.duties(now)? };
         let running: Vec<_> =

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use common::time::unix_seconds;
 use futures::future::join_all;
 use registry::{Probe, ProbeError, Timing};
 use serde::{Deserialize, Serialize};
@@ -217,7 +218,7 @@ fn unusable(error: beacon::ReplaceError) -> anyhow::Error {
 
 /// None may be on another chain, and one must be synced.
 async fn test_execution_clients(urls: &[Url], rules: &NetworkRules) -> anyhow::Result<()> {
-    let oldest = (operator::unix_millis() / 1_000).saturating_sub(Timing::of(rules).stale_after.as_secs());
+    let oldest = unix_seconds().saturating_sub(Timing::of(rules).stale_after.as_secs());
     let mut problems = Vec::new();
     for probe in join_all(urls.iter().map(|url| Probe::connect(url, rules, PROBE_TIMEOUT))).await {
         match probe {

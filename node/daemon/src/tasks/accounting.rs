@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::sync::Mutex;
+use common::time::unix_seconds;
 use contracts_abi::ClusterRef;
 use contracts_abi::view::accounting::DeclaredFee;
 use operator::{Selected, Selection};
@@ -326,7 +327,7 @@ impl Accounts {
 
     /// A cluster's effective balance by the beacon chain, and the increases that its operators can still execute.
     fn prospects(&self, key: &ClusterKey) -> (Option<u64>, Vec<(OperatorTerms, DeclaredFee)>) {
-        let now = operator::unix_millis() / 1_000;
+        let now = unix_seconds();
         let raise = |id: &u64| {
             let account = self.operators.get(&OperatorId(*id))?;
             let ((_, terms), declared) = account.terms.as_ref().zip(account.declared)?;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use common::time::unix_millis;
 use journal::DutyLog;
 use operator::SlotClock;
 use tokio::task::spawn_blocking;
@@ -19,7 +20,7 @@ pub(crate) async fn run(log: DutyLog, clock: SlotClock, stop: CancellationToken)
         loop {
             let slot_millis = clock.rules().network.slot_millis();
             let at = clock.start_of(clock.slot().next()).saturating_add(slot_millis / 6 * 5);
-            let wait = at.saturating_sub(operator::unix_millis()).min(slot_millis.saturating_mul(2));
+            let wait = at.saturating_sub(unix_millis()).min(slot_millis.saturating_mul(2));
             sleep(Duration::from_millis(wait)).await;
             let done = tidy(&log, &clock).await;
             // A journal that has stopped says so itself.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::anyhow;
 use beacon::{BeaconNodes, ForkNotice, ForkProblem};
-use operator::unix_millis;
+use common::time::unix_seconds;
 use types::{ChainRules, OperatorId};
 
 /// Every operator has restarted this many epochs before the fork.
@@ -18,7 +18,7 @@ pub(crate) async fn changed(beacon: &BeaconNodes, rules: &ChainRules, own: Opera
     let slot = Duration::from_millis(rules.network.slot_millis());
     let epoch_seconds = rules.network.slot_millis().saturating_mul(rules.network.slots_per_epoch()) / 1_000;
     loop {
-        let now = unix_millis() / 1_000;
+        let now = unix_seconds();
         let due = |notice: &ForkNotice| is_due(notice, own, epoch_seconds, now);
         if let Some(notice) = beacon.fork_notices().into_iter().find(due) {
             return anyhow!("{notice}. The node is exiting so that its service manager restarts it");

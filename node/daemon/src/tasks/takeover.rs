@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use operator::{Armory, Overview, unix_millis};
+use common::time::{unix_millis, unix_seconds};
+use operator::{Armory, Overview};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
 use vault::{HistoryBackup, Vault, interchange};
@@ -27,7 +28,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
     if vault.last_consensus()?.is_none()
         && interchange::show(db)?.iter().all(|share| share.validator.is_none())
     {
-        interchange::import(db, &interchange::export(db)?, unix_millis() / 1_000)
+        interchange::import(db, &interchange::export(db)?, unix_seconds())
             .context("imported slashing protection data is future-dated and would block signing: move history.redb aside and import a valid interchange file")?;
     }
     Ok(())

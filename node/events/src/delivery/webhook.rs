@@ -1,8 +1,9 @@
 //! One signed POST for each event.
 
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
+use common::time::unix_seconds;
 use common::{SafeUrl, Secrets, http};
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::{Client, Response};
@@ -11,7 +12,7 @@ use url::{Host, Url};
 
 use super::{AddressPolicy, Failure, SigningKey};
 use crate::Invalid;
-use crate::event::{MEDIA_TYPE, unix_millis};
+use crate::event::MEDIA_TYPE;
 
 /// `Retry-After` is heeded up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
@@ -95,7 +96,7 @@ impl Webhook {
     }
 
     async fn post(&self, id: &str, body: &[u8], content_type: ContentType) -> Result<(), Failure> {
-        let timestamp = unix_millis() / 1000;
+        let timestamp = unix_seconds();
         let signatures: Vec<String> = self.keys.iter().map(|key| key.sign(id, timestamp, body)).collect();
         let request = self
             .client
@@ -163,7 +164,7 @@ impl Webhook {
 
 /// From seconds or a date.
 fn retry_after(value: &str) -> Option<Duration> {
-    let until = || httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).ok();
+    let until = || httpdate::parse_http_date(value).ok()?.duration_since(common::time::now()).ok();
     value.parse().ok().map(Duration::from_secs).or_else(until).map(|wait| wait.min(LONGEST_WAIT))
 }
 

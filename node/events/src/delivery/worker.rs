@@ -4,13 +4,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use common::Backoff;
+use common::time::unix_seconds;
 use futures::FutureExt as _;
 use store::JournalTable;
 use tokio::sync::watch;
 
 use super::nats::Connection;
 use super::{DeadLetter, Failure, Progress, Subscriber, Subscription, Target};
-use crate::event::{rfc3339, unix_millis};
+use crate::event::rfc3339;
 use crate::{Event, EventLog, EventsError};
 
 /// Events that are read at once.
@@ -215,7 +216,7 @@ impl Worker<'_> {
         let letter = DeadLetter {
             subscriber: self.subscriber.name.clone(),
             reason: reason.clone(),
-            refused_at: rfc3339(unix_millis() / 1000),
+            refused_at: rfc3339(unix_seconds()),
             queued: false,
             event,
         };

@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::fmt::Display;
 
+use common::time::unix_millis;
 use registry::Finalized;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -10,7 +11,7 @@ use store::{Batch, JournalTable};
 
 use super::{EventLog, HEAD, Head, NETWORK};
 use crate::EventsError;
-use crate::event::{Stored, unix_millis};
+use crate::event::Stored;
 use crate::facts::{Fact, Revision};
 use crate::sources::OpenProposal;
 

@@ -4,12 +4,13 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
+use common::time::unix_seconds;
 use registry::{Action, Activity, Entry, LogPlace, RefusalReason, Refused, ValidatorSet};
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
 use types::{Address, OperatorId, Root};
 
-use crate::event::{FinalAt, Stored, unix_millis};
+use crate::event::{FinalAt, Stored};
 use crate::facts::{
     Assignment, ClusterChange, ContractLog, Fact, FeeRecipient, Gap, OperatorFee, OperatorRemoval, Refusal,
     Repair,
@@ -79,7 +80,7 @@ impl EventLog {
         mark: Option<&Mark>,
         set: &ValidatorSet,
     ) -> Result<(), EventsError> {
-        let now = unix_millis() / 1000;
+        let now = unix_seconds();
         if let Some(from) =
             mark.map(|mark| mark.highest_block.saturating_add(1)).filter(|from| *from < activity.first_block)
         {

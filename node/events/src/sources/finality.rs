@@ -2,13 +2,14 @@
 //!
 //! **Bound**: one row for each `proposal.made` in the log.
 
+use common::time::unix_millis;
 use registry::Finalized;
 use serde::{Deserialize, Serialize};
 use store::JournalTable;
 use types::{Slot, ValidatorIndex};
 
 use super::duties::missed_proposal;
-use crate::event::{Stored, unix_millis};
+use crate::event::Stored;
 use crate::facts::{Fact, Gap};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};

@@ -9,10 +9,11 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use common::sync::Mutex;
+use common::time::{unix_millis, unix_seconds};
 use health::{Cause, Report};
 use types::OperatorId;
 
-use crate::event::{Stored, rfc3339, unix_millis};
+use crate::event::{Stored, rfc3339};
 use crate::facts::{Fact, Gap, Outage, Readiness};
 use crate::{EventLog, EventsError};
 
@@ -86,7 +87,7 @@ impl Unwritten {
     /// Writes what waits, and forgets each part when it is written.
     fn write(&mut self, log: &EventLog, operator: Option<OperatorId>) -> Result<(), EventsError> {
         if let Some((since, because)) = &self.outage {
-            let (from, to) = (rfc3339(since / 1000), rfc3339(unix_millis() / 1000));
+            let (from, to) = (rfc3339(since / 1000), rfc3339(unix_seconds()));
             let fact = Fact::JournalOutage(Outage { operator, from, to, because: because.clone() });
             // A write that failed may have reached the disk, so each attempt has the same id.
             let event = Stored::new(log.id(format_args!("{}:{}:{since}", fact.kind(), log.name())), &fact)?;

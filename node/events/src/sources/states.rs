@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use common::time::unix_millis;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use store::JournalTable;
 use types::{Address, CommitteeId, Epoch, OperatorId};
 
-use crate::event::{Stored, rfc3339, unix_millis};
+use crate::event::{Stored, rfc3339};
 use crate::facts::{Fact, Fork, LowRunway};
 use crate::log::Transaction;
 use crate::{EventLog, EventsError};

@@ -1,10 +1,10 @@
 //! The log follows the registry through crashes, reorganisations and repairs.
 
+use common::time::unix_seconds;
 use registry::{Action, Activity, Entry, Finalized, LogPlace, Repair, ValidatorSet};
 use types::{Address, OperatorId, PublicKeyBytes, Root};
 
 use super::*;
-use crate::event::unix_millis;
 
 /// A registry that has read up to block 100, with one registration of one validator in each of these blocks: number and hash.
 pub(super) fn activity(blocks: &[(u64, u8)]) -> Activity {
@@ -16,7 +16,7 @@ pub(super) fn activity(blocks: &[(u64, u8)]) -> Activity {
             operators,
         };
         // Block 1 is years old.
-        let time = if block == 1 { 1 } else { unix_millis() / 1000 };
+        let time = if block == 1 { 1 } else { unix_seconds() };
         (LogPlace { block, index: 0 }, Arc::new(Entry { block_hash: Root::repeat_byte(hash), time, action }))
     };
     Activity {

@@ -2,9 +2,10 @@
 //! record. Another beside it has the backoffs of gossip, which change often and matter for a minute.
 
 use std::path::PathBuf;
-use std::time::{Duration, Instant, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use common::Backoff;
+use common::time::unix_time;
 use discv5::Enr;
 use tracing::warn;
 
@@ -37,12 +38,8 @@ impl Content for SharedRouter {
     }
 
     fn text(&self) -> String {
-        self.lock().saved_backoffs(Instant::now(), clock())
+        self.lock().saved_backoffs(Instant::now(), unix_time())
     }
-}
-
-fn clock() -> Duration {
-    UNIX_EPOCH.elapsed().unwrap_or_default()
 }
 
 /// Both files.
@@ -71,7 +68,7 @@ impl PeersFile {
         }
         let beside = path.with_extension("backoffs");
         match saved::read(&beside, MAX_BACKOFF_BYTES).await {
-            Ok(text) => router.lock().restore_backoffs(&text, Instant::now(), clock()),
+            Ok(text) => router.lock().restore_backoffs(&text, Instant::now(), unix_time()),
             Err(error) => {
                 warn!(file = %beside.display(), %error, "cannot read the gossip backoffs; starting without them");
             }

@@ -224,7 +224,7 @@ impl PeerTable {
             surplus: Vec::new(),
             address,
             direction,
-            connected_at: SystemTime::now(),
+            connected_at: common::time::now(),
             handshake_by: now + timeout,
             info: None,
             agent: None,
@@ -265,7 +265,7 @@ impl PeerTable {
         let gone = self.connected.remove(peer)?;
         let put_off = gone.disconnect_at.map(|(_, reason)| reason);
         let reason = gone.leaving.or(put_off).unwrap_or(DisconnectReason::Remote);
-        let state = PeerState::Disconnected { reason, at: SystemTime::now() };
+        let state = PeerState::Disconnected { reason, at: common::time::now() };
         let gossip = GossipView { score: gone.last_score.unwrap_or(score), ..GossipView::default() };
         self.past.push(*peer, gone.record(*peer, state, gossip));
         Some((reason, gone.info.is_some()))

@@ -1,7 +1,7 @@
 //! The nodes that we know beside the bootnodes: kept from earlier runs, met by discovery, or handed over by another network of ours.
 
 use std::collections::HashSet;
-use std::time::{Instant, UNIX_EPOCH};
+use std::time::Instant;
 
 use super::Service;
 use crate::handle::MAX_KNOWN;
@@ -31,7 +31,7 @@ impl Service {
 
     /// Takes note of the connected peers.
     pub(super) fn keep_peers(&mut self) {
-        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let now = common::time::unix_seconds();
         self.kept.connected(self.peers.settled().map(|(peer, _)| *peer), now);
     }
 

@@ -3,8 +3,9 @@
 //! The head that makes a block due is also the one that the operator votes on. Anybody can fill every block with registrations, whose signatures,
 //! shares and writes would take processor and disk just then.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
+use common::time::unix_time;
 use execution::Header;
 
 use super::Follower;
@@ -26,8 +27,7 @@ impl Follower {
 
 /// Waits until `busy` after the time of the head, if these blocks are crowded.
 pub(super) async fn give_way(range: &Range, head: &Header, busy: Duration) {
-    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    let into_slot = now.saturating_sub(Duration::from_secs(head.timestamp()));
+    let into_slot = unix_time().saturating_sub(Duration::from_secs(head.timestamp()));
     if let Some(pause) = pause(range.blocks.iter().map(|block| block.events.len()).sum(), into_slot, busy) {
         tokio::time::sleep(pause).await;
     }

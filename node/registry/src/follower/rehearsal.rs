@@ -83,7 +83,7 @@ impl Armer for Stage {
     }
 
     fn arm(&self, shares: Vec<ShareToArm>, _arming: Arming) -> Result<(), ArmFailed> {
-        let now = std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
+        let now = common::time::unix_seconds();
         let mut since = self.since.lock();
         *since = shares.iter().map(|share| share.since.unwrap_or(now)).max().max(*since);
         Ok(())

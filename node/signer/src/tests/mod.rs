@@ -11,9 +11,9 @@ use std::path::Path;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use common::time::unix_millis;
 use crypto::bls::SecretKey;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
-use operator::unix_millis;
 use store::HistoryDb;
 use tempfile::{TempDir, tempdir};
 use test_support::rules::{chain_rules, mainnet};

@@ -1,4 +1,4 @@
-//! The current host's wall clock, and its beacon node: [`crate::world::chain`] behind delays and failures.
+//! The current host's beacon node: [`crate::world::chain`] behind delays and failures.
 
 use std::time::Duration;
 
@@ -13,6 +13,7 @@ use types::beacon::{
 };
 use types::{Address, BeaconFork, CommitteeIndex, Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
+use super::common::time::unix_micros;
 use super::tokio::time::{Instant, timeout};
 use crate::executor::{self, draw, now, sleep_until};
 use crate::scenario::{Fault, SLOT_MS};
@@ -37,10 +38,6 @@ pub mod inside {
             }
         }
     }
-}
-
-pub fn unix_micros() -> u64 {
-    world::with(|world| world.wall_clock())
 }
 
 pub struct BeaconEvent {

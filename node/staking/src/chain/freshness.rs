@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use alloy_primitives::Address;
+use common::time::unix_seconds;
 use contracts_abi::topic;
 use execution::Query;
 use types::OperatorId;
@@ -90,7 +91,7 @@ impl Registry {
 
     /// A client that lags in all its answers shows only by the clock. That is no error unless it says so itself, since test chains stand still.
     pub(super) async fn check_head(&self) -> Result<(), ChainError> {
-        let minutes = (common::time::unix_millis() / 1000).saturating_sub(self.rpc.head_time().await?) / 60;
+        let minutes = unix_seconds().saturating_sub(self.rpc.head_time().await?) / 60;
         if minutes >= OLD_HEAD_MINUTES {
             if let Some(syncing) = Box::pin(self.rpc.lag(&self.rules)).await {
                 return Err(ChainError::Syncing(syncing));

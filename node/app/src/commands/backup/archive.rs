@@ -10,6 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
+use common::time::unix_seconds;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tar::EntryType;
@@ -53,7 +54,7 @@ impl<W: Write> Writer<W> {
         let (mut header, size) = (tar::Header::new_gnu(), content.stream_position()?);
         header.set_size(size);
         header.set_mode(0o600);
-        header.set_mtime(operator::unix_millis() / 1_000);
+        header.set_mtime(unix_seconds());
         content.rewind()?;
         self.tar.append_data(&mut header, name, content.take(size))
     }

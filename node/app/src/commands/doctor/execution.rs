@@ -1,6 +1,7 @@
 //! Execution clients.
 
 use common::SafeUrl;
+use common::time::unix_seconds;
 use futures::future::join_all;
 use health::Reason;
 use registry::{Probe, Timing};
@@ -51,7 +52,7 @@ async fn check_one(url: &Url, rules: &NetworkRules, empty_slots: u64, if_pruned:
         }
     };
     let Probe { name, syncing, lags, head, head_time, latency, .. } = &client;
-    let (age, timing) = ((operator::unix_millis() / 1_000).saturating_sub(*head_time), Timing::of(rules));
+    let (age, timing) = (unix_seconds().saturating_sub(*head_time), Timing::of(rules));
     let late = age.saturating_sub(empty_slots.saturating_mul(rules.seconds_per_slot));
     let sync = Grade::at_most(late, timing.leave_after.as_secs(), timing.stale_after.as_secs())
         .max(Grade::Warning.when(*lags || age > timing.leave_after.as_secs()));

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use common::time::{iso8601, unix_millis};
+use common::time::{iso8601, unix_millis, unix_seconds};
 use serde::Serialize;
 
 use super::scrub::Scrubber;
@@ -132,7 +132,7 @@ impl Contents {
             header.set_mode(0o600);
             header.set_uid(0);
             header.set_gid(0);
-            header.set_mtime(unix_millis() / 1_000);
+            header.set_mtime(unix_seconds());
             tar.append_data(&mut header, format!("{FOLDER}/{name}"), text.as_bytes())?;
         }
         Ok((summary, tar.into_inner()?))

@@ -7,7 +7,7 @@
 //! **Pace.** A peer that has sent us a message, or declined it, needs no copy. So what we only relay waits for as long as its [`Urgency`] allows.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use libp2p::PeerId;
@@ -101,7 +101,7 @@ impl Router {
         self.seen.insert(key);
         self.seen.insert(id.on(topic));
         self.cache.insert(key, id, topic, frame, Some((author, *from)));
-        let received_at = SystemTime::now();
+        let received_at = common::time::now();
         place.send(NetworkEvent::Message(InboundMessage {
             receipt,
             topic,
