@@ -40,7 +40,7 @@ impl CommitteeRunner {
             fork: self.setup.fork,
             id: self.setup.message_id(),
             kind: PartialSignatureType::PostConsensus,
-            slot: self.duty.id,
+            slot: self.duty.slot,
         };
         out.push(Effect::Broadcast(bundle::close(&head, messages)?));
         Ok(())
@@ -110,7 +110,7 @@ impl CommitteeRunner {
         }
         for objects in [attestations, sync_messages] {
             if !objects.is_empty() {
-                out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.id, objects }));
+                out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.slot, objects }));
             }
         }
         self.recombine(retry, out);

@@ -97,7 +97,7 @@ impl Runner {
         match &self.plan {
             Plan::Registration(..) | Plan::Exit(..) => self.submit_pre(fresh, out),
             Plan::Proposal(duty) => {
-                let slot = duty.id;
+                let slot = duty.slot;
                 let proof = fresh.iter().find_map(|id| self.proofs.get(id)).copied();
                 if let (Some(randao_reveal), false) = (proof, self.asked) {
                     (self.fetching, self.asked) = (true, true);

@@ -92,7 +92,7 @@ impl SignOnly {
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
         if !tasks.is_empty() {
-            out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.id, tasks }));
+            out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
         }
         let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
         self.recombine(quorate, out);
