@@ -363,7 +363,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "no-retry-with-remaining-parts",
         rule: "recombination",
         file: "duty/src/signature_exchange.rs",
-        sound: "self.collector.has_quorum(slot)",
+        sound: "self.collector.has_quorum(id)",
         broken: "false",
         is_masked: false,
     },
