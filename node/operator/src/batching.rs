@@ -1,8 +1,8 @@
 //! Requests that come at the same moment, handled together. Nothing here knows of duties.
 
-pub(crate) mod cohort;
-pub(crate) mod gathered;
+pub(crate) mod batcher;
 pub(crate) mod single_flight;
+pub(crate) mod slot_batcher;
 pub(crate) mod submissions;
 
 use std::time::Duration;

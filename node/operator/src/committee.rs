@@ -34,7 +34,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
-use crate::batching::cohort::Expected;
+use crate::batching::slot_batcher::Expected;
 use crate::clock::unix_micros;
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::context::Context;
@@ -448,7 +448,7 @@ impl Committee {
             run.report_blocks();
             self.context.drops.count(DropReason::TooManyWaiting, run.dropped_messages());
             if id.role() == RunnerRole::Committee {
-                self.interpreter.cast_votes().end(id.slot);
+                self.interpreter.decided().end(id.slot);
             }
             self.early.ended(id);
             self.context.journal.write(id.slot, self.id);

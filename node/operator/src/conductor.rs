@@ -17,16 +17,16 @@ use vault::Vault;
 
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::{Patiences, VoteBatches};
-use crate::committee::attestations::data::Views;
+use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
+use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::Authorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
-use crate::committee::context::{Context, sign_together, together};
-use crate::committee::duties::deferrable::patience;
+use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
+use crate::committee::duties::deferrable::batching_delay;
 use crate::committee::duties::precedence::Precedence;
 use crate::committee::routes::Routes;
-use crate::committee::signing::recombiner::{Recombiner, Worker};
+use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
 use crate::drops::Drops;
 use crate::intake::Intake;
@@ -200,11 +200,14 @@ impl Conductor {
             .with_time_of(beacon.clone())
             .with_owners_of(Arc::clone(&directory))
             .with_pool(identity.is_local().then(|| pool.clone()));
-        let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
-        let patience = patience(rules.network.slot_millis());
-        let (worker, patiences) = (Worker::new(pool.clone()), Patiences::of(rules.network.slot_millis()));
+        let (aggregates, contributions, registering) =
+            start_submission_batchers(&beacon, rules.network.slot_millis());
+        let patience = batching_delay(rules.network.slot_millis());
+        let (worker, batch_waits) =
+            (RecombineWorker::new(pool.clone()), BatchWaits::of(rules.network.slot_millis()));
         let recombiner = Recombiner::start(worker.clone(), patience);
-        let votes = VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker, beacon.clone());
+        let batches =
+            AttestationBatches::start(batch_waits, Arc::clone(&clock), &signer, worker, beacon.clone());
         let earlier = earlier_preferences(&log, &rules.network, clock.slot());
         let context = Arc::new(Context {
             clock: Arc::clone(&clock),
@@ -213,9 +216,9 @@ impl Conductor {
             network,
             beacon: beacon.clone(),
             starts: ConsensusStarts::start(signer.clone()),
-            signing: sign_together(&signer, patience),
+            signing: start_signing_batcher(&signer, patience),
             signer,
-            views: Views::new(beacon.clone(), Arc::clone(&clock)),
+            attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(&clock)),
             ledger: Arc::clone(&ledger),
             journal: JournalWriter::start(ledger, log.clone()),
             directory: Arc::clone(&directory),
@@ -231,9 +234,9 @@ impl Conductor {
             aggregates,
             contributions,
             registering,
-            given_aggregates: SingleFlight::default(),
-            given_contributions: SingleFlight::default(),
-            observations: SingleFlight::default(),
+            aggregate_requests: SingleFlight::default(),
+            contribution_requests: SingleFlight::default(),
+            payload_data_requests: SingleFlight::default(),
             exits: Arc::clone(&exits),
             statuses: statuses.clone(),
             proposals,
@@ -308,7 +311,7 @@ impl Conductor {
             guards,
             freshness,
             ledger: Arc::clone(&context.ledger),
-            stopped: Box::new(move || signer.stopped()),
+            stopped: Box::new(move || signer.stopped_shares()),
         };
         let follow = follow(Arc::clone(&context), routes, bell, directories, Ranking::new(serve_last));
         let mut tasks = Tasks::default();

@@ -158,7 +158,7 @@ impl Overview {
             searching,
             searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
             has_worked: voice.is_some_and(|voice| voice.has_worked()),
-            ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready()),
+            ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_shares()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),
             stopped_shares: self.stopped().len(),
@@ -176,7 +176,7 @@ impl Overview {
             results: guards.results.at(slot, self.clock.rules().network.slots_per_epoch()),
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
-            open_sources: signer.map_or(0, |signer| signer.open_sources()),
+            open_sources: signer.map_or(0, |signer| signer.shares_awaiting_source()),
             held_after_moves: signer.map_or(0, |signer| signer.held_after_moves()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),
@@ -195,7 +195,7 @@ impl Overview {
     /// [`Status::waiting_shares`], without a pass over all validators.
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
-        self.signing.as_ref().map_or(0, |context| context.signer.waiting())
+        self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
     }
 
     /// [`Status::watched_newcomers`].
@@ -251,7 +251,7 @@ impl Overview {
     /// Whether any share can sign.
     #[must_use]
     pub fn can_sign(&self) -> bool {
-        self.signing.as_ref().is_some_and(|context| context.signer.ready() > 0)
+        self.signing.as_ref().is_some_and(|context| context.signer.ready_shares() > 0)
     }
 
     /// Whether a validator of this node proposes in a slot; `None` while the proposers of its epoch are not known.
@@ -275,7 +275,7 @@ impl Overview {
     }
 
     fn stopped(&self) -> HashSet<PublicKeyBytes> {
-        self.signing.as_ref().map(|context| context.signer.stopped()).unwrap_or_default()
+        self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
     }
 
     /// Every validator of this node, in the order of their keys, and then those that were removed since the start.

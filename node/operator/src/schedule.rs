@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use types::{BeaconRole, CommitteeId, Epoch, RunnerRole, Slot, ValidatorDuty};
 
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
-use crate::committee::consensus::starts::record_ahead;
+use crate::committee::consensus::starts::record_starts_ahead;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::RunId;
@@ -241,7 +241,11 @@ impl Schedule {
             self.give_up(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // A cause that has a name stands in the status for as long as it lasts.
             if why.is_none() && !plan.votes.is_empty() {
-                self.context.judge_vote(slot, committee, duty::End::Failed(FailureReason::NeverStarted));
+                self.context.record_committee_duty_result(
+                    slot,
+                    committee,
+                    duty::End::Failed(FailureReason::NeverStarted),
+                );
             }
         }
     }
@@ -325,7 +329,7 @@ impl Schedule {
             let begin: Vec<_> = at_once.iter().map(name).collect();
             let waits = vote.as_ref().map(|vote| (vote.id(), vote.rank));
             let duties: Vec<_> = at_once.into_iter().chain(vote).collect();
-            let entries: Vec<_> = duties.iter().flat_map(|duty| duty.machine.entries()).cloned().collect();
+            let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.entries()).cloned().collect();
             if duties.is_empty() {
                 continue;
             }
@@ -363,7 +367,7 @@ impl Schedule {
         for (id, Assigned { at_once, vote, .. }) in assigned {
             duties.extend(at_once.iter_mut().chain(vote).map(|duty| (*id, duty)));
         }
-        record_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
+        record_starts_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
     /// Opens the records of duties; those that follow from an event of the contract may be of an earlier slot.
@@ -532,7 +536,7 @@ impl Schedule {
         share_watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, Plan> {
         let known = Known {
-            may_vote: &|share, epoch| share_watermarks.may_vote(share, epoch),
+            may_vote: &|share, epoch| share_watermarks.may_attest(share, epoch),
             may_propose: &|share, slot| share_watermarks.highest_block(share) < slot,
             ..self.known(snapshot)
         };

@@ -11,12 +11,12 @@ use types::beacon::gloas::payload_attestation::PayloadAttestationData;
 use types::beacon::{AnyContribution, SignedAggregate, SignedContribution, SignedValidatorRegistration};
 use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
 
-use crate::batching::gathered::Gathered;
+use crate::batching::batcher::Batcher;
 use crate::batching::single_flight::SingleFlight;
 use crate::batching::submissions::{SubmissionBatch, with_retries};
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::VoteBatches;
-use crate::committee::attestations::data::Views;
+use crate::committee::attestations::batches::AttestationBatches;
+use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::Authorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
@@ -48,10 +48,10 @@ pub(crate) struct Context {
     pub beacon: BeaconNodes,
     pub signer: Signer,
     /// Signs in batches, for duties that can wait a moment.
-    pub signing: Gathered<SignJob, Vec<Answer>>,
+    pub signing: Batcher<SignJob, Vec<Answer>>,
     /// What the votes of all committees share.
-    pub votes: VoteBatches,
-    pub views: Views,
+    pub batches: AttestationBatches,
+    pub attestation_data: AttestationDataCache,
     pub ledger: Arc<Ledger>,
     pub journal: JournalWriter,
     pub directory: Arc<ArcSwap<Directory>>,
@@ -68,10 +68,10 @@ pub(crate) struct Context {
     pub contributions: SubmissionBatch<SignedContribution>,
     pub registering: SubmissionBatch<SignedValidatorRegistration>,
     /// What aggregators of one beacon committee or subcommittee ask for at once.
-    pub given_aggregates: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
-    pub given_contributions: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
+    pub aggregate_requests: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
+    pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
     /// What the beacon node saw of payloads: one observation for all who vote on one.
-    pub observations: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
+    pub payload_data_requests: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
     pub exits: Arc<Exits>,
     pub statuses: ValidatorStatuses,
     pub proposals: Proposals,
@@ -130,7 +130,7 @@ const GATHERING: u64 = 600;
 const GATHERING_REGISTRATIONS: u64 = 24;
 
 /// Starts the tasks that submit in batches: aggregates, contributions and registrations.
-pub(crate) fn together(
+pub(crate) fn start_submission_batchers(
     beacon: &BeaconNodes,
     slot_millis: u64,
 ) -> (
@@ -160,9 +160,9 @@ pub(crate) fn together(
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.
-pub(crate) fn sign_together(signer: &Signer, pause: Duration) -> Gathered<SignJob, Vec<Answer>> {
+pub(crate) fn start_signing_batcher(signer: &Signer, pause: Duration) -> Batcher<SignJob, Vec<Answer>> {
     let signer = signer.clone();
-    Gathered::start(pause, move |requests| {
+    Batcher::start(pause, move |requests| {
         let signer = signer.clone();
         async move { signer.sign_all(requests, Priority::Later).await }
     })

@@ -22,10 +22,10 @@ use types::{
     BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot, ValidatorIndex,
 };
 
-use crate::batching::cohort::Expected;
+use crate::batching::slot_batcher::Expected;
 use crate::clock::{unix_micros, unix_millis};
 use crate::committee::CommitteeEvent;
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::watch::Steering;
 use crate::committee::consensus::silent_leaders::{Leaders, Skip, is_before_timeout};
 use crate::committee::context::Context;
@@ -46,7 +46,7 @@ pub(crate) struct Interpreter {
     committee: CommitteeId,
     context: Arc<Context>,
     mailbox: WeakSender<CommitteeEvent>,
-    cast_votes: Arc<CastVotes>,
+    decided: Arc<DecidedAttestations>,
     broadcaster: Broadcaster,
     pub outbox: Outbox,
     /// Before this slot the committee's votes are recombined by themselves.
@@ -61,16 +61,16 @@ impl Interpreter {
         context: Arc<Context>,
         mailbox: WeakSender<CommitteeEvent>,
     ) -> Self {
-        let cast_votes = Arc::default();
+        let decided = Arc::default();
         let broadcaster = Broadcaster::new(committee, Arc::clone(&context));
-        let outbox = Outbox::new(Arc::clone(&context), broadcaster.clone(), Arc::clone(&cast_votes));
+        let outbox = Outbox::new(Arc::clone(&context), broadcaster.clone(), Arc::clone(&decided));
         Self {
             committee,
             context,
             outbox,
             broadcaster,
             mailbox,
-            cast_votes,
+            decided,
             apart_until: Slot(0),
             submitting: None,
         }
@@ -87,8 +87,8 @@ impl Interpreter {
     }
 
     /// What the committee votes for.
-    pub(crate) fn cast_votes(&self) -> &CastVotes {
-        &self.cast_votes
+    pub(crate) fn decided(&self) -> &DecidedAttestations {
+        &self.decided
     }
 
     /// Carries out one effect; what it answers at once comes back.
@@ -97,9 +97,9 @@ impl Interpreter {
         match effect {
             Effect::BeginConsensus => {
                 if id.role() == RunnerRole::Committee {
-                    self.cast_votes.begin(id.slot);
+                    self.decided.begin(id.slot);
                     if run.rank == Rank::Established {
-                        run.places = self.context.votes.expect(id.slot);
+                        run.places = self.context.batches.expect(id.slot);
                     }
                     run.places.recombining.take_if(|_| id.slot < self.apart_until);
                 }
@@ -128,7 +128,7 @@ impl Interpreter {
                 let _is_out = self.broadcaster.publish(vec![(id.slot, &message)], false).await;
             }
             Effect::SignCommitteeDuty(request) => {
-                self.cast_votes.note(&request);
+                self.decided.note(&request);
                 self.sign_vote(run, request);
             }
             Effect::Sign(request) => self.sign(run, request),
@@ -169,7 +169,7 @@ impl Interpreter {
     pub(crate) fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
-            if let Some(input) = watch.screen(input, &self.cast_votes) {
+            if let Some(input) = watch.screen(input, &self.decided) {
                 return Some(input);
             }
         }
@@ -250,7 +250,11 @@ impl Interpreter {
         self.answer_later(run.id, async move {
             let may_speak = context.starts.may_speak(speaker).await;
             if !may_speak && speaker.role == RunnerRole::Committee {
-                context.judge_vote(speaker.slot, committee, End::Failed(FailureReason::SigningRefused));
+                context.record_committee_duty_result(
+                    speaker.slot,
+                    committee,
+                    End::Failed(FailureReason::SigningRefused),
+                );
             }
             Some(Input::ConsensusPermitted(may_speak))
         });
@@ -270,12 +274,13 @@ impl Interpreter {
         });
         tokio::spawn(async move {
             let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
-            let (began, asking) = (Instant::now(), Box::pin(context.views.vote(id.slot, head_source, &note)));
+            let (began, asking) =
+                (Instant::now(), Box::pin(context.attestation_data.beacon_vote(id.slot, head_source, &note)));
             let mut asking = std::pin::pin!(context.ask_beacon_nodes(scope, asking));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
             let answered = timeout(Duration::from_millis(patience.max(until_turn)), &mut asking).await;
             if answered.is_err()
-                && let Some(vote) = context.views.foresee(id.slot)
+                && let Some(vote) = context.attestation_data.earlier_beacon_vote(id.slot)
             {
                 let view = own_view(&context, &shares, id.slot, vote).await;
                 answer(&mailbox, id, Input::EarlierAttestationData(view)).await;
@@ -296,7 +301,7 @@ impl Interpreter {
 
     fn fetch(&self, run: &Run, question: Fetch) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
-        let (cast_votes, is_decided) = (Arc::clone(&self.cast_votes), Arc::clone(&run.is_decided));
+        let (decided, is_decided) = (Arc::clone(&self.decided), Arc::clone(&run.is_decided));
         let is_only_leader = run.block_watch.as_ref().map(|watch| watch.only_leader()).unwrap_or_default();
         let mailbox = self.mailbox.clone();
         let own = run
@@ -314,8 +319,7 @@ impl Interpreter {
             let asking =
                 Asking { is_decided: &is_decided, is_only_leader: &is_only_leader, on_again: &on_again };
             let fetched =
-                fetch(&context, id.role(), (scope, own.as_deref()), question, &cast_votes, asking, &note)
-                    .await;
+                fetch(&context, id.role(), (scope, own.as_deref()), question, &decided, asking, &note).await;
             Some(Input::Fetched(fetched))
         });
     }
@@ -374,14 +378,15 @@ impl Interpreter {
                 context.signer.wait_until_verified(&request).await;
             }
             let began = Instant::now();
-            let signed = context.votes.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
+            let signed =
+                context.batches.signing.ask(slot, (signers, request), place).await.unwrap_or_default();
             context.note_signing_times(scope, began.elapsed());
             // The others may complete the vote, but then they have no operator to spare.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
                 && context.failure_counts(rank, slot)
             {
-                context.judge_vote(slot, committee, End::Failed(withheld.reason()));
+                context.record_committee_duty_result(slot, committee, End::Failed(withheld.reason()));
             }
             for one in &signed {
                 if let Some(warning) = one.signature.err().and_then(Withheld::warning) {
@@ -467,7 +472,7 @@ impl Interpreter {
             }
             let (mailbox, place) = (self.mailbox.clone(), place.clone());
             tokio::spawn(async move {
-                let answer = context.votes.recombining.ask(id.slot, (id.slot, parts), place).await;
+                let answer = context.batches.recombining.ask(id.slot, (id.slot, parts), place).await;
                 if let Some(((results, place), mailbox)) = answer.zip(mailbox.upgrade()) {
                     let input = Input::Recombined { stage, results };
                     let _ = mailbox.send(CommitteeEvent::WholeVotes { id, input, place }).await;
@@ -478,12 +483,12 @@ impl Interpreter {
 
     fn submit_votes(&self, id: RunId, submission: duty::CommitteeSubmission) {
         let (context, place) = (Arc::clone(&self.context), self.submitting.clone());
-        let (mailbox, cast_votes) = (self.mailbox.clone(), Arc::clone(&self.cast_votes));
+        let (mailbox, decided) = (self.mailbox.clone(), Arc::clone(&self.decided));
         tokio::spawn(async move {
             let answers = submit_votes(&context, submission, place).await;
             if answers.iter().flat_map(|(objects, _)| objects).any(|(_, role)| *role == BeaconRole::Attester)
             {
-                cast_votes.end(id.slot);
+                decided.end(id.slot);
             }
             for (objects, result) in answers {
                 answer(&mailbox, id, Input::CommitteeDutySubmitted { objects, result }).await;
@@ -512,7 +517,7 @@ async fn own_view(
     let head = vote.beacon.block_root;
     let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
     // Without an answer the node stops, and the history has the last word in any case.
-    let watermarks = context.votes.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
+    let watermarks = context.batches.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
     LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
 }
 

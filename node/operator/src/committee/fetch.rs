@@ -22,7 +22,7 @@ use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, Tre
 
 use crate::clock::unix_millis;
 use crate::committee::attestations::data::Note;
-use crate::committee::attestations::decided::{CastVote, CastVotes};
+use crate::committee::attestations::decided::{DecidedAttestation, DecidedAttestations};
 use crate::committee::blocks::check::Claims;
 use crate::committee::blocks::record::note_offers;
 use crate::committee::blocks::request_times::BlockTimes;
@@ -56,7 +56,7 @@ pub(crate) async fn fetch(
     role: RunnerRole,
     (scope, own): (Scope, Option<&OwnValidator>),
     question: Fetch,
-    cast_votes: &CastVotes,
+    decided: &DecidedAttestations,
     asking: Asking<'_>,
     note: &Note<'_>,
 ) -> Option<Fetched> {
@@ -74,9 +74,9 @@ pub(crate) async fn fetch(
                 let patience = clock.rules().network.slot_millis() / part;
                 let last = Duration::from_millis(due.saturating_add(patience).saturating_sub(unix_millis()));
                 // Without them the others' votes are aggregated.
-                let _ = timeout(last, cast_votes.ended(slot)).await;
+                let _ = timeout(last, decided.ended(slot)).await;
             }
-            let asking = aggregates(context, slot, (&committees, &subcommittees), cast_votes.of(slot), note);
+            let asking = aggregates(context, slot, (&committees, &subcommittees), decided.of(slot), note);
             context.ask_beacon_nodes(scope, Box::pin(asking)).await
         }
     }
@@ -192,7 +192,7 @@ pub(crate) async fn observe(
     clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
     while unix_millis() < clock.start_of(slot.next()) {
         let ask = context.beacon.payload_attestation_data(slot);
-        match context.ask_beacon_nodes(scope, Box::pin(context.observations.get(slot, ask))).await {
+        match context.ask_beacon_nodes(scope, Box::pin(context.payload_data_requests.get(slot, ask))).await {
             Ok(seen) => return Some(seen),
             Err(error) => {
                 note(&error.to_string());
@@ -208,12 +208,12 @@ pub(crate) async fn aggregates(
     context: &Context,
     slot: Slot,
     (committees, subcommittees): (&[CommitteeIndex], &[u64]),
-    cast: Option<CastVote>,
+    cast: Option<DecidedAttestation>,
     note: &Note<'_>,
 ) -> Option<Fetched> {
     let decided = match cast {
-        Some(CastVote { attestation: Some(data), head, .. }) => Some((data, head)),
-        Some(CastVote { attestation: None, head, .. }) if committees.is_empty() => {
+        Some(DecidedAttestation { attestation: Some(data), head, .. }) => Some((data, head)),
+        Some(DecidedAttestation { attestation: None, head, .. }) if committees.is_empty() => {
             Some((AttestationData::default(), head))
         }
         Some(_) | None => None,
@@ -225,7 +225,7 @@ pub(crate) async fn aggregates(
         return Some(found);
     }
     // The committee may have decided on a head that nobody else knows: then the others' votes are aggregated.
-    let data = context.views.data(slot, None, note).await?;
+    let data = context.attestation_data.data(slot, None, note).await?;
     aggregates_of(context, slot, wanted, (&data, data.beacon_block_root), None, note).await
 }
 
@@ -268,7 +268,7 @@ async fn aggregate(
     };
     let root = AttestationData { index, ..*data }.tree_hash_root();
     let ask = context.beacon.aggregate(data.slot, fork, root, committee);
-    match context.given_aggregates.get_since((root, committee), since, ask).await {
+    match context.aggregate_requests.get_since((root, committee), since, ask).await {
         Ok(beacon::Aggregate::Phase0(aggregate)) => Some((committee, Aggregate::Phase0(aggregate))),
         Ok(beacon::Aggregate::Electra(aggregate)) => Some((committee, Aggregate::Electra(aggregate))),
         Err(error) => {
@@ -288,7 +288,7 @@ async fn contribution(
 ) -> Option<AnyContribution> {
     let question = (slot, head, subcommittee);
     let ask = context.beacon.contribution(slot, subcommittee, head);
-    match context.given_contributions.get_since(question, since, ask).await {
+    match context.contribution_requests.get_since(question, since, ask).await {
         Ok(contribution) => Some(contribution),
         Err(error) => {
             note(&error.to_string());

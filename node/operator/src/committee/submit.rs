@@ -19,7 +19,7 @@ use types::beacon::{
 };
 use types::{BeaconRole, ChainRules, Root, RunnerRole, Slot, ValidatorIndex};
 
-use crate::batching::cohort::{Asked, Cohort, Expected};
+use crate::batching::slot_batcher::{Asked, Expected, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::blocks::record::note_signed;
@@ -40,7 +40,7 @@ pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
 type Entry = (ValidatorIndex, BeaconRole);
 
 /// Gathers the requests of committees: each has all its attestations, or all its sync committee messages.
-pub(crate) type VoteRequests = Cohort<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+pub(crate) type VoteRequests = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 type VoteRequest = Asked<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
 /// Submits all votes or all sync committee messages, with those of other committees; the answer says for each what became of it.
@@ -52,7 +52,7 @@ pub(crate) async fn submit_votes(
     let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
     let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
     let result =
-        context.votes.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
+        context.batches.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
     let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
     if !is_sync(&objects) && result.as_ref().is_err_and(is_unanswered) {
         tokio::spawn(submit_again(Arc::clone(context), slot, objects));

@@ -135,7 +135,7 @@ impl Newcomer {
     /// as a start of consensus: if it is our clock that is ahead, the committee would be without our voice until that slot has come, whatever the clock says by then.
     async fn place_to_ask(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees();
-        let last = self.context.signer.last_votes(committees.clone()).await;
+        let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
         committees
             .into_iter()
             .zip(last)
@@ -150,7 +150,7 @@ impl Search<'_> {
         let newcomer = self.newcomer;
         let (context, clock) = (&newcomer.context, &newcomer.context.clock);
         let used = newcomer.used.last(clock.slot()).unwrap_or_default();
-        let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.reach());
+        let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
         context.identity.voice().begin(clock.slot().max(spoken.unwrap_or_default().max(used)));
         let next = clock.slot().next();
         let is_due = self.wait(clock.start_of(next)).await;

@@ -26,7 +26,7 @@ use self::hearing::{Decision, Hearing};
 use self::questions::{Asked, OwnVote};
 pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
 use self::tally::{Ending, Why};
-use crate::committee::attestations::data::Views;
+use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
 use crate::schedule::plan::{self, Known, Plan};
@@ -89,7 +89,7 @@ pub(super) struct Judge {
     run: Arc<DryRun>,
     node: Arc<Overview>,
     beacon: BeaconNodes,
-    views: Views,
+    attestation_data: AttestationDataCache,
     heads: watch::Receiver<Option<SeenHead>>,
     /// What would be in the signing history by now. Validators that have left are taken out in every slot.
     watermarks: Mutex<HashMap<PublicKeyBytes, Watermarks>>,
@@ -112,8 +112,8 @@ impl Judge {
         beacon: BeaconNodes,
         heads: watch::Receiver<Option<SeenHead>>,
     ) -> Self {
-        let views = Views::new(beacon.clone(), Arc::clone(&node.clock));
-        Self { run, node, beacon, views, heads, watermarks: Mutex::default() }
+        let attestation_data = AttestationDataCache::new(beacon.clone(), Arc::clone(&node.clock));
+        Self { run, node, beacon, attestation_data, heads, watermarks: Mutex::default() }
     }
 
     /// Runs for ever, slot by slot. None is judged twice, whatever the clock does.

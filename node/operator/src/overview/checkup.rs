@@ -31,7 +31,7 @@ impl Overview {
         for looks in 1_u64.. {
             // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
             self.clock.sleep_into_next_slot().await;
-            let hang = context.signer.hang();
+            let hang = context.signer.stalled_write();
             if let Some(hang) = hang.as_ref().filter(|_| !was_hanging) {
                 tracing::error!("{hang}: check the disk");
             }
@@ -77,8 +77,9 @@ impl Overview {
         };
         let voting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
         let shares: Vec<_> = voting.map(|own| own.share).collect();
-        let (mut source, count) = (context.views.source_in(epoch), shares.len());
-        let mut holds = source.is_none() && context.views.source_in(epoch.saturating_sub(1)).is_some();
+        let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
+        let mut holds =
+            source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
         // After a start without duties, or a long gap in them, no vote has told the source.
         let is_overdue = looks >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
@@ -111,13 +112,13 @@ impl Overview {
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)
-            && !shares.iter().any(|share| watermarks.may_vote(*share, epoch)))
+            && !shares.iter().any(|share| watermarks.may_attest(*share, epoch)))
         .then_some(epoch)
     }
 
     async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
         let committees = self.directory.load().own_committees().map(|own| own.id).collect();
-        let spoken = context.signer.last_votes(committees).await.into_iter().flatten().max();
+        let spoken = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();
         let now = self.clock.slot();
         spoken.max(used.last(now)).filter(|slot| *slot > now)
     }

@@ -19,7 +19,7 @@ use types::{
 
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::Assignment;
-use crate::committee::duties::runner::Machine;
+use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::{Draft, GasPoll};
 use crate::schedule::plan::Plan;
 use crate::state::directory::{Committee, OwnValidator};
@@ -90,7 +90,7 @@ impl RunnerFactory<'_> {
             self.runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
-            let poll = self.gas_poll(&duty.machine);
+            let poll = self.gas_poll(&duty.runner);
             duty.gas_poll =
                 if plan.follows_gas_limit { poll } else { poll.and_then(GasPoll::with_own_setting) }
                     .map(Box::new);
@@ -99,9 +99,9 @@ impl RunnerFactory<'_> {
     }
 
     /// For a duty that names a gas limit.
-    fn gas_poll(&self, machine: &Machine) -> Option<GasPoll> {
+    fn gas_poll(&self, machine: &DutyRunner) -> Option<GasPoll> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
-        let draft = if let Machine::SignOnly(machine) = machine {
+        let draft = if let DutyRunner::SignOnly(machine) = machine {
             Draft::Preferences(*machine.preferences()?, domain(BeaconDomainType::ProposerPreferences))
         } else {
             Draft::Registration(*machine.registration()?, domain(BeaconDomainType::ApplicationBuilder))
@@ -113,7 +113,7 @@ impl RunnerFactory<'_> {
         let (keys, signers) = keys_and_signers(plan.votes.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.votes.clone() };
         let machine = CommitteeRunner::new(self.vote_setup(Arc::clone(&keys)), duty)?;
-        Ok(Assignment::new(Machine::Vote(Box::new(machine)), keys, signers))
+        Ok(Assignment::new(DutyRunner::Committee(Box::new(machine)), keys, signers))
     }
 
     fn runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut Assigned) {
@@ -127,7 +127,7 @@ impl RunnerFactory<'_> {
             self.runner_setup(runner_plan.role(), runner_plan.slot(), Arc::clone(&keys), highest_block);
         match Runner::new(setup, runner_plan, PreviousDuty::default()) {
             Ok(machine) => {
-                assigned.at_once.push(Assignment::new(Machine::Runner(Box::new(machine)), keys, signers));
+                assigned.at_once.push(Assignment::new(DutyRunner::Other(Box::new(machine)), keys, signers));
             }
             Err(refusal) => assigned.refuse(&entries, &refusal),
         }
@@ -155,7 +155,7 @@ impl RunnerFactory<'_> {
         let objects = preferences.map(ShareObject::Preferences).into_iter().chain(auths).collect();
         match SignOnly::new(setup, duty.clone(), objects) {
             Ok(machine) => {
-                let machine = Machine::SignOnly(Box::new(machine));
+                let machine = DutyRunner::SignOnly(Box::new(machine));
                 assigned.at_once.push(Assignment::new(machine, keys, signers));
             }
             Err(refusal) => assigned.refuse(&[duty], &refusal),

@@ -80,7 +80,7 @@ impl Schedule {
     /// The latest slot in whose vote any machine of the group has spoken.
     async fn last_vote(&self) -> Option<Slot> {
         let committees = self.context.directory.load().own_committees().map(|own| own.id).collect();
-        self.context.signer.last_votes(committees).await.into_iter().flatten().max()
+        self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
 
     /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.

@@ -11,24 +11,24 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use types::{PublicKeyBytes, Root, RunnerRole, Slot};
 
-use crate::batching::cohort::{Asked, Cohort, Expected, Patience, in_order};
+use crate::batching::slot_batcher::{Asked, Expected, Patience, SlotBatcher, in_order};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::deadlines;
-use crate::committee::signing::recombiner::{FEW_ROOTS, Parts, Worker};
+use crate::committee::signing::recombiner::{FEW_ROOTS, Parts, RecombineWorker};
 use crate::committee::signing::signer::{Signer, VoteJob};
 use crate::committee::submit::{VoteRequests, submit_together};
 use crate::pool::Priority;
 
 /// How long votes wait for each other at each step.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Patiences {
+pub(crate) struct BatchWaits {
     pub signing: Patience,
     pub recombining: Patience,
     /// For committees that only have to open their mailbox.
     pub submitting: Patience,
 }
 
-impl Patiences {
+impl BatchWaits {
     /// At 12 s: 40 ms for each committee that is missing, and 150, 250 and 50 ms at most. Peers wait for partial signatures, so those wait less.
     pub(crate) fn of(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
@@ -45,48 +45,48 @@ pub(crate) struct Places {
 }
 
 /// The shared steps.
-pub(crate) struct VoteBatches {
+pub(crate) struct AttestationBatches {
     /// What shares have signed so far. Nobody is waited for here.
-    pub watermarks: Cohort<Vec<PublicKeyBytes>, Vec<Watermark>>,
-    pub signing: Cohort<VoteJob, Vec<Signed>>,
+    pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
+    pub signing: SlotBatcher<VoteJob, Vec<Signed>>,
     /// With whole signatures comes a place among those who submit.
-    pub recombining: Cohort<(Slot, Parts), (Vec<Recombined>, Expected)>,
+    pub recombining: SlotBatcher<(Slot, Parts), (Vec<Recombined>, Expected)>,
     pub submitting: VoteRequests,
     clock: Arc<SlotClock>,
 }
 
-impl VoteBatches {
+impl AttestationBatches {
     /// Starts the tasks; they end with the returned handle.
     pub(crate) fn start(
-        patiences: Patiences,
+        batch_waits: BatchWaits,
         clock: Arc<SlotClock>,
         signer: &Signer,
-        worker: Worker,
+        worker: RecombineWorker,
         beacon: BeaconNodes,
     ) -> Self {
         let reader = signer.clone();
-        let watermarks = Cohort::start(patiences.submitting, move |batch| {
+        let watermarks = SlotBatcher::start(batch_waits.submitting, move |batch| {
             let reader = reader.clone();
             in_order(batch, move |shares| async move { reader.watermarks(shares).await })
         });
         let signer = signer.clone();
-        let signing = Cohort::start(patiences.signing, move |batch| {
+        let signing = SlotBatcher::start(batch_waits.signing, move |batch| {
             let signer = signer.clone();
             in_order(batch, move |jobs| async move { signer.sign_votes(jobs).await })
         });
         let rules = Arc::clone(clock.rules());
-        let submitting = Cohort::start(patiences.submitting, move |batch| {
+        let submitting = SlotBatcher::start(batch_waits.submitting, move |batch| {
             submit_together(&beacon, &rules, batch);
             std::future::ready(())
         });
         let submitters = submitting.guests().clone();
-        let recombining = Cohort::start(patiences.recombining, move |batch| {
+        let recombining = SlotBatcher::start(batch_waits.recombining, move |batch| {
             let (worker, submitters) = (worker.clone(), submitters.clone());
             async move {
                 let recombine = async |all: Vec<(Slot, Parts)>| {
                     let (slots, parts): (Vec<_>, _) = all.into_iter().unzip();
                     let results = worker.recombine(parts, Priority::First).await.unwrap_or_default();
-                    let until = Instant::now() + patiences.submitting.longest;
+                    let until = Instant::now() + batch_waits.submitting.longest;
                     let places = slots.into_iter().map(|slot| submitters.expect(slot, until));
                     results.into_iter().zip(places).collect()
                 };

@@ -26,7 +26,7 @@ pub(crate) type Note<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// The own view of the chain.
 #[derive(Clone)]
-pub(crate) struct Views {
+pub(crate) struct AttestationDataCache {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
@@ -34,13 +34,13 @@ pub(crate) struct Views {
     asking: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
 }
 
-impl Views {
+impl AttestationDataCache {
     pub(crate) fn new(beacon: BeaconNodes, clock: Arc<SlotClock>) -> Self {
         Self { beacon, clock, last: Arc::default(), asking: Arc::default() }
     }
 
     /// What can be said of a slot's vote before the beacon node said it: that of the last slot, if it was of the same epoch.
-    pub(crate) fn foresee(&self, slot: Slot) -> Option<AnyBeaconVote> {
+    pub(crate) fn earlier_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);
         let last = self.last.load();
         last.as_deref()
@@ -49,7 +49,7 @@ impl Views {
     }
 
     /// The source of this epoch's votes, once a beacon node has given one.
-    pub(crate) fn source_in(&self, epoch: Epoch) -> Option<Epoch> {
+    pub(crate) fn source_epoch_in(&self, epoch: Epoch) -> Option<Epoch> {
         self.last.load().as_deref().filter(|data| data.target.epoch == epoch).map(|data| data.source.epoch)
     }
 
@@ -163,7 +163,7 @@ mod tests {
         let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(120));
         let beacon = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap().0;
         let clock = Arc::new(SlotClock::new(crate::committee::tests::chain()));
-        let (past, views) = (clock.slot().saturating_sub(1), Views::new(beacon, clock));
+        let (past, views) = (clock.slot().saturating_sub(1), AttestationDataCache::new(beacon, clock));
         let noted = std::sync::Mutex::new(Vec::new());
         let note = |said: &str| noted.lock().unwrap().push(said.contains("not the current slot"));
         let answers = futures::future::join_all((0..20).map(|_| views.data(past, None, &note))).await;
@@ -177,8 +177,8 @@ mod tests {
         let settings = Settings::new(vec![crate::committee::tests::nobody()], Duration::from_secs(3));
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let clock = Arc::new(SlotClock::new(Arc::new(crate::schedule::plan::tests::chain())));
-        let views = Views::new(beacon, clock);
-        assert_eq!(views.foresee(Slot(65)), None);
+        let attestation_data = AttestationDataCache::new(beacon, clock);
+        assert_eq!(views.earlier_beacon_vote(Slot(65)), None);
         let data = |slot, byte| AttestationData {
             slot: Slot(slot),
             beacon_block_root: Root::repeat_byte(byte),
@@ -186,9 +186,9 @@ mod tests {
         };
         views.keep(data(64, 1));
         views.keep(data(63, 2));
-        assert_eq!(views.foresee(Slot(65)).unwrap().beacon.block_root, Root::repeat_byte(1));
-        assert!(views.foresee(Slot(95)).is_some());
-        assert_eq!(views.foresee(Slot(96)), None, "the next epoch");
-        assert_eq!(views.foresee(Slot(64)), None, "its own slot has an answer");
+        assert_eq!(views.earlier_beacon_vote(Slot(65)).unwrap().beacon.block_root, Root::repeat_byte(1));
+        assert!(views.earlier_beacon_vote(Slot(95)).is_some());
+        assert_eq!(views.earlier_beacon_vote(Slot(96)), None, "the next epoch");
+        assert_eq!(views.earlier_beacon_vote(Slot(64)), None, "its own slot has an answer");
     }
 }

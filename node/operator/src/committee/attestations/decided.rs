@@ -21,7 +21,7 @@ const SLOTS: usize = 8;
 
 /// What was signed in one slot.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct CastVote {
+pub(crate) struct DecidedAttestation {
     /// The attesters' data.
     pub attestation: Option<AttestationData>,
     /// The head of attestations and sync committee messages.
@@ -32,25 +32,28 @@ pub(crate) struct CastVote {
 
 /// The last votes of one committee.
 #[derive(Debug, Default)]
-pub(crate) struct CastVotes {
-    votes: Mutex<BTreeMap<Slot, CastVote>>,
+pub(crate) struct DecidedAttestations {
+    votes: Mutex<BTreeMap<Slot, DecidedAttestation>>,
     /// Slots whose votes are on their way to the beacon nodes, and since when.
     under_way: watch::Sender<BTreeMap<Slot, Instant>>,
 }
 
-impl CastVotes {
+impl DecidedAttestations {
     /// Notes the decision that is about to be signed.
     pub(crate) fn note(&self, request: &SignRequest) {
         let mut cast = None;
         for task in &request.tasks {
             match task.object {
                 SigningObject::Attestation(data) => {
-                    cast =
-                        Some(CastVote { attestation: Some(data), head: data.beacon_block_root, ended: None });
+                    cast = Some(DecidedAttestation {
+                        attestation: Some(data),
+                        head: data.beacon_block_root,
+                        ended: None,
+                    });
                     break;
                 }
                 SigningObject::SyncMessage(head) => {
-                    cast = Some(CastVote { attestation: None, head, ended: None });
+                    cast = Some(DecidedAttestation { attestation: None, head, ended: None });
                 }
             }
         }
@@ -98,7 +101,7 @@ impl CastVotes {
     }
 
     /// What was decided for this slot, if anything was.
-    pub(crate) fn of(&self, slot: Slot) -> Option<CastVote> {
+    pub(crate) fn of(&self, slot: Slot) -> Option<DecidedAttestation> {
         self.lock().get(&slot).copied()
     }
 
@@ -107,7 +110,7 @@ impl CastVotes {
         self.lock().iter().map(|(slot, cast)| (*slot, cast.head)).collect()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, CastVote>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, DecidedAttestation>> {
         self.votes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -119,7 +122,7 @@ mod tests {
 
     #[tokio::test]
     async fn aggregators_wait_for_votes_that_are_under_way_and_for_no_others() {
-        let votes = CastVotes::default();
+        let votes = DecidedAttestations::default();
         assert_eq!(votes.ended(Slot(1)).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));
         assert_eq!(votes.ended(Slot(2)).now_or_never(), Some(()));
@@ -132,7 +135,7 @@ mod tests {
 
     #[tokio::test]
     async fn other_duties_give_way_to_votes_until_they_end_and_for_a_bounded_time() {
-        let (votes, hour) = (CastVotes::default(), Duration::from_secs(3_600));
+        let (votes, hour) = (DecidedAttestations::default(), Duration::from_secs(3_600));
         assert_eq!(votes.give_way(hour).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));
         assert_eq!(votes.give_way(hour).now_or_never(), None);

@@ -10,7 +10,7 @@ use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{Address, OperatorId, Root, Round, Slot, Thresholds};
 
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::context::Context;
 use crate::safety::clock_check::ChainWitness;
@@ -98,7 +98,12 @@ impl Context {
 
     /// Whether the own beacon nodes have stalled at `parent`: since their newest block, f + 1 leaders have had the committee attest to
     /// other heads. By themselves they cannot tell that from a chain without blocks.
-    pub(crate) fn has_stalled_at(&self, parent: Root, members: &[OperatorId], votes: &CastVotes) -> bool {
+    pub(crate) fn has_stalled_at(
+        &self,
+        parent: Root,
+        members: &[OperatorId],
+        votes: &DecidedAttestations,
+    ) -> bool {
         let Some(newest) = ChainWitness::of(&self.beacon.status()).newest_block else { return false };
         let network = &self.clock.rules().network;
         let beyond = votes.heads().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);

@@ -12,7 +12,7 @@ use qbft::Value;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::check::{Claims, Objection};
 use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
 use crate::committee::blocks::round_times::RoundTimes;
@@ -102,7 +102,7 @@ impl BlockWatch {
     }
 
     /// Notes an input, and gives it back unless it is held.
-    pub(crate) fn screen(&mut self, input: Input, votes: &CastVotes) -> Option<Input> {
+    pub(crate) fn screen(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.hear(message)
         } else if let Input::Fetched(Some(fetched)) = &input {
@@ -272,7 +272,7 @@ impl BlockWatch {
     }
 
     /// Notes the own block; what speaks against it if this operator is to propose it in the first round.
-    fn judge_own(&mut self, claims: Claims, votes: &CastVotes) -> Option<Objection> {
+    fn judge_own(&mut self, claims: Claims, votes: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
         let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
             tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");

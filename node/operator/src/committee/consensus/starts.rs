@@ -1,5 +1,5 @@
 //! Records the start of a consensus in the signing history before its first message is sent. The schedule does that for all duties of a slot in
-//! one write ([`record_ahead`]). A duty for which that has failed tries again when it begins ([`ConsensusStarts`]).
+//! one write ([`record_starts_ahead`]). A duty for which that has failed tries again when it begins ([`ConsensusStarts`]).
 //!
 //! **Bound**: [`QUEUE`] requests wait; who comes then waits for a place.
 
@@ -46,14 +46,14 @@ fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
 
 /// Writes down that this node speaks in the consensus of these duties of `slot`, and notes in each whether it may. With `used_reach` the
 /// same write records the slot as used.
-pub(crate) async fn record_ahead(
+pub(crate) async fn record_starts_ahead(
     signer: &Signer,
     slot: Slot,
     used_reach: Option<u64>,
     duties: Vec<(CommitteeId, &mut Assignment)>,
 ) {
     let speaking =
-        duties.into_iter().filter(|(_, duty)| duty.machine.has_consensus() && duty.id().slot == slot);
+        duties.into_iter().filter(|(_, duty)| duty.runner.has_consensus() && duty.id().slot == slot);
     let (speakers, duties): (Vec<_>, Vec<_>) = speaking
         .map(|(committee, duty)| {
             let speaker = Speaker::of(slot, committee, &duty.id().message_id);

@@ -9,7 +9,7 @@ use types::RunnerRole;
 const PART: u64 = 120;
 
 /// How long such a duty waits.
-pub(crate) const fn patience(slot_millis: u64) -> Duration {
+pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
     Duration::from_millis(slot_millis / PART)
 }
 

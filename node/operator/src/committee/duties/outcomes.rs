@@ -40,7 +40,7 @@ impl FailedDuties {
 }
 
 impl Context {
-    /// As [`Self::judge_vote`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
+    /// As [`Self::record_committee_duty_result`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
     pub(crate) fn judge_run(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
@@ -49,7 +49,7 @@ impl Context {
             self.guards.quorums.has_not_decided(committee, slot);
         }
         if end == End::Submitted || (self.failure_counts(run.rank, run.id.slot) && !run.waits_for_riders()) {
-            self.judge_vote(slot, committee, end);
+            self.record_committee_duty_result(slot, committee, end);
         }
     }
 
@@ -65,7 +65,7 @@ impl Context {
     }
 
     /// Notes how a committee's vote ended, or stands when it is late.
-    pub(crate) fn judge_vote(&self, slot: Slot, committee: CommitteeId, end: End) {
+    pub(crate) fn record_committee_duty_result(&self, slot: Slot, committee: CommitteeId, end: End) {
         if end != End::Submitted && self.guards.committees.latest().1.explains_failures(committee) {
             return;
         }
@@ -80,7 +80,7 @@ impl Context {
             ) => return,
             // A vote that it would not have signed anyway must not hide that this node had no data for it.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
-                if self.views.has_missed(slot) && !self.freshness.age().is_too_old() =>
+                if self.attestation_data.has_missed(slot) && !self.freshness.age().is_too_old() =>
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }

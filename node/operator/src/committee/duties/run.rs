@@ -18,7 +18,7 @@ use crate::clock::{SlotClock, unix_micros};
 use crate::committee::attestations::batches::Places;
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::consensus::starts::Speaker;
-use crate::committee::duties::runner::Machine;
+use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::GasPoll;
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
@@ -41,7 +41,7 @@ impl RunId {
 /// A duty with what is needed to run it.
 pub(crate) struct Assignment {
     /// Its machine.
-    pub machine: Machine,
+    pub machine: DutyRunner,
     /// The parsed keys of its validators.
     pub keys: Arc<CommitteeKeys>,
     /// The shares that sign for them.
@@ -58,7 +58,7 @@ pub(crate) struct Assignment {
 
 impl Assignment {
     pub(crate) fn new(
-        machine: Machine,
+        machine: DutyRunner,
         keys: Arc<CommitteeKeys>,
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     ) -> Self {
@@ -78,7 +78,7 @@ impl Assignment {
 
     /// The name of the duty.
     pub(crate) fn id(&self) -> RunId {
-        RunId { slot: self.machine.slot(), message_id: self.machine.message_id() }
+        RunId { slot: self.runner.slot(), message_id: self.runner.message_id() }
     }
 }
 
@@ -117,7 +117,7 @@ pub(crate) struct Run {
     /// The beacon nodes kept its vote waiting until after its slot. Shared with the task that asks them.
     pub is_view_late: Arc<AtomicBool>,
     has_view: bool,
-    machine: Machine,
+    machine: DutyRunner,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late, that the cause is this node's.
     told: (bool, bool, bool),
@@ -163,27 +163,26 @@ impl Run {
 
     /// Its consensus, while that waits for the proposal of a round.
     pub(crate) fn awaiting_proposal(&self) -> Option<&qbft::Instance> {
-        self.machine
+        self.runner
             .instance()
             .filter(|instance| !instance.state().decided && instance.state().accepted_proposal.is_none())
     }
 
     /// The round of its consensus, once that has begun.
     pub(crate) fn round(&self) -> Option<Round> {
-        self.machine.instance().map(|instance| instance.state().round)
+        self.runner.instance().map(|instance| instance.state().round)
     }
 
     /// Has the ledger told what became of the leaders' blocks, if this is a proposal.
     pub(crate) fn report_blocks(&mut self) {
         if let Some(watch) = &mut self.block_watch {
-            watch
-                .report(self.machine.instance().and_then(|instance| instance.state().decided_value.as_ref()));
+            watch.report(self.runner.instance().and_then(|instance| instance.state().decided_value.as_ref()));
         }
     }
 
     /// The shares of the attesters of this duty.
     pub(crate) fn attesting_shares(&self) -> Vec<PublicKeyBytes> {
-        let entries = self.machine.entries().iter();
+        let entries = self.runner.entries().iter();
         let attesters = entries.filter(|duty| duty.role == BeaconRole::Attester);
         attesters
             .filter_map(|duty| self.signers.get(&duty.validator_index))
@@ -193,31 +192,31 @@ impl Run {
 
     /// What is registered with builders, if that is the duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
-        self.machine.registration()
+        self.runner.registration()
     }
 
     /// What builders are told of a proposal, if that is the duty.
     pub(crate) fn preferences(&self) -> Option<&ProposerPreferences> {
-        if let Machine::SignOnly(machine) = &self.machine { machine.preferences() } else { None }
+        if let DutyRunner::SignOnly(machine) = &self.runner { machine.preferences() } else { None }
     }
 
     /// Gives its registration or its preferences another gas limit.
     pub(crate) fn set_gas_limit(&mut self, gas_limit: u64) {
-        match &mut self.machine {
-            Machine::Runner(machine) => machine.set_gas_limit(gas_limit),
-            Machine::SignOnly(machine) => machine.set_gas_limit(gas_limit),
-            Machine::Vote(_) => {}
+        match &mut self.runner {
+            DutyRunner::Other(machine) => machine.set_gas_limit(gas_limit),
+            DutyRunner::SignOnly(machine) => machine.set_gas_limit(gas_limit),
+            DutyRunner::Committee(_) => {}
         }
     }
 
     /// Whether its validator only signs.
     pub(crate) const fn is_sign_only(&self) -> bool {
-        matches!(self.machine, Machine::SignOnly(_))
+        matches!(self.runner, DutyRunner::SignOnly(_))
     }
 
     /// Takes over what a newer assignment of the same duty knows better.
     pub(crate) fn renew(&mut self, newer: &Self) {
-        self.machine.renew(&newer.machine);
+        self.runner.renew(&newer.runner);
         if let (true, Some(poll), Some(newer)) = (self.is_sign_only(), &mut self.gas_poll, &newer.gas_poll) {
             poll.renew(newer);
         }
@@ -225,7 +224,7 @@ impl Run {
 
     /// Whether every entry has its outcome, and nothing more is to come.
     pub(crate) fn has_ended(&self) -> bool {
-        self.machine.has_ended()
+        self.runner.has_ended()
     }
 
     /// Whether this is a vote, and the first of its validators to end in this way.
@@ -235,7 +234,7 @@ impl Run {
             return false;
         }
         let told = if end == End::Submitted { &mut self.told.0 } else { &mut self.told.1 };
-        matches!(self.machine, Machine::Vote(_)) && !std::mem::replace(told, true)
+        matches!(self.runner, DutyRunner::Committee(_)) && !std::mem::replace(told, true)
     }
 
     /// Whether this is a vote that was submitted, and may still fail for its riders.
@@ -246,7 +245,7 @@ impl Run {
     /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first, and is told also if it
     /// shows only later: a vote that waited for a decision may be decided on a value that this node refuses.
     pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
-        let Machine::Vote(machine) = &self.machine else { return None };
+        let DutyRunner::Committee(machine) = &self.runner else { return None };
         let obstacles = machine.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
         let reason = obstacles.map(|reason| self.first_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
@@ -262,14 +261,14 @@ impl Run {
         let lacked_data = if self.is_view_late.load(Ordering::Relaxed) {
             matches!(reason, OwnValueRefused | DecidedValueRefused | NoProposal | NotDecided)
         } else {
-            reason == OwnValueRefused && !self.has_view && matches!(self.machine, Machine::Vote(_))
+            reason == OwnValueRefused && !self.has_view && matches!(self.runner, DutyRunner::Committee(_))
         };
         if lacked_data { NoAttestationData } else { reason }
     }
 
     /// Messages that found no place to wait.
     pub(crate) const fn dropped_messages(&self) -> u64 {
-        self.machine.dropped_messages()
+        self.runner.dropped_messages()
     }
 
     pub(crate) fn step(&mut self, input: Input) -> Step {
@@ -283,7 +282,7 @@ impl Run {
             poll.hear(message);
         }
         self.has_view |= matches!(input, Input::AttestationData(Some(_)));
-        let mut step = self.machine.step(input);
+        let mut step = self.runner.step(input);
         for effect in &mut step.effects {
             if let Effect::Ended(duty::Outcome { end: End::Failed(reason), .. }) = effect {
                 *reason = self.first_cause(*reason);

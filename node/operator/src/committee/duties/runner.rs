@@ -7,7 +7,7 @@ use types::beacon::ValidatorRegistration;
 use types::{MessageId, Slot, ValidatorDuty};
 
 /// The machine of one duty.
-pub(crate) enum Machine {
+pub(crate) enum DutyRunner {
     /// Attestations and sync committee messages of a committee.
     Vote(Box<CommitteeRunner>),
     /// What a validator only signs, from Gloas on.
@@ -16,7 +16,7 @@ pub(crate) enum Machine {
     Runner(Box<Runner>),
 }
 
-impl Machine {
+impl DutyRunner {
     pub(crate) fn slot(&self) -> Slot {
         match self {
             Self::Vote(machine) => machine.duty().slot,

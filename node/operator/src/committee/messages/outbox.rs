@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use types::Round;
 
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines::is_over;
 use crate::committee::duties::run::RunId;
@@ -32,7 +32,7 @@ const GIVING_WAY: u64 = 8;
 pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
-    cast_votes: Arc<CastVotes>,
+    decided: Arc<DecidedAttestations>,
     /// In the order in which they are emptied. First consensus and what follows it, exits and preferences. Then what can wait: an overloaded node
     /// finishes aggregates before it begins new ones. Then the same two of lower ranks.
     queues: [VecDeque<Outgoing>; 4],
@@ -41,8 +41,12 @@ pub(crate) struct Outbox {
 }
 
 impl Outbox {
-    pub(crate) fn new(context: Arc<Context>, broadcaster: Broadcaster, cast_votes: Arc<CastVotes>) -> Self {
-        Self { context, broadcaster, cast_votes, queues: Default::default(), sending: None }
+    pub(crate) fn new(
+        context: Arc<Context>,
+        broadcaster: Broadcaster,
+        decided: Arc<DecidedAttestations>,
+    ) -> Self {
+        Self { context, broadcaster, decided, queues: Default::default(), sending: None }
     }
 
     pub(crate) fn push(&mut self, message: Outgoing) {
@@ -88,7 +92,7 @@ impl Outbox {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
             // Each message is work for the peers too, who vote at the same moment. Until then it stays where it can still be dropped.
             let slot_millis = self.context.clock.rules().network.slot_millis();
-            self.cast_votes.give_way(Duration::from_millis(slot_millis / GIVING_WAY)).await;
+            self.decided.give_way(Duration::from_millis(slot_millis / GIVING_WAY)).await;
             let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
             self.sending = (!burst.is_empty())
                 .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));

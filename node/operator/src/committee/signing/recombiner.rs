@@ -8,7 +8,7 @@ use crypto::threshold::CoefficientCache;
 use duty::{CommitteeKeys, RecombineTask, Recombined, recombine_each};
 use types::CommitteeId;
 
-use crate::batching::gathered::Gathered;
+use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
 
 /// Roots that are worked on one by one; with more of them the shared batch saves more than the order gains.
@@ -23,15 +23,15 @@ pub(crate) struct Parts {
 
 /// Recombines and verifies, at once or together with what else comes soon: many signatures of one root are verified for little more than one.
 pub(crate) struct Recombiner {
-    worker: Worker,
-    gathered: Gathered<Parts, Vec<Recombined>>,
+    worker: RecombineWorker,
+    gathered: Batcher<Parts, Vec<Recombined>>,
 }
 
 impl Recombiner {
     /// `pause` is how long duties that can wait are batched.
-    pub(crate) fn start(worker: Worker, pause: Duration) -> Self {
+    pub(crate) fn start(worker: RecombineWorker, pause: Duration) -> Self {
         let patient = worker.clone();
-        let gathered = Gathered::start(pause, move |all| {
+        let gathered = Batcher::start(pause, move |all| {
             let worker = patient.clone();
             async move { worker.recombine(all, Priority::Later).await.unwrap_or_default() }
         });
@@ -55,7 +55,7 @@ impl Recombiner {
 
 /// Does the mathematics.
 #[derive(Clone)]
-pub(crate) struct Worker {
+pub(crate) struct RecombineWorker {
     pool: CryptoPool,
     coefficients: Arc<Coefficients>,
     /// How many signatures each batch had.
@@ -63,7 +63,7 @@ pub(crate) struct Worker {
     pub batches: Arc<Mutex<Vec<usize>>>,
 }
 
-impl Worker {
+impl RecombineWorker {
     pub(crate) fn new(pool: CryptoPool) -> Self {
         Self {
             pool,

@@ -26,8 +26,8 @@ use crate::safety::waits::Waits;
 use crate::state::directory::Directory;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
-pub(crate) const LOOKS_A_SLOT: u64 = 120;
-pub(crate) const LOOKS: u64 = LOOKS_A_SLOT / 3;
+pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
+pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
 
 /// What shares had signed at one moment; nothing is permitted to a share that is not in it.
 #[derive(Debug, Default)]
@@ -35,12 +35,12 @@ pub(crate) struct ShareWatermarks(HashMap<PublicKeyBytes, Watermarks>);
 
 impl ShareWatermarks {
     /// Whether a share may sign a vote with this target.
-    pub(crate) fn may_vote(&self, share: PublicKeyBytes, target: Epoch) -> bool {
+    pub(crate) fn may_attest(&self, share: PublicKeyBytes, target: Epoch) -> bool {
         self.0.get(&share).is_some_and(|watermarks| watermarks.target < target)
     }
 
     /// How many of the shares cannot sign their next vote for this epoch's source, or any vote for longer than a waiting period.
-    pub(crate) fn blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
+    pub(crate) fn count_blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
         // Only a chain that justifies will have a later source when a share's wait is over.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
@@ -148,8 +148,9 @@ impl Signer {
 
     /// Waits a while for them to be verified. An optimistic node may tell of a block a moment before a healthy one has verified it.
     pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
-        let pause = Duration::from_millis(self.clock.rules().network.slot_millis() / LOOKS_A_SLOT);
-        for _ in 0..LOOKS {
+        let pause =
+            Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
+        for _ in 0..MAX_VERIFICATION_POLLS {
             if !self.has_unverified(request) {
                 return;
             }
@@ -181,7 +182,7 @@ impl Signer {
     }
 
     /// The last slots in whose votes this operator has spoken, in the order of the committees. None if the history is not readable.
-    pub(crate) async fn last_votes(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
+    pub(crate) async fn last_committee_duty_slots(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
         let (vault, reach) = (Arc::clone(&self.vault), self.reach());
         let last =
             move |id| Ok(vault.last_consensus_of(id, RunnerRole::Committee)?.filter(|slot| *slot <= reach));
@@ -581,9 +582,9 @@ mod tests {
         let (known, other) = (PublicKeyBytes([1; 48]), PublicKeyBytes([2; 48]));
         let watermarks = Watermarks { source: Epoch(8), target: Epoch(9), slot: Slot(300) };
         let share_watermarks = ShareWatermarks(HashMap::from([(known, watermarks)]));
-        assert_eq!([9, 10].map(|target| share_watermarks.may_vote(known, Epoch(target))), [false, true]);
+        assert_eq!([9, 10].map(|target| share_watermarks.may_attest(known, Epoch(target))), [false, true]);
         assert_eq!(share_watermarks.highest_block(known), Slot(300));
-        assert!(!share_watermarks.may_vote(other, Epoch(u64::MAX)));
+        assert!(!share_watermarks.may_attest(other, Epoch(u64::MAX)));
         assert_eq!(share_watermarks.highest_block(other), Slot(u64::MAX));
     }
 
@@ -592,7 +593,7 @@ mod tests {
         let blocked = |source, chain| {
             let watermarks = Watermarks { source: Epoch(source), target: Epoch(11), slot: Slot(0) };
             ShareWatermarks(HashMap::from([(PublicKeyBytes([1; 48]), watermarks)]))
-                .blocked(Some(Epoch(chain)), Epoch(10))
+                .count_blocked(Some(Epoch(chain)), Epoch(10))
         };
         assert_eq!([blocked(4, 3), blocked(3, 3), blocked(10, 9)], [1, 0, 0]);
     }

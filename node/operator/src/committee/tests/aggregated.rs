@@ -6,7 +6,7 @@ use types::beacon::{AnyContribution, AttestationData};
 
 use super::promise::run;
 use super::*;
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::fetch::aggregates;
 use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
 
@@ -18,7 +18,7 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
     world.context.beacon.chain().await.unwrap();
     run(&mut world).await;
     let (slot, vote) = (world.slot, world.vote());
-    let cast = world.committee.interpreter.cast_votes().of(slot);
+    let cast = world.committee.interpreter.decided().of(slot);
     let before = node.seen("/").len();
     let questions = || -> Vec<String> {
         let seen = node.seen("/").into_iter().skip(before).filter(|seen| VOTES.contains(&seen.path.as_str()));
@@ -42,7 +42,7 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
     assert!(
         asked[1].contains("aggregate_attestation") && asked[1].contains(&data.tree_hash_root().to_string())
     );
-    assert_eq!(CastVotes::default().of(slot), None);
+    assert_eq!(DecidedAttestations::default().of(slot), None);
 }
 
 /// What another committee was given before these votes were submitted cannot contain them.
@@ -55,17 +55,17 @@ async fn an_answer_from_before_the_own_votes_is_not_shared() {
     let given = async |subcommittee| {
         let contribution = AnyContribution::Minimal(ssz::Decode::from_ssz_bytes(&[0; 145]).unwrap());
         context
-            .given_contributions
+            .contribution_requests
             .get((slot, head, subcommittee), async { Ok(contribution) })
             .await
             .unwrap();
     };
     given(1).await;
     run(&mut world).await;
-    world.committee.interpreter.cast_votes().end(slot);
+    world.committee.interpreter.decided().end(slot);
     given(2).await;
 
-    let cast = world.committee.interpreter.cast_votes().of(slot);
+    let cast = world.committee.interpreter.decided().of(slot);
     let found = aggregates(&context, slot, (&[], &[1, 2]), cast, &|_| ()).await;
     let Some(duty::runner::Fetched::Aggregates { contributions, .. }) = found else { panic!("{found:?}") };
     assert_eq!(contributions.len(), 1, "the later answer is shared, and the node itself has none");

@@ -19,8 +19,8 @@ const TOO_LONG: Duration = Duration::from_millis(300);
 /// The results after the vote of the world has failed in this way, and one more that tells nothing.
 fn results(world: &World, reason: FailureReason) -> Results {
     let (context, next) = (&world.context, world.slot.next());
-    context.judge_vote(world.slot, id(), End::Failed(reason));
-    context.judge_vote(next, id(), End::Failed(FailureReason::OwnValueRefused));
+    context.record_committee_duty_result(world.slot, id(), End::Failed(reason));
+    context.record_committee_duty_result(next, id(), End::Failed(FailureReason::OwnValueRefused));
     context.guards.results.at(next, 8)
 }
 
@@ -117,7 +117,7 @@ async fn the_wait_until_aggregates_are_due_is_not_the_beacon_nodes() {
     let question =
         duty::runner::Fetch::Aggregates { slot, committees: Vec::new(), subcommittees: Vec::new() };
     let asking = Asking { is_decided: &never, is_only_leader: &never, on_again: &|| () };
-    let (role, votes) = (RunnerRole::Aggregator, world.committee.interpreter.cast_votes());
+    let (role, votes) = (RunnerRole::Aggregator, world.committee.interpreter.decided());
     let asked = async {
         while record(&world).micros.asked.is_none() {
             tokio::time::sleep(Duration::from_millis(10)).await;

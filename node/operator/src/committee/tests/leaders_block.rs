@@ -8,7 +8,7 @@ use types::{Address, BeaconFork, DataVersion, PresetName};
 
 use super::registered::own_validator;
 use super::*;
-use crate::committee::attestations::decided::CastVotes;
+use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::watch::Steering;
 use crate::ledger::scope::Scope;
 use crate::state::recent_heads::RecentHead;
@@ -22,7 +22,7 @@ struct Scene {
     world: World,
     scope: Scope,
     watch: BlockWatch,
-    votes: CastVotes,
+    votes: DecidedAttestations,
 }
 
 impl Scene {
@@ -46,7 +46,7 @@ impl Scene {
         context.ledger.schedule(context.clock.rules().network.epoch_of(slot), id(), &[duty]);
         let scope = Scope { slot, committee: id(), role: RunnerRole::Proposer, validator: Some(VALIDATOR) };
         let watch = BlockWatch::new(&context, scope, public(50)).unwrap();
-        let scene = Self { world, scope, watch, votes: CastVotes::default() };
+        let scene = Self { world, scope, watch, votes: DecidedAttestations::default() };
         assert_eq!(scene.leader(round), scene.world.own);
         scene
     }

@@ -55,14 +55,14 @@ use std::collections::HashMap;
 
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
-use crate::committee::attestations::batches::{Patiences, VoteBatches};
-use crate::committee::attestations::data::Views;
+use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
+use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::direct_builders::Authorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
-use crate::committee::context::{sign_together, together};
-use crate::committee::duties::runner::Machine;
-use crate::committee::signing::recombiner::{Recombiner, Worker};
+use crate::committee::context::{start_signing_batcher, start_submission_batchers};
+use crate::committee::duties::runner::DutyRunner;
+use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
 use crate::drops::Drops;
 use crate::ledger::Ledger;
@@ -131,7 +131,7 @@ fn share(operator: OperatorId) -> vault::Signer {
 struct World {
     context: Arc<Context>,
     vault: Arc<Vault>,
-    worker: Worker,
+    worker: RecombineWorker,
     /// Breaks the disk of the signing history.
     broken: Arc<AtomicBool>,
     /// Says how far the contract is read.
@@ -216,15 +216,22 @@ impl World {
         let (registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
         let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
             .with_owners_of(Arc::clone(&directory));
-        let (aggregates, contributions, registering) = together(&beacon, rules.network.slot_millis());
+        let (aggregates, contributions, registering) =
+            start_submission_batchers(&beacon, rules.network.slot_millis());
         let pool = CryptoPool::start().unwrap();
-        let worker = Worker::new(pool.clone());
+        let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.
         let long = Duration::from_secs(3_600);
-        let patience = crate::batching::cohort::Patience { for_each: long, longest: long };
-        let patiences = Patiences { signing: patience, recombining: patience, submitting: patience };
+        let patience = crate::batching::slot_batcher::Patience { for_each: long, longest: long };
+        let batch_waits = BatchWaits { signing: patience, recombining: patience, submitting: patience };
         let context = Arc::new(Context {
-            votes: VoteBatches::start(patiences, Arc::clone(&clock), &signer, worker.clone(), beacon.clone()),
+            batches: AttestationBatches::start(
+                batch_waits,
+                Arc::clone(&clock),
+                &signer,
+                worker.clone(),
+                beacon.clone(),
+            ),
             clock: Arc::clone(&clock),
             identity: identity(own, Arc::clone(&rsa[place(own)])),
             recombiner: Recombiner::start(worker.clone(), Duration::ZERO),
@@ -232,9 +239,9 @@ impl World {
             network,
             beacon: beacon.clone(),
             starts: ConsensusStarts::start(signer.clone()),
-            signing: sign_together(&signer, Duration::ZERO),
+            signing: start_signing_batcher(&signer, Duration::ZERO),
             signer,
-            views: Views::new(beacon, Arc::clone(&clock)),
+            attestation_data: AttestationDataCache::new(beacon, Arc::clone(&clock)),
             journal: JournalWriter::start(Arc::clone(&ledger), log),
             ledger,
             directory,
@@ -248,9 +255,9 @@ impl World {
             aggregates,
             contributions,
             registering,
-            given_aggregates: SingleFlight::default(),
-            given_contributions: SingleFlight::default(),
-            observations: SingleFlight::default(),
+            aggregate_requests: SingleFlight::default(),
+            contribution_requests: SingleFlight::default(),
+            payload_data_requests: SingleFlight::default(),
             exits: Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap()),
             statuses: ValidatorStatuses::default(),
             proposals: Proposals::default(),
@@ -324,7 +331,7 @@ impl World {
         self.context.ledger.schedule(epoch, setup.committee_id, std::slice::from_ref(&duty));
         let duty = CommitteeDuty { slot: self.slot, validator_duties: vec![duty] };
         let keys = Arc::clone(&setup.keys);
-        let machine = Machine::Vote(Box::new(CommitteeRunner::new(setup, duty).unwrap()));
+        let machine = DutyRunner::Committee(Box::new(CommitteeRunner::new(setup, duty).unwrap()));
         Assignment::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
     }
 

@@ -163,7 +163,7 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
     for end in ends {
         let mut world = prepared().await;
         queue(&mut world, None);
-        world.committee.interpreter.cast_votes().begin(world.slot);
+        world.committee.interpreter.decided().begin(world.slot);
         assert!(world.committee.interpreter.outbox.send().now_or_never().is_none(), "it gives way");
         let end = end(&world);
         world.committee.handle(end).await;

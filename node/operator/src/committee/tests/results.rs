@@ -33,7 +33,7 @@ async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
     let world = World::new().await;
     let now = world.context.clock.slot();
     let leaves = duty::End::Failed(duty::FailureReason::RegistryTooOld);
-    world.context.judge_vote(now.saturating_sub(1), world.committee.id, leaves);
+    world.context.record_committee_duty_result(now.saturating_sub(1), world.committee.id, leaves);
     assert_eq!(world.context.guards.results.at(now, 8).failed_here, 1);
 }
 
@@ -98,7 +98,11 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
 async fn a_starved_node_whose_votes_fail_gives_up_aggregates_and_votes_on() {
     let world = world_under(AHEAD).await;
     world.context.guards.set_lag(Lag { millis: 900, is_strained: true, is_starved: true });
-    world.context.judge_vote(world.slot.saturating_sub(2), id(), End::Failed(FailureReason::NotDecided));
+    world.context.record_committee_duty_result(
+        world.slot.saturating_sub(2),
+        id(),
+        End::Failed(FailureReason::NotDecided),
+    );
     let (records, votes) = prepare_a_vote(&world).await;
     let of = |role| records.iter().find(|record| record.role == role).unwrap();
     assert_eq!((of(DutyRole::Attester).outcome, votes), (Outcome::Running, 1));

@@ -197,7 +197,7 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_vot
     joined.voted(11, [true, false]).await;
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
     assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
-    context.judge_vote(now, joined.theirs, End::Failed(FailureReason::NoProposal));
+    context.record_committee_duty_result(now, joined.theirs, End::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.at(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {
         joined.voted(ago, [false, false]).await;
@@ -217,7 +217,7 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
     assert!(joined.judged(0).contains(&health::Code::NoCommitteeWorks) && is_due());
     joined.overview().acknowledge(Arc::new([id(), joined.theirs].into()));
     assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
-    context.judge_vote(now, id(), End::Failed(FailureReason::NoProposal));
+    context.record_committee_duty_result(now, id(), End::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.at(now, 8).judged, 0);
 }
 

@@ -11,7 +11,7 @@ use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureT
 
 use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
 use super::*;
-use crate::committee::consensus::starts::record_ahead;
+use crate::committee::consensus::starts::record_starts_ahead;
 use crate::committee::signing::recombiner::Parts;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
@@ -115,9 +115,9 @@ impl Slate {
         let mut duties: Vec<_> =
             voters.iter().map(|voter| Assignment { rank: rank(voter), ..voter.assignment(&world) }).collect();
         let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
-        record_ahead(&context.signer, slot, Some(0), named.collect()).await;
+        record_starts_ahead(&context.signer, slot, Some(0), named.collect()).await;
         // However late in the slot it is, the votes wait for each other.
-        let _early = [context.votes.signing.guests(), context.votes.recombining.guests()]
+        let _early = [context.batches.signing.guests(), context.batches.recombining.guests()]
             .map(|guests| guests.expect(slot, far()));
         let mut mailboxes = Vec::new();
         for (voter, duty) in voters.iter().zip(duties) {
@@ -213,7 +213,8 @@ async fn a_start_counts_as_recorded_once_and_never_after_a_failed_write() {
     let is_recorded = async |number| {
         let voter = Voter::new(&world, number);
         let mut duty = voter.assignment(&world);
-        record_ahead(&world.context.signer, world.slot, None, vec![(voter.committee, &mut duty)]).await;
+        record_starts_ahead(&world.context.signer, world.slot, None, vec![(voter.committee, &mut duty)])
+            .await;
         duty.is_start_recorded
     };
     assert_eq!([is_recorded(1).await, is_recorded(1).await], [true, false]);
@@ -290,7 +291,7 @@ async fn attestations_that_met_a_syncing_node_are_submitted_again() {
 async fn the_own_signature_is_published_even_if_the_others_have_completed_the_vote() {
     let mut slate = Slate::begun(1, None, None).await;
     let mut witness = Witness::of(&mut slate.world).await;
-    let late = slate.world.context.votes.signing.guests().expect(slate.world.slot, far());
+    let late = slate.world.context.batches.signing.guests().expect(slate.world.slot, far());
     slate.decide(3, None).await;
     assert_eq!(slate.not_submitted(1).await, []);
     assert_eq!(slate.work(), (1, 1, 1), "nothing is signed yet");

@@ -19,7 +19,7 @@ use super::hearing::{Decision, Statements};
 use super::tally::{Ending, Outcome, Why};
 use super::{Judge, Sheet, lock};
 use crate::clock::unix_millis;
-use crate::committee::signing::signer::{LOOKS, LOOKS_A_SLOT};
+use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 use crate::observer::pending::has_waited;
 use crate::safety::clock_check::{ChainWitness, SigningHorizon};
 use crate::safety::registration_mismatch::Difference;
@@ -172,8 +172,10 @@ impl Judge {
 
     /// Waits for the blocks of a vote to be verified, as long as a signer does.
     async fn verified(&self, blocks: [Root; 2]) -> Ending {
-        let pause = Duration::from_millis(self.node.clock.rules().network.slot_millis() / LOOKS_A_SLOT);
-        for _ in 0..LOOKS {
+        let pause = Duration::from_millis(
+            self.node.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT,
+        );
+        for _ in 0..MAX_VERIFICATION_POLLS {
             if !blocks.iter().any(|block| self.beacon.is_unverified(*block)) {
                 return Ok(());
             }

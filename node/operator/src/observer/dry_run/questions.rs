@@ -60,7 +60,9 @@ impl Judge {
         let (said, began) = (std::sync::Mutex::new(None), Instant::now());
         let note = |failure: &str| *lock(&said) = Some(failure.to_owned());
         let left = start.saturating_add(length).saturating_add(length / GRACE).saturating_sub(unix_millis());
-        let vote = timeout(Duration::from_millis(left), self.views.vote(slot, head_source, &note)).await;
+        let vote =
+            timeout(Duration::from_millis(left), self.attestation_data.beacon_vote(slot, head_source, &note))
+                .await;
         let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
         let failure =
             lock(&said).take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
@@ -78,7 +80,7 @@ impl Judge {
             }
             None => Err(Why::new(Outcome::Late, lack.name(), failure.as_str())),
         };
-        let view = vote.or_else(|| self.views.foresee(slot)).map(|vote| {
+        let view = vote.or_else(|| self.attestation_data.earlier_beacon_vote(slot)).map(|vote| {
             let head = vote.beacon.block_root;
             let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
             LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }

@@ -179,7 +179,7 @@ impl World {
         }
         while let Some((place, id, input)) = self.wire.pop_front() {
             let Some(duty) = self.operators[place].duties.get_mut(&id) else { panic!("whose is this?") };
-            for effect in duty.machine.step(input).effects {
+            for effect in duty.runner.step(input).effects {
                 self.carry_out(place, id, effect).await;
             }
         }
@@ -195,7 +195,7 @@ impl World {
                 let stage = request.stage;
                 let objects: Vec<_> = request.tasks.iter().map(|task| task.object.clone()).collect();
                 let signatures = operator.signer.sign_objects((Arc::clone(&duty.signers), request)).await;
-                if matches!(duty.machine, Machine::SignOnly(_)) {
+                if matches!(duty.runner, DutyRunner::SignOnly(_)) {
                     Input::ObjectsSigned(objects.into_iter().zip(signatures).collect())
                 } else {
                     Input::Signed { stage, signatures }

@@ -1,6 +1,6 @@
 //! Questions of one slot that come spread over some time, answered together.
 //!
-//! Whoever will ask soon says so ([`GuestList::expect`]). A question waits only while others are expected, and for a bounded time ([`Patience`]).
+//! Whoever will ask soon says so ([`Reservations::expect`]). A question waits only while others are expected, and for a bounded time ([`Patience`]).
 //! Questions also gather while the batch before them is worked on, for a bounded time too.
 //!
 //! **Bound**: [`QUEUE`] questions wait to be seen; who comes then waits for a place. A batch that has [`BATCH`] of them waits for no more.
@@ -28,14 +28,14 @@ pub(crate) struct Patience {
 pub(crate) type Asked<Q, A> = (Q, oneshot::Sender<A>);
 
 /// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
-pub(crate) struct Cohort<Q, A> {
+pub(crate) struct SlotBatcher<Q, A> {
     questions: mpsc::Sender<(Slot, Asked<Q, A>)>,
-    list: GuestList,
+    list: Reservations,
 }
 
 /// Who is expected, by slot. Shared by its clones.
 #[derive(Clone, Default)]
-pub(crate) struct GuestList(Arc<(Mutex<BTreeMap<Slot, Coming>>, Notify)>);
+pub(crate) struct Reservations(Arc<(Mutex<BTreeMap<Slot, Coming>>, Notify)>);
 
 #[derive(Clone, Copy)]
 struct Coming {
@@ -46,12 +46,12 @@ struct Coming {
 
 /// A question is expected for as long as this lives.
 pub(crate) struct Expected {
-    list: GuestList,
+    list: Reservations,
     slot: Slot,
     until: Instant,
 }
 
-impl GuestList {
+impl Reservations {
     /// Says that a question of this slot is coming, and until when it is worth waiting for.
     pub(crate) fn expect(&self, slot: Slot, until: Instant) -> Expected {
         let mut all = self.lock();
@@ -85,19 +85,19 @@ impl Drop for Expected {
     }
 }
 
-impl<Q: Send + 'static, A: Send + 'static> Cohort<Q, A> {
+impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
     /// Starts the task, which hands the questions of a slot to `work`; it ends with the returned handle.
     pub(crate) fn start<F>(patience: Patience, work: impl Fn(Vec<Asked<Q, A>>) -> F + Send + 'static) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let ((questions, asked), list) = (mpsc::channel(QUEUE), GuestList::default());
+        let ((questions, asked), list) = (mpsc::channel(QUEUE), Reservations::default());
         tokio::spawn(gather(asked, list.clone(), patience, work));
         Self { questions, list }
     }
 
     /// Who is expected here.
-    pub(crate) const fn guests(&self) -> &GuestList {
+    pub(crate) const fn guests(&self) -> &Reservations {
         &self.list
     }
 
@@ -140,7 +140,7 @@ impl<T> Waiting<T> {
 
 async fn gather<T, F: Future<Output = ()> + Send + 'static>(
     mut asked: mpsc::Receiver<(Slot, T)>,
-    list: GuestList,
+    list: Reservations,
     patience: Patience,
     work: impl Fn(Vec<T>) -> F,
 ) {
@@ -195,7 +195,7 @@ mod tests {
     async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);
-        let cohort = Cohort::start(PATIENCE, move |batch: Vec<Asked<u64, u64>>| {
+        let cohort = SlotBatcher::start(PATIENCE, move |batch: Vec<Asked<u64, u64>>| {
             noted.lock().unwrap().push((start.elapsed().as_millis(), batch.len()));
             in_order(batch, move |questions| async move {
                 sleep(millis(work)).await;
@@ -246,7 +246,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
-        let cohort = Cohort::start(PATIENCE, |batch| in_order(batch, std::future::ready::<Vec<u8>>));
+        let cohort = SlotBatcher::start(PATIENCE, |batch| in_order(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
         let expected = cohort.guests().expect(SLOT, start + millis(FAR));
         assert_eq!((cohort.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));

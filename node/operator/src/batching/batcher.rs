@@ -9,13 +9,13 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::cohort::in_order;
+use super::slot_batcher::in_order;
 use super::{QUEUE, next_batch};
 
 /// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
-pub(crate) struct Gathered<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
+pub(crate) struct Batcher<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
-impl<Q: Send + 'static, A: Send + 'static> Gathered<Q, A> {
+impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
     /// Starts the task, which hands what comes within `pause` to one call of `work`; it ends with the returned handle. `work` answers in the order of
     /// the questions; the next ones do not wait for it.
     pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
@@ -44,12 +44,12 @@ mod tests {
     use super::*;
 
     /// Answers each question with itself and the number of those that it came with.
-    fn start() -> Gathered<u8, (u8, usize)> {
+    fn start() -> Batcher<u8, (u8, usize)> {
         let answer = |questions: Vec<u8>| {
             let count = questions.len();
             async move { questions.into_iter().map(|question| (question, count)).collect() }
         };
-        Gathered::start(Duration::from_millis(5), answer)
+        Batcher::start(Duration::from_millis(5), answer)
     }
 
     #[tokio::test]
@@ -62,7 +62,7 @@ mod tests {
 
     #[tokio::test]
     async fn who_gets_no_answer_does_not_wait_for_ever() {
-        let silent: Gathered<u8, u8> = Gathered::start(Duration::ZERO, |_| async { Vec::new() });
+        let silent: Batcher<u8, u8> = Batcher::start(Duration::ZERO, |_| async { Vec::new() });
         assert_eq!(silent.ask(1).await, None);
     }
 }
