@@ -11,7 +11,7 @@ use types::rules::ChainRules;
 use types::{Epoch, Slot};
 
 /// Longest sleep without a look at the wall clock.
-const LONGEST_SLEEP: Duration = Duration::from_secs(2);
+const MAX_SLEEP: Duration = Duration::from_secs(2);
 
 /// The clock of one chain.
 #[derive(Debug, Clone)]
@@ -76,7 +76,7 @@ impl SlotClock {
             if left == 0 {
                 return true;
             }
-            tokio::time::sleep(Duration::from_micros(left).min(LONGEST_SLEEP)).await;
+            tokio::time::sleep(Duration::from_micros(left).min(MAX_SLEEP)).await;
             let now = unix_micros();
             if now < last {
                 return false;
@@ -86,7 +86,7 @@ impl SlotClock {
     }
 
     /// Waits until so many milliseconds into a slot, if that is the present one. A clock that was set back does not prolong the wait.
-    pub(crate) async fn pause_until(&self, slot: Slot, millis: u64) {
+    pub(crate) async fn sleep_until_slot_offset(&self, slot: Slot, millis: u64) {
         let left =
             unix_millis().checked_sub(self.start_of(slot)).map_or(0, |past| millis.saturating_sub(past));
         if left > 0 {
@@ -113,6 +113,6 @@ impl SlotClock {
 const SLOTS_TO_POSTPONE: u64 = 4;
 
 /// The slot of the duty that follows from an event in a block of this time, in seconds.
-pub(crate) fn slot_of_event(rules: &ChainRules, timestamp: u64) -> Slot {
+pub(crate) fn duty_slot_of_event(rules: &ChainRules, timestamp: u64) -> Slot {
     rules.slot_at(timestamp.saturating_mul(1_000)).unwrap_or(Slot(0)).saturating_add(SLOTS_TO_POSTPONE)
 }

@@ -323,7 +323,7 @@ impl Committee {
                 self.context.note_signing_times(run.scope, so_far);
             }
             if self.context.guards.clock().is_off {
-                ledger.note(run.scope, |record| run::warn(record, Warning::ClockOff));
+                ledger.update_records(run.scope, |record| run::warn(record, Warning::ClockOff));
             }
         }
         self.begin_or_wait(id).await;
@@ -331,7 +331,7 @@ impl Committee {
 
     async fn message(&mut self, id: RunId, message: SignedSsvMessage) {
         let micros = self.context.clock.micros_into(id.slot, unix_micros());
-        self.context.ledger.hear(id.slot, self.id, &message, micros);
+        self.context.ledger.record_message(id.slot, self.id, &message, micros);
         self.exits.heard(&id);
         if self.runs.contains_key(&id) {
             self.feed(id, Input::Message(message)).await;

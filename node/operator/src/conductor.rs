@@ -30,7 +30,7 @@ use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
 use crate::drops::Drops;
 use crate::intake::Intake;
-use crate::intake::newcomer::Newcomer;
+use crate::intake::newcomer::DuplicateSearcher;
 use crate::intake::verdicts::Verdicts;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
@@ -190,7 +190,7 @@ impl Conductor {
         let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock))?);
         let statuses = ValidatorStatuses::default();
         let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(&clock)));
-        ledger.continue_after(&log);
+        ledger.resume_after(&log);
         let watch = Watch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
         let nodes = beacon.clone();
@@ -246,7 +246,7 @@ impl Conductor {
             runtime: tokio::runtime::Handle::current(),
         });
         let (duty_cache, routes) = (Arc::new(DutyCache::default()), Arc::new(Routes::default()));
-        let (registry_view, bell, verdicts) = (
+        let (registry_view, wake_fetcher, verdicts) = (
             Arc::new(ArcSwap::from_pointee(DirectoryView::default())),
             Arc::new(Notify::new()),
             Verdicts::default(),
@@ -268,12 +268,12 @@ impl Conductor {
             statuses: statuses.clone(),
             duty_cache: Arc::clone(&duty_cache),
             registry_view: Arc::clone(&registry_view),
-            bell: Arc::clone(&bell),
+            wake_fetcher: Arc::clone(&wake_fetcher),
         };
         let listener = HeadEvents {
             clock: Arc::clone(&clock),
             duty_cache: Arc::clone(&duty_cache),
-            bell: Arc::clone(&bell),
+            wake_fetcher: Arc::clone(&wake_fetcher),
             guards: Arc::clone(&guards),
             heads,
         };
@@ -285,9 +285,9 @@ impl Conductor {
             seen,
             verdicts: verdicts.clone(),
         };
-        let newcomer = Newcomer {
+        let newcomer = DuplicateSearcher {
             context: Arc::clone(&context),
-            intake: intake.apart(),
+            intake: intake.with_fresh_seen_state(),
             stranger,
             spoken,
             used: used.clone(),
@@ -313,7 +313,8 @@ impl Conductor {
             ledger: Arc::clone(&context.ledger),
             stopped: Box::new(move || signer.stopped_shares()),
         };
-        let follow = follow(Arc::clone(&context), routes, bell, directories, Ranking::new(serve_last));
+        let follow =
+            follow(Arc::clone(&context), routes, wake_fetcher, directories, Ranking::new(serve_last));
         let mut tasks = Tasks::default();
         tasks.start("registry follower", follow);
         tasks.start("duty fetcher", duties.run());
@@ -342,7 +343,7 @@ impl Conductor {
             findings: ArcSwap::default(),
             signing: Some(Arc::clone(&context)),
         });
-        tasks.start("checkup", Arc::clone(&overview).check_up(Arc::clone(&context), used));
+        tasks.start("checkup", Arc::clone(&overview).run_slot_checks(Arc::clone(&context), used));
         let Context { guards, pool, journal, .. } = &*context;
         tasks.start(
             "lag",
@@ -380,7 +381,7 @@ impl Conductor {
 async fn follow(
     context: Arc<Context>,
     routes: Arc<Routes>,
-    bell: Arc<Notify>,
+    wake_fetcher: Arc<Notify>,
     mut directories: watch::Receiver<Arc<Directory>>,
     mut ranking: Ranking,
 ) {
@@ -394,7 +395,7 @@ async fn follow(
         if is_new {
             context.directory.store(Arc::clone(&directory));
             routes.keep_only(&directory).await;
-            bell.notify_one();
+            wake_fetcher.notify_one();
         }
         ranking.update(&context, clock.slot()).await;
         forks.advance(clock.slot());
@@ -423,7 +424,7 @@ async fn follow(
             },
             // The sender lives in the context.
             _ = presence.changed() => is_new = false,
-            _ = clock.reach(next) => is_new = false,
+            _ = clock.try_sleep_until(next) => is_new = false,
         }
     }
 }

@@ -67,7 +67,7 @@ impl Intake {
     }
 
     /// The same rules for what comes in by another way, with a memory of its own.
-    pub(crate) fn apart(&self) -> Self {
+    pub(crate) fn with_fresh_seen_state(&self) -> Self {
         let slots_per_epoch = self.context.clock.rules().network.slots_per_epoch();
         Self {
             context: Arc::clone(&self.context),
@@ -98,7 +98,7 @@ impl Intake {
             return false;
         }
         let (slot, role, voice) = (candidate.slot(), message.ssv_message.msg_id.role(), identity.voice());
-        let question = Probe::of(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
+        let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
             if question.is_some() {
                 own.heard_question(slot);
@@ -178,7 +178,7 @@ impl MessageHandler for Intake {
     type Message = InboundMessage;
 
     fn is_own(&self, about: &MessageId) -> bool {
-        self.context.directory.load().has_duty_of(about)
+        self.context.directory.load().is_own_message(about)
     }
 
     fn rank(&self, about: &MessageId) -> Rank {
@@ -198,11 +198,12 @@ impl MessageHandler for Intake {
             judged
         };
         let began = std::time::Instant::now();
-        let accepted = self.verdicts.give(&context.network, &context.clock, message, is_own, validate);
+        let accepted =
+            self.verdicts.validate_and_report(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
             && !self.is_duplicate_instance(&candidate, &from)
         {
-            if Probe::of(&candidate.message.ssv_message).is_some() {
+            if Probe::parse(&candidate.message.ssv_message).is_some() {
                 context.guards.quorums.hear_probe(candidate.committee, candidate.slot());
             } else {
                 self.deliver(candidate, began.elapsed());

@@ -71,7 +71,7 @@ struct Inner {
     /// Older slots were dropped, but for those in which something ran.
     first_kept: Slot,
     /// From this slot on, a slot in memory has all records that the journal has; `None` if that is not known.
-    whole_from: Option<Slot>,
+    complete_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
@@ -111,7 +111,7 @@ impl Ledger {
     }
 
     /// Finds the last slot that an earlier run has records of, so that later slots are answered from memory alone.
-    pub(crate) fn continue_after(&self, log: &DutyLog) {
+    pub(crate) fn resume_after(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // Proposer preferences are recorded up to two epochs ahead.
         let (now, ahead) = (clock.slot(), clock.rules().network.slots_per_epoch().saturating_mul(2));
@@ -119,7 +119,7 @@ impl Ledger {
         while last > now && log.of_slot(last).is_ok_and(|records| records.is_empty()) {
             last = last.saturating_sub(1);
         }
-        self.lock().whole_from = Some(last.next());
+        self.lock().complete_from = Some(last.next());
     }
 
     /// Opens the records of a committee's duties. Duties of kinds that are not recorded are left out, and those that stand here
@@ -155,7 +155,7 @@ impl Ledger {
     }
 
     /// Writes down something about one duty.
-    pub(crate) fn note_one(
+    pub(crate) fn update_record(
         &self,
         slot: Slot,
         (validator, role): (ValidatorIndex, BeaconRole),
@@ -214,9 +214,13 @@ impl Ledger {
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
-    pub(crate) fn with_journal(&self, slot: Slot, log: &DutyLog) -> Result<Vec<DutyRecord>, LogError> {
+    pub(crate) fn records_with_journal(
+        &self,
+        slot: Slot,
+        log: &DutyLog,
+    ) -> Result<Vec<DutyRecord>, LogError> {
         let mut records = self.of_slot(slot).unwrap_or_default();
-        if !records.is_empty() && self.lock().whole_from.is_some_and(|first| slot >= first) {
+        if !records.is_empty() && self.lock().complete_from.is_some_and(|first| slot >= first) {
             return Ok(records);
         }
         let name = |record: &DutyRecord| (record.validator_index, record.role);
@@ -243,7 +247,7 @@ impl Ledger {
     }
 
     /// Whether there is an attestation of this slot that was not seen in a block yet.
-    pub(crate) fn awaits_votes(&self, slot: Slot) -> bool {
+    pub(crate) fn has_unincluded_attestation(&self, slot: Slot) -> bool {
         let inner = self.lock();
         let records = inner.slots.get(&slot).into_iter().flatten().map(|entry| &entry.record);
         records.into_iter().any(|record| record.role == DutyRole::Attester && record.included.is_none())
@@ -260,7 +264,7 @@ impl Ledger {
     }
 
     /// One of the records of a committee's vote.
-    pub(crate) fn vote_of(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
+    pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.lock();
         let is_vote = |entry: &&Entry| {
             entry.record.committee_id == committee
@@ -405,21 +409,21 @@ impl Inner {
             self.unwritten.retain(|(slot, _)| stays(slot));
         }
         while self.records > Ledger::CAPACITY
-            && let Some(slot) = self.first_to_leave()
+            && let Some(slot) = self.next_slot_to_evict()
         {
             self.drop_slot(slot);
         }
     }
 
     /// The oldest slot in which nothing runs, or else the oldest.
-    fn first_to_leave(&self) -> Option<Slot> {
+    fn next_slot_to_evict(&self) -> Option<Slot> {
         let ended = self.slots.iter().find(|(_, entries)| !is_running(entries));
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)
     }
 
     /// Duties of it that run leave the sums, as nobody can end them any more.
     fn drop_slot(&mut self, slot: Slot) {
-        self.whole_from = self.whole_from.map(|first| first.max(slot.next()));
+        self.complete_from = self.complete_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();
         self.records = self.records.saturating_sub(entries.len());
         let running = entries.iter().filter(|entry| entry.record.outcome == Outcome::Running).count();

@@ -84,7 +84,7 @@ impl Observer {
         let clock = Arc::new(SlotClock::new(rules));
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
-        ledger.continue_after(&log);
+        ledger.resume_after(&log);
         let nodes = beacon.clone();
         let newest_block = move || ChainWitness::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
@@ -102,7 +102,7 @@ impl Observer {
             findings: ArcSwap::default(),
             signing: None,
         });
-        let (bell, (heads, seen_heads)) = (Arc::new(Notify::new()), watch::channel(None));
+        let (wake_fetcher, (heads, seen_heads)) = (Arc::new(Notify::new()), watch::channel(None));
         let duties = DutyFetcher {
             clock: Arc::clone(&clock),
             beacon: beacon.clone(),
@@ -110,12 +110,12 @@ impl Observer {
             statuses: node.statuses.clone(),
             duty_cache: Arc::clone(&node.duty_cache),
             registry_view: Arc::default(),
-            bell: Arc::clone(&bell),
+            wake_fetcher: Arc::clone(&wake_fetcher),
         };
         let head_events = HeadEvents {
             clock: Arc::clone(&clock),
             duty_cache: Arc::clone(&node.duty_cache),
-            bell: Arc::clone(&bell),
+            wake_fetcher: Arc::clone(&wake_fetcher),
             guards: Arc::clone(&node.guards),
             heads,
         };
@@ -140,7 +140,10 @@ impl Observer {
             stopped: Box::new(HashSet::new),
         };
         let mut tasks = Tasks::default();
-        tasks.start("registry follower", follow(Arc::clone(&node), network.clone(), bell, directories));
+        tasks.start(
+            "registry follower",
+            follow(Arc::clone(&node), network.clone(), wake_fetcher, directories),
+        );
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
         let slot_millis = node.clock.rules().network.slot_millis();
@@ -181,7 +184,7 @@ impl Observer {
 async fn follow(
     node: Arc<Overview>,
     network: NetworkHandle,
-    bell: Arc<Notify>,
+    wake_fetcher: Arc<Notify>,
     mut directories: watch::Receiver<Arc<Directory>>,
 ) {
     let clock = &node.clock;
@@ -193,7 +196,7 @@ async fn follow(
         forks.advance(clock.slot());
         let wanted = Subscriptions::now(&forks.watch());
         if is_new || joined.as_ref() != Some(&wanted) {
-            bell.notify_one();
+            wake_fetcher.notify_one();
             let done = wanted.join(&network, joined.as_ref(), &directory).await;
             joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot subscribe to topics"))
@@ -202,7 +205,7 @@ async fn follow(
         }
         tokio::select! {
             changed = directories.changed() => if changed.is_err() { return },
-            _ = clock.reach(clock.start_of(clock.next_slot())) => {}
+            _ = clock.try_sleep_until(clock.start_of(clock.next_slot())) => {}
         }
     }
 }

@@ -14,7 +14,7 @@ use health::committee::Committees;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
-use self::checkup::Findings;
+use self::checkup::CheckResults;
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::drops::Drops;
@@ -32,8 +32,8 @@ use crate::safety::results::Results;
 use crate::state::condition::{self, Assigned, Condition};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::duty_cache::{DutyCache, Fit};
-use crate::state::ranks::{Order, Rank};
+use crate::state::duty_cache::{Coverage, DutyCache};
+use crate::state::ranks::{Rank, RankTable};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// How the conductor stands.
@@ -124,7 +124,7 @@ pub struct Overview {
     pub(crate) freshness: Freshness,
     pub(crate) verdicts: Verdicts,
     pub(crate) drops: Drops,
-    pub(crate) findings: ArcSwap<Findings>,
+    pub(crate) findings: ArcSwap<CheckResults>,
     /// `None` in a node that signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
 }
@@ -163,9 +163,10 @@ impl Overview {
             watched_newcomers: self.watched_newcomers(&directory, &order),
             stopped_shares: self.stopped().len(),
             duties_known: !is_untold
-                && (asked.is_empty() || self.duty_cache.has_epoch(epoch, &asked, Fit::of(&directory))),
+                && (asked.is_empty()
+                    || self.duty_cache.has_attesters(epoch, &asked, Coverage::of(&directory))),
             balance: self.ledger.balance(),
-            journal_writes_left_out: self.journal.left_out(),
+            journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusals(),
             drops: self.drops.all(),
             observation: guards.watch.observation(),
@@ -199,7 +200,7 @@ impl Overview {
     }
 
     /// [`Status::watched_newcomers`].
-    fn watched_newcomers(&self, directory: &Directory, order: &Order) -> usize {
+    fn watched_newcomers(&self, directory: &Directory, order: &RankTable) -> usize {
         let watch = &self.guards.watch;
         if !directory.has_several_owners || watch.observation().is_none_or(|open| open.watched == 0) {
             return 0;
@@ -218,7 +219,7 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
-    fn order(&self) -> Arc<Order> {
+    fn order(&self) -> Arc<RankTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
     }
 
@@ -281,7 +282,7 @@ impl Overview {
     /// Every validator of this node, in the order of their keys, and then those that were removed since the start.
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
-        let mut all = condition::survey(&self.directory.load(), &self.statuses, &self.stopped());
+        let mut all = condition::of_own_validators(&self.directory.load(), &self.statuses, &self.stopped());
         for one in &mut all {
             one.observed = one.index.and_then(|index| self.guards.watch.observed(index));
         }
@@ -324,7 +325,7 @@ impl Overview {
     /// # Errors
     /// [`LogError`] if the journal is not readable.
     pub fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, LogError> {
-        self.ledger.with_journal(slot, &self.log)
+        self.ledger.records_with_journal(slot, &self.log)
     }
 
     /// The duties of a recent slot that have no record because their shares could not sign yet.

@@ -30,7 +30,7 @@ use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
-use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
+use crate::intake::newcomer::{DuplicateSearcher, Found, PATIENCE};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{Assigned, RunnerFactory};
 use crate::schedule::begun_preferences::BegunPreferences;
@@ -54,7 +54,7 @@ pub(crate) struct Schedule {
     /// The preferences for proposals to come that were begun.
     pub preferences: BegunPreferences,
     /// How another copy of this operator is searched for; `None` if the search is turned off.
-    pub newcomer: Option<Arc<Newcomer>>,
+    pub newcomer: Option<Arc<DuplicateSearcher>>,
     pub used: UsedSlots,
 }
 
@@ -65,7 +65,7 @@ struct Snapshot {
 }
 
 /// A vote that is prepared, and waits for the word to start.
-pub(crate) struct WaitingVote {
+pub(crate) struct PreparedCommitteeDuty {
     mailbox: Mailbox,
     id: RunId,
     rank: Rank,
@@ -118,7 +118,7 @@ fn turn(next: Slot, now: Option<Slot>, kept: u64) -> Turn {
 }
 
 /// The head of this slot or of a later one. Waits for ever when nobody tells of heads any more: then the clock starts duties.
-pub(crate) async fn head_from(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
+pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
     if let Ok(head) = heads.wait_for(|head| head.is_some_and(|head| head.slot >= slot)).await
         && let Some(head) = *head
     {
@@ -136,7 +136,7 @@ impl Schedule {
         let clock = Arc::clone(&self.context.clock);
         let (mut first, mut doubt) = self.first_slot().await;
         let mut next = first;
-        let kept = clock.rules().network.slots_per_epoch().saturating_mul(duty_cache::EPOCHS);
+        let kept = clock.rules().network.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
         loop {
             let (mut missed, slot) = match turn(next, clock.now(), kept) {
                 Turn::Run { missed, slot } => (missed, slot),
@@ -149,7 +149,7 @@ impl Schedule {
                     }
                     // With a clock that was set back by less, the consensus in which we asked is not joined.
                     next = if self.newcomer.is_some() { slot.max(first) } else { slot };
-                    clock.reach(clock.start_of(next)).await;
+                    clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
                 }
             };
@@ -193,16 +193,19 @@ impl Schedule {
         }
         for twelfths in LAST_LOOKS {
             clock
-                .pause_until(slot, (clock.rules().network.slot_millis() / 12).saturating_mul(twelfths))
+                .sleep_until_slot_offset(
+                    slot,
+                    (clock.rules().network.slot_millis() / 12).saturating_mul(twelfths),
+                )
                 .await;
-            if clock.slot() != slot || self.is_unreal(slot) {
+            if clock.slot() != slot || self.is_ahead_of_chain(slot) {
                 return;
             }
             let snapshot = self.snapshot();
             let plans = self.plan_preferences(slot, &snapshot);
             if !plans.is_empty() {
                 let share_watermarks = self.share_watermarks(slot, &snapshot).await;
-                self.hand_out(slot, plans, (&snapshot, &share_watermarks)).await;
+                self.dispatch(slot, plans, (&snapshot, &share_watermarks)).await;
             }
         }
     }
@@ -215,7 +218,7 @@ impl Schedule {
         let Some(newcomer) = &self.newcomer else { return (start.next(), Doubt::default()) };
         let (mut search, mut slots) = (newcomer.search().await, 0_u64);
         loop {
-            let (slot, found) = search.through_a_slot().await;
+            let (slot, found) = search.search_next_slot().await;
             let is_in_vain = found == Found::Nothing && slots >= PATIENCE;
             self.context.identity.voice().search_in_vain(is_in_vain);
             if found != Found::Nothing {
@@ -257,7 +260,7 @@ impl Schedule {
         for duty in duties {
             if let Some(why) = why {
                 let name = (duty.validator_index, duty.role);
-                ledger.note_one(slot, name, |record| record.note_answer(why));
+                ledger.update_record(slot, name, |record| record.note_answer(why));
             }
             let end = duty::End::Failed(FailureReason::NeverStarted);
             ledger.end(slot, duty.validator_index, duty.role, end);
@@ -278,8 +281,8 @@ impl Schedule {
     /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the votes, which wait.
     /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
     /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
-    pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<WaitingVote> {
-        if self.is_unreal(slot) {
+    pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
+        if self.is_ahead_of_chain(slot) {
             return Vec::new();
         }
         let forks = self.context.beacon.fork_notices();
@@ -291,17 +294,17 @@ impl Schedule {
         let share_watermarks = self.share_watermarks(slot, &snapshot).await;
         let mut plans = self.plan(slot, &snapshot, &share_watermarks);
         self.shed_load(slot, &mut plans);
-        let changes = self.plan_changes(slot, &snapshot);
+        let changes = self.plan_recipient_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().add(plan);
         }
         exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        self.hand_out(slot, plans, (&snapshot, &share_watermarks)).await
+        self.dispatch(slot, plans, (&snapshot, &share_watermarks)).await
     }
 
     /// Whether only our clock has reached this slot.
-    fn is_unreal(&self, slot: Slot) -> bool {
+    fn is_ahead_of_chain(&self, slot: Slot) -> bool {
         let signer = &self.context.signer;
         // Beacon nodes on this machine share its clock. Then only the lack of blocks shows it, and nothing slashable may be signed anyway.
         let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
@@ -309,12 +312,12 @@ impl Schedule {
     }
 
     /// Gives these plans to their committees; returns the votes, which wait.
-    async fn hand_out(
+    async fn dispatch(
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, Plan>,
         (snapshot, share_watermarks): (&Snapshot, &ShareWatermarks),
-    ) -> Vec<WaitingVote> {
+    ) -> Vec<PreparedCommitteeDuty> {
         let mut votes = Vec::new();
         let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
@@ -340,7 +343,7 @@ impl Schedule {
                 staggered_start::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis())
                     .await;
             }
-            votes.extend(waits.map(|(id, rank)| WaitingVote { mailbox, id, rank }));
+            votes.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
         }
         votes
     }
@@ -356,7 +359,7 @@ impl Schedule {
 
     /// What begins with a slot is sent once, and peers drop it if it comes too early by their clocks.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        self.context.clock.pause_until(slot, self.context.guards.clock().lead_millis()).await;
+        self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().lead_millis()).await;
     }
 
     /// One write before the first message of a slot: that the slot is used, and the start of each consensus in it. A standby group has its claims
@@ -388,9 +391,9 @@ impl Schedule {
     }
 
     /// The registrations of validators whose owners have a new fee recipient.
-    fn plan_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
+    fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let due = self.changes.due(self.context.clock.rules(), snapshot.directory.block, slot);
-        plan::plan_changes(&self.known(snapshot), &due, slot)
+        plan::plan_recipient_changes(&self.known(snapshot), &due, slot)
     }
 
     /// The preferences for proposals after this slot: begun once, and anew when the chain has changed under them. None for proposals of a fork that this
@@ -475,13 +478,13 @@ impl Schedule {
     }
 
     /// Gives votes the word to start, on the head of the slot or on the clock.
-    async fn begin(&mut self, slot: Slot, votes: Vec<WaitingVote>) {
+    async fn begin(&mut self, slot: Slot, votes: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
-        let mut clock_says = std::pin::pin!(clock.reach(clock.start_of(slot).saturating_add(due)));
+        let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));
         let first = tokio::select! {
             biased;
-            head = head_from(&mut self.heads, slot) => Some(head),
+            head = wait_for_head(&mut self.heads, slot) => Some(head),
             _ = &mut clock_says => None,
         };
         // A head of a later slot: our clock is behind, and there is no time to lose.
@@ -499,13 +502,18 @@ impl Schedule {
     }
 
     /// Established votes begin at once, and the others when those are through.
-    pub(crate) async fn begin_by_rank(&self, slot: Slot, mut votes: Vec<WaitingVote>, start: Start) {
+    pub(crate) async fn begin_by_rank(
+        &self,
+        slot: Slot,
+        mut votes: Vec<PreparedCommitteeDuty>,
+        start: Start,
+    ) {
         let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
         votes.sort_by_key(|vote| vote.rank);
         let established = votes.iter().filter(|vote| vote.rank == Rank::Established);
         let committees = established.map(|vote| vote.id.message_id.committee_id()).collect();
         precedence.begin(slot, committees, network.slot_millis());
-        for WaitingVote { mailbox, id, rank } in votes {
+        for PreparedCommitteeDuty { mailbox, id, rank } in votes {
             if rank != Rank::Established {
                 precedence.give_way().await;
             }
@@ -615,17 +623,17 @@ mod tests {
     #[test]
     fn duties_wait_for_the_head_of_their_slot() {
         let (tell, mut heads) = watch::channel(None);
-        assert_eq!(head_from(&mut heads, Slot(0)).now_or_never(), None, "no head is no head of slot 0");
+        assert_eq!(wait_for_head(&mut heads, Slot(0)).now_or_never(), None, "no head is no head of slot 0");
         tell.send_replace(head(8));
-        assert_eq!(head_from(&mut heads, Slot(9)).now_or_never(), None);
+        assert_eq!(wait_for_head(&mut heads, Slot(9)).now_or_never(), None);
         tell.send_replace(head(9));
-        assert_eq!(head_from(&mut heads, Slot(9)).now_or_never(), head(9), "told before anyone waited");
+        assert_eq!(wait_for_head(&mut heads, Slot(9)).now_or_never(), head(9), "told before anyone waited");
     }
 
     #[test]
     fn the_end_of_the_event_streams_starts_no_duty() {
         let (tell, mut heads) = watch::channel(None);
         drop(tell);
-        assert_eq!(head_from(&mut heads, Slot(9)).now_or_never(), None);
+        assert_eq!(wait_for_head(&mut heads, Slot(9)).now_or_never(), None);
     }
 }

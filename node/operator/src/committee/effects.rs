@@ -273,7 +273,7 @@ impl Interpreter {
             context.clock.start_of(id.slot).saturating_add(millis).saturating_sub(unix_millis()).min(millis)
         });
         tokio::spawn(async move {
-            let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
+            let note = |said: &str| context.ledger.update_records(scope, |record| record.note_answer(said));
             let (began, asking) =
                 (Instant::now(), Box::pin(context.attestation_data.beacon_vote(id.slot, head_source, &note)));
             let mut asking = std::pin::pin!(context.ask_beacon_nodes(scope, asking));
@@ -309,7 +309,7 @@ impl Interpreter {
             .values()
             .find_map(|signer| self.context.directory.load().own(&signer.validator).cloned());
         self.answer_later(id, async move {
-            let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
+            let note = |said: &str| context.ledger.update_records(scope, |record| record.note_answer(said));
             // Without it the first block is taken to have come with the second.
             let on_again = || {
                 if let Some(mailbox) = mailbox.upgrade() {
@@ -327,7 +327,7 @@ impl Interpreter {
     fn observe(&self, run: &Run) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         self.answer_later(id, async move {
-            let note = |said: &str| context.ledger.note(scope, |record| record.note_answer(said));
+            let note = |said: &str| context.ledger.update_records(scope, |record| record.note_answer(said));
             Some(Input::PayloadAttestationData(observe(&context, scope, &note).await?))
         });
     }
@@ -390,7 +390,9 @@ impl Interpreter {
             }
             for one in &signed {
                 if let Some(warning) = one.signature.err().and_then(Withheld::warning) {
-                    context.ledger.note_one(slot, (one.validator, one.role), |record| warn(record, warning));
+                    context
+                        .ledger
+                        .update_record(slot, (one.validator, one.role), |record| warn(record, warning));
                 }
             }
             Some(Input::CommitteeDutySigned(signed))
@@ -422,7 +424,7 @@ impl Interpreter {
             }
             for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
                 if let (Some(warning), Some(role)) = (signature.err().and_then(Withheld::warning), role) {
-                    context.ledger.note_one(slot, (validator, role), |record| warn(record, warning));
+                    context.ledger.update_record(slot, (validator, role), |record| warn(record, warning));
                 }
             }
             Some(if is_sign_only {

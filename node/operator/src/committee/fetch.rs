@@ -99,7 +99,7 @@ async fn paying_block(
         return Some(first);
     };
     context.guards.note_strange_block(own, slot, paid);
-    context.ledger.note(scope, |record| warn(record, Warning::OtherFeeRecipient));
+    context.ledger.update_records(scope, |record| warn(record, Warning::OtherFeeRecipient));
     context.beacon.tell_again();
 
     let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into(slot));
@@ -159,7 +159,7 @@ pub(crate) async fn block(
         match context.ask_beacon_nodes(scope, Box::pin(context.beacon.produce_block(&request))).await {
             Ok(ProducedBlock { proposal, payload, node, offers }) => {
                 tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
-                context.ledger.note(scope, |record| note_offers(record, &offers));
+                context.ledger.update_records(scope, |record| note_offers(record, &offers));
                 let block = Box::new(proposal);
                 return Some(match payload {
                     Some(payload) => Fetched::SelfBuilt(block, payload),

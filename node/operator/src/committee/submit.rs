@@ -58,7 +58,7 @@ pub(crate) async fn submit_votes(
         tokio::spawn(submit_again(Arc::clone(context), slot, objects));
     }
     answers(all, result, |entry, said| {
-        context.ledger.note_one(slot, entry, |record| record.note_answer(said));
+        context.ledger.update_record(slot, entry, |record| record.note_answer(said));
     })
 }
 
@@ -147,12 +147,12 @@ pub(crate) async fn submit(
 ) -> Vec<Answer<SignatureId>> {
     let note = |slot: SignatureId, said: &str| {
         let one = Scope { validator: Some(slot.validator), ..scope };
-        context.ledger.note(one, |record| record.note_answer(said));
+        context.ledger.update_records(one, |record| record.note_answer(said));
     };
     match submission {
         duty::runner::Submission::Block { id: slot, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
-            context.ledger.note(scope, |record| note_signed(record, root, facts));
+            context.ledger.update_records(scope, |record| note_signed(record, root, facts));
             answers(vec![slot], block(context, (scope.slot, slot.validator), root, &proposal).await, note)
         }
         duty::runner::Submission::Envelope { id: slot, contents } => {
@@ -281,7 +281,7 @@ async fn objects_of_one_kind(
                 let signed = message.sign(signature);
                 if context.preferences.hold(signed) {
                     let duty = (validator, BeaconRole::ProposerPreferences);
-                    context.ledger.note_one(slot, duty, |record| record.signed_preferences.push(signed));
+                    context.ledger.update_record(slot, duty, |record| record.signed_preferences.push(signed));
                 }
                 preferences.push(signed);
             }
@@ -332,13 +332,13 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
         let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
             let cancelled =
                 BeaconError::Unsendable { call: Call::SubmitExit, why: "the exit request was cancelled" };
-            return if context.statuses.leaves(validator) { Ok(()) } else { Err(cancelled) };
+            return if context.statuses.has_exit_epoch(validator) { Ok(()) } else { Err(cancelled) };
         };
         let answer = context.beacon.submit_exit(exit).await;
         drop(turn);
         match answer {
             Ok(()) => tracing::info!(%validator, epoch = %exit.message.epoch, "voluntary exit submitted"),
-            Err(_) if context.statuses.leaves(validator) => {
+            Err(_) if context.statuses.has_exit_epoch(validator) => {
                 tracing::info!(%validator, "voluntary exit is already on chain");
             }
             Err(error) => {

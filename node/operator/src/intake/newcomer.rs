@@ -36,7 +36,7 @@ pub(crate) const PATIENCE: u64 = 3;
 const OWN_NAME_AT: u64 = 9;
 
 /// What a node searches with.
-pub(crate) struct Newcomer {
+pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
     /// The rules of the intake, with a memory of their own.
     pub intake: Intake,
@@ -60,7 +60,7 @@ pub(crate) enum Found {
 
 /// A search under way.
 pub(crate) struct Search<'a> {
-    newcomer: &'a Newcomer,
+    newcomer: &'a DuplicateSearcher,
     network: NetworkHandle,
     /// What is heard there; under its own name the node hears by its intake.
     events: Option<mpsc::Receiver<NetworkEvent>>,
@@ -68,7 +68,7 @@ pub(crate) struct Search<'a> {
     slots: u64,
 }
 
-impl Newcomer {
+impl DuplicateSearcher {
     pub(crate) async fn search(&self) -> Search<'_> {
         let context = &self.context;
         if let Some(config) = &self.stranger {
@@ -109,7 +109,7 @@ impl Newcomer {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
-        let is_probe = Probe::of(&signed.ssv_message).is_some();
+        let is_probe = Probe::parse(&signed.ssv_message).is_some();
         if !is_probe && signed.operator_ids.as_slice() != [own] {
             return Verdict::Ignore;
         }
@@ -133,7 +133,7 @@ impl Newcomer {
 
     /// The committee to ask in. An earlier process of this operator may have spoken in this slot, if its clock was ahead. Our question is not recorded
     /// as a start of consensus: if it is our clock that is ahead, the committee would be without our voice until that slot has come, whatever the clock says by then.
-    async fn place_to_ask(&self, slot: Slot) -> Option<CommitteeId> {
+    async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
         committees
@@ -146,7 +146,7 @@ impl Newcomer {
 
 impl Search<'_> {
     /// Searches through the next slot. It does not return if there is another copy: then this node ends.
-    pub(crate) async fn through_a_slot(&mut self) -> (Slot, Found) {
+    pub(crate) async fn search_next_slot(&mut self) -> (Slot, Found) {
         let newcomer = self.newcomer;
         let (context, clock) = (&newcomer.context, &newcomer.context.clock);
         let used = newcomer.used.last(clock.slot()).unwrap_or_default();
@@ -178,7 +178,7 @@ impl Search<'_> {
             return Found::Nothing;
         }
         if !self.has_peer().await {
-            self.meet_known().await;
+            self.share_known_peers().await;
             return Found::Nothing;
         }
         let has_voice = !newcomer.committees().is_empty();
@@ -188,7 +188,7 @@ impl Search<'_> {
         if !self.wait_until(slot, OWN_NAME_AT, 0).await {
             return Found::Nothing;
         }
-        self.take_own_name().await;
+        self.switch_to_own_peer_id().await;
         if !self.wait_until(slot, TWELFTHS, 0).await {
             return Found::Nothing;
         }
@@ -202,7 +202,7 @@ impl Search<'_> {
         if newcomer.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
-        let Some(committee) = newcomer.place_to_ask(slot).await else { return false };
+        let Some(committee) = newcomer.committee_to_probe(slot).await else { return false };
         newcomer.used.add(slot);
         // The next run would take a replay of an unrecorded question for a duplicate instance.
         if !newcomer.context.record_slot(slot, &newcomer.used).await {
@@ -252,7 +252,7 @@ impl Search<'_> {
     }
 
     /// Nobody dials a stranger, but peers may have found the node under its own name since the search began.
-    async fn meet_known(&self) {
+    async fn share_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.newcomer.context.network.known().await
             && let Err(error) = self.network.meet(known).await
@@ -262,7 +262,7 @@ impl Search<'_> {
     }
 
     /// Whoever the stranger has met need not be sought again.
-    async fn take_own_name(&self) {
+    async fn switch_to_own_peer_id(&self) {
         let context = &self.newcomer.context;
         if self.events.is_some()
             && let Ok(known) = self.network.known().await
@@ -289,7 +289,7 @@ impl Search<'_> {
             }
         };
         tokio::select! {
-            is_reached = newcomer.context.clock.reach(unix_millis) => is_reached,
+            is_reached = newcomer.context.clock.try_sleep_until(unix_millis) => is_reached,
             () = listening => false,
         }
     }

@@ -134,10 +134,10 @@ pub(crate) mod tests {
     fn no_two_processes_ask_in_the_same_words() {
         let [one, other] = [(); 2].map(|()| question(id(), Slot(9), Round(1)).message);
         assert_ne!(one, other);
-        assert_eq!(Probe::of(&one), Probe::of(&other));
-        let answer = Probe::of(&one).unwrap().answer();
+        assert_eq!(Probe::parse(&one), Probe::parse(&other));
+        let answer = Probe::parse(&one).unwrap().answer();
         assert_eq!(answer, Probe { kind: Kind::Answer, slot: Slot(9), round: Round(2) });
-        assert_eq!(Probe::of(&answer.message(id()).unwrap().message), Some(answer));
+        assert_eq!(Probe::parse(&answer.message(id()).unwrap().message), Some(answer));
     }
 
     #[test]
@@ -149,9 +149,9 @@ pub(crate) mod tests {
             message.data = ByteList::new(inner.as_ssz_bytes()).unwrap();
             message
         };
-        assert!(Probe::of(&change(|_| ())).is_some());
-        assert_eq!(Probe::of(&change(|inner| inner.root = Root::ZERO)), None);
-        assert_eq!(Probe::of(&change(|inner| inner.data_round = Round(1))), None);
-        assert_eq!(Probe::of(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
+        assert!(Probe::parse(&change(|_| ())).is_some());
+        assert_eq!(Probe::parse(&change(|inner| inner.root = Root::ZERO)), None);
+        assert_eq!(Probe::parse(&change(|inner| inner.data_round = Round(1))), None);
+        assert_eq!(Probe::parse(&change(|inner| inner.msg_type = QbftMessageType::Prepare)), None);
     }
 }

@@ -38,14 +38,14 @@ fn own_duties_are_known_by_the_name_of_their_messages() {
     let domain = DomainType([0, 0, 3, 1]);
     let of_committee = |id| MessageId::committee(domain, RunnerRole::Committee, id);
     let other = CommitteeId::of(&[OperatorId(9)]);
-    assert!(directory.has_duty_of(&of_committee(&id)));
-    assert!(!directory.has_duty_of(&of_committee(&other)));
+    assert!(directory.is_own_message(&of_committee(&id)));
+    assert!(!directory.is_own_message(&of_committee(&other)));
     // Known, and not ours.
     let foreign = Committee { ours: false, ..Committee::clone(directory.committee(id).unwrap()) };
     directory.committees.insert(id, Arc::new(foreign));
-    assert!(!directory.has_duty_of(&of_committee(&id)));
+    assert!(!directory.is_own_message(&of_committee(&id)));
     let proposal = MessageId::validator(domain, RunnerRole::Proposer, &PublicKeyBytes([3; 48]));
-    assert!(!directory.has_duty_of(&proposal));
+    assert!(!directory.is_own_message(&proposal));
 }
 
 /// Starts a task for each message, as the first message of a committee does.

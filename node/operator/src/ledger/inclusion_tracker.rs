@@ -165,7 +165,7 @@ impl<B: Blocks> InclusionTracker<B> {
                         (Err(_), _) => return,
                     }
                 }
-                _ = self.clock.reach(next) => {
+                _ = self.clock.try_sleep_until(next) => {
                     self.recheck_payments().await;
                     for (slot, committee) in self.tick(self.clock.slot()) {
                         journal.write(slot, committee);
@@ -243,7 +243,7 @@ impl<B: Blocks> InclusionTracker<B> {
                 slots_per_epoch: self.slots_per_epoch(),
             };
             let micros = self.clock.micros_into(slot, seen);
-            self.ledger.review(slot, |entry, _| {
+            self.ledger.visit_slot(slot, |entry, _| {
                 let verdict = judge.judge(entry);
                 let is_new = verdict.is_some();
                 if let Some(verdict) = verdict {
@@ -265,7 +265,7 @@ impl<B: Blocks> InclusionTracker<B> {
         let mut is_needed = block.votes.iter().any(|vote| vote.data.slot == slot && vote.needs_committees());
         is_needed &= self.committees_of(slot).is_none();
         if is_needed
-            && self.ledger.awaits_votes(slot)
+            && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.committees(slot).await
         {
             // Not the oldest slot leaves: that may be the one which a late vote is of.
@@ -285,7 +285,7 @@ impl<B: Blocks> InclusionTracker<B> {
         let Some(tip) = self.window.tip() else { return };
         let first = from.saturating_sub(self.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
-            self.ledger.review(slot, |entry, _| inclusion::withdraw(&mut entry.record, from));
+            self.ledger.visit_slot(slot, |entry, _| inclusion::withdraw(&mut entry.record, from));
         }
     }
 
@@ -297,7 +297,7 @@ impl<B: Blocks> InclusionTracker<B> {
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.slots_per_epoch());
-            self.ledger.review(slot, |entry, figures| {
+            self.ledger.visit_slot(slot, |entry, figures| {
                 let is_changed = inclusion::close(&mut entry.record, window, slots_per_epoch, figures);
                 if is_changed && is_lost(&entry.record) {
                     tell_lost(&entry.record);
@@ -307,7 +307,7 @@ impl<B: Blocks> InclusionTracker<B> {
             self.closed = Some(slot);
         }
         for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_buried(*slot)) {
-            self.ledger.review(slot, |entry, _| mark_lost(&mut entry.record));
+            self.ledger.visit_slot(slot, |entry, _| mark_lost(&mut entry.record));
         }
         let mut unwritten = self.ledger.unwritten(now.saturating_sub(SETTLED));
         unwritten.retain(|(slot, committee)| !self.awaits_payment(*slot, *committee));

@@ -124,7 +124,7 @@ impl JournalWriter {
     }
 
     /// Whether writes are to leave the processor to duties.
-    pub(crate) fn hold_back(&self, is_held_back: bool) {
+    pub(crate) fn set_throttled(&self, is_held_back: bool) {
         self.waiting.is_held_back.store(is_held_back, Ordering::Relaxed);
     }
 
@@ -237,7 +237,7 @@ mod tests {
         journal.flush().await;
         let first = written();
         journal.flush().await;
-        (first, written(), journal.left_out())
+        (first, written(), journal.dropped_writes())
     }
 
     #[tokio::test]
@@ -265,7 +265,7 @@ mod tests {
         journal.flush().await;
         assert!((1..=200).all(|slot| log.of_slot(Slot(slot)).unwrap().len() == 1));
         assert!(ledger.unwritten(Slot(200)).is_empty());
-        assert_eq!(journal.left_out(), 0);
+        assert_eq!(journal.dropped_writes(), 0);
     }
 
     #[test]

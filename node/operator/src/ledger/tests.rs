@@ -70,7 +70,7 @@ fn a_note_reaches_the_committee_and_nobody_else() {
     ledger.schedule(Epoch(1), CommitteeId([4; 32]), &[duty(9, 3, BeaconRole::Attester)]);
     let role = RunnerRole::Committee;
     let scope = Scope { slot: Slot(9), committee: COMMITTEE, role, validator: None };
-    ledger.note(scope, |record| record.micros.decided = Some(5));
+    ledger.update_records(scope, |record| record.micros.decided = Some(5));
     let decided: Vec<_> = ledger.of_slot(Slot(9)).unwrap().iter().map(|r| r.micros.decided).collect();
     assert_eq!(decided, [Some(5), Some(5), None]);
 }
@@ -139,7 +139,7 @@ fn at_the_bound_what_runs_stays_longest() {
     for slot in 1..12 {
         let duties: Vec<_> = (0..20_000).map(|index| duty(slot, index, BeaconRole::Attester)).collect();
         ledger.schedule(Epoch(0), COMMITTEE, &duties);
-        ledger.review(Slot(slot), |entry, _| {
+        ledger.visit_slot(Slot(slot), |entry, _| {
             entry.record.outcome = Outcome::Submitted;
             false
         });
@@ -162,7 +162,7 @@ fn the_journal_tells_what_memory_does_not_have() {
     log.write(&before.of_slot(Slot(9)).unwrap()).unwrap();
     let ledger = Ledger::default();
     let told = |ledger: &Ledger, slot| {
-        let records = ledger.with_journal(Slot(slot), &log).unwrap();
+        let records = ledger.records_with_journal(Slot(slot), &log).unwrap();
         records.iter().map(|record| (record.role, record.outcome)).collect::<Vec<_>>()
     };
     let (attester, exits) = (DutyRole::Attester, DutyRole::VoluntaryExit);

@@ -124,7 +124,7 @@ impl Judge {
             let is_wanted = Some(next) > last && lock(&self.run.slots).contains(&next);
             // A slot ahead, since the others' clocks may be.
             let decisions = is_wanted.then(|| lock(&self.run.hearing).open(next));
-            let mut begins = std::pin::pin!(clock.reach(clock.start_of(next)));
+            let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
                 tokio::select! {
                     _ = &mut begins => break,

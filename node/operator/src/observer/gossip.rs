@@ -29,13 +29,13 @@ impl MessageHandler for Listener {
     type Message = InboundMessage;
 
     fn is_own(&self, about: &MessageId) -> bool {
-        self.node.directory.load().has_duty_of(about)
+        self.node.directory.load().is_own_message(about)
     }
 
     fn handle(&self, message: InboundMessage) {
         let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
         let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
-        let accepted = verdicts.give(
+        let accepted = verdicts.validate_and_report(
             &self.network,
             clock,
             message,
@@ -47,7 +47,7 @@ impl MessageHandler for Listener {
         let Some((candidate, _)) = accepted else { return };
         let (slot, message) = (candidate.slot(), &candidate.message);
         let id = &message.ssv_message.msg_id;
-        if !self.is_own(id) || Probe::of(&message.ssv_message).is_some() {
+        if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
             return;
         }
         // Preferences are about slots to come, and no sign of life in these.
@@ -57,7 +57,7 @@ impl MessageHandler for Listener {
             dry_run.hear(&candidate, &directory.load(), micros);
         }
         if matches!(id.role(), RunnerRole::Committee | RunnerRole::Proposer) {
-            ledger.hear(slot, candidate.committee, message, micros);
+            ledger.record_message(slot, candidate.committee, message, micros);
             self.pending.hear(&candidate);
         }
     }

@@ -63,7 +63,7 @@ impl Pending {
         let (clock, mut seeing) = (&self.node.clock, CATCHING_UP);
         loop {
             let next = clock.next_slot();
-            clock.reach(clock.start_of(next)).await;
+            clock.try_sleep_until(clock.start_of(next)).await;
             // Without blocks an observer cannot tell a missed duty from one that it has not heard of.
             seeing = if beacon.status().is_ready() { seeing.saturating_add(1) } else { 0 };
             if seeing > CATCHING_UP && clock.now() == Some(next) {
@@ -142,7 +142,7 @@ impl Pending {
                 self.node.guards.quorums.has_not_decided(record.committee_id, slot);
             }
             let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };
-            ledger.note_one(slot, (validator, role), |kept| {
+            ledger.update_record(slot, (validator, role), |kept| {
                 kept.micros = journal::Micros { included: kept.micros.included, ..record.micros };
                 (kept.round, kept.leader, kept.start_cause) =
                     (record.round, record.leader, Some(StartCause::Clock));

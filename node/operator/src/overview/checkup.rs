@@ -11,7 +11,7 @@ use crate::safety::used_slots::UsedSlots;
 
 /// What the last look has found.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Findings {
+pub(crate) struct CheckResults {
     /// Shares whose watermarks are ahead of the chain.
     pub blocked_shares: usize,
     /// The epoch in which no share votes, because all got a floor in it.
@@ -26,7 +26,7 @@ pub(crate) struct Findings {
 
 impl Overview {
     /// Runs for ever.
-    pub(crate) async fn check_up(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
+    pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
         for looks in 1_u64.. {
             // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
@@ -40,7 +40,7 @@ impl Overview {
             let nodes = context.beacon.status().nodes;
             let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
             let reached = reached(heads);
-            let findings = Findings {
+            let findings = CheckResults {
                 blocked_shares: self.blocked_shares(&context, looks).await,
                 sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
@@ -57,12 +57,12 @@ impl Overview {
         let active = self.statuses.attesters(&self.directory.load(), epoch);
         if active.is_empty() {
             None
-        } else if !self.duty_cache.has_a_vote_for_each(epoch, &active) {
+        } else if !self.duty_cache.has_attester_duty_for_each(epoch, &active) {
             Some("attester")
         } else if !self.duty_cache.has_proposers(epoch) {
             Some("proposer")
         } else {
-            (!self.duty_cache.knows_period(self.clock.rules().network.sync_period_of(epoch)))
+            (!self.duty_cache.knows_sync_period(self.clock.rules().network.sync_period_of(epoch)))
                 .then_some("sync committee")
         }
     }
@@ -83,7 +83,7 @@ impl Overview {
         // After a start without duties, or a long gap in them, no vote has told the source.
         let is_overdue = looks >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
-            source = self.ask_for_source(context).await;
+            source = self.fetch_source_epoch(context).await;
             holds = source.is_none();
         }
         let blocked = context.signer.share_watermarks(shares).await.blocked(source, epoch);
@@ -91,7 +91,7 @@ impl Overview {
     }
 
     /// Once, and not for long: the other findings wait.
-    async fn ask_for_source(&self, context: &Context) -> Option<Epoch> {
+    async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
         let patience = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
         let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
         Some(tokio::time::timeout(patience, question).await.ok()?.ok()?.data.source.epoch)
@@ -103,8 +103,11 @@ impl Overview {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(now);
-        let coming =
-            self.duty_cache.votes(epoch).into_iter().filter(|duty| duty.slot > now && epoch > Epoch(0));
+        let coming = self
+            .duty_cache
+            .epoch_attesters(epoch)
+            .into_iter()
+            .filter(|duty| duty.slot > now && epoch > Epoch(0));
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.highest_block(*share) < network.last_slot(epoch);

@@ -33,10 +33,10 @@ impl Overview {
     /// To be called once in a slot.
     pub fn note_deafness(&self, fork: SsvFork, is_deaf: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
-        let is_out_of_time = self.is_out_of_time(&directory, now);
+        let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);
         let deaf = directory
             .own_committees()
-            .filter(|committee| is_out_of_time || is_deaf(SubnetId::of(fork, &committee.members)));
+            .filter(|committee| is_clock_out_of_sync || is_deaf(SubnetId::of(fork, &committee.members)));
         self.guards.quorums.was_deaf(&deaf.map(|committee| committee.id).collect::<Vec<_>>(), now);
     }
 }

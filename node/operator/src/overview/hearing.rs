@@ -43,8 +43,8 @@ impl Overview {
     #[must_use]
     pub fn hearing(&self, fork: SsvFork) -> BTreeMap<SubnetId, Hearing> {
         let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
-        let spoken = self.verdicts.voices().of(|id| directory.committee(id).is_some());
-        if self.is_out_of_time(&directory, now) {
+        let spoken = self.verdicts.last_seen().snapshot(|id| directory.committee(id).is_some());
+        if self.is_clock_out_of_sync(&directory, now) {
             return BTreeMap::new();
         }
         let active_among = |mut open: HashSet<CommitteeId>| {
@@ -69,7 +69,7 @@ impl Overview {
     }
 
     /// Whether our clock is so wrong that timely messages are refused.
-    pub(super) fn is_out_of_time(&self, directory: &Directory, now: Slot) -> bool {
+    pub(super) fn is_clock_out_of_sync(&self, directory: &Directory, now: Slot) -> bool {
         let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
         offset > self.clock.rules().network.slot_millis() / 3
             || self.committee_ahead(directory, now).is_some()

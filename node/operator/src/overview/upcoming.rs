@@ -51,7 +51,8 @@ fn upcoming(
     let (period, length) =
         (network.sync_period_of(current), network.preset.epochs_per_sync_committee_period());
     let start = |period: u64| network.first_slot(Epoch(period.saturating_mul(length)));
-    for period in [period, period.saturating_add(1)].into_iter().filter(|period| duties.knows_period(*period))
+    for period in
+        [period, period.saturating_add(1)].into_iter().filter(|period| duties.knows_sync_period(*period))
     {
         let own =
             duties.sync_members(period).into_iter().filter(|duty| committee_of(&duty.public_key).is_some());
@@ -109,9 +110,9 @@ mod tests {
             validator_index: ValidatorIndex(validator.into()),
             seats: vec![0],
         };
-        duties.put_period(0, BTreeSet::new(), vec![seat(11)]);
+        duties.put_sync_duties(0, BTreeSet::new(), vec![seat(11)]);
         assert_eq!(ahead(&duties).sync_committees, [(Slot(0)..=Slot(8_191), vec![])]);
-        duties.put_period(1, BTreeSet::new(), vec![seat(5), seat(4)]);
+        duties.put_sync_duties(1, BTreeSet::new(), vec![seat(5), seat(4)]);
         let next = (Slot(8_192)..=Slot(16_383), vec![ValidatorIndex(4), ValidatorIndex(5)]);
         assert_eq!(ahead(&duties).sync_committees[1], next);
     }

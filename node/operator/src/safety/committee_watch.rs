@@ -59,7 +59,8 @@ impl CommitteeWatch {
     pub(crate) fn look(&self, sources: Sources<'_>, now: Slot) {
         let Sources { rules, directory, quorums, ledger, .. } = sources;
         let mut loads = loads(sources, now);
-        let is_in_chain = |id, slot| ledger.vote_of(slot, id).is_some_and(|vote| vote.included.is_some());
+        let is_in_chain =
+            |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|vote| vote.included.is_some());
         let mut verdicts = quorums.judge(directory, now, |id| loads.contains_key(&id), is_in_chain);
         let acknowledged = self.acknowledged.load();
         let all = directory.own_committees().map(|committee| {

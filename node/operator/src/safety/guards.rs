@@ -172,7 +172,7 @@ impl Monitors {
                 self.look_at_validators(slot).await;
             }
             let next = self.clock.start_of(self.clock.next_slot());
-            self.clock.reach(next).await;
+            self.clock.try_sleep_until(next).await;
         }
     }
 
@@ -208,8 +208,8 @@ impl Monitors {
     /// Tells what has changed of our validators.
     fn look_at_conditions(&self) {
         let directory = self.directory.load();
-        let now = condition::survey(&directory, &self.statuses, &(self.stopped)());
-        self.guards.conditions.look(now, directory.operator.is_none() && !directory.is_observer);
+        let now = condition::of_own_validators(&directory, &self.statuses, &(self.stopped)());
+        self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
     fn look_at_committees(&self) {

@@ -68,7 +68,7 @@ pub(crate) async fn measure(guards: Arc<Guards>, pool: CryptoPool, journal: Jour
         samples
             .push_front(u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).saturating_sub(pause));
         let lag = Lag::of(&samples, slot_millis);
-        journal.hold_back(lag.is_strained);
+        journal.set_throttled(lag.is_strained);
         match (guards.set_lag(lag).is_starved, lag.reason()) {
             (false, Some(problem)) => tracing::error!("{problem}"),
             (true, None) => tracing::info!(lag_millis = lag.millis, "this machine is no longer overloaded"),

@@ -16,8 +16,8 @@ use crate::state::exits::ExitDuty;
 /// Ends the duties of cancelled requests and of exits that the chain knows of. The latter's requests are removed from the history by the
 /// returned task, for which the schedule does not wait.
 pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
-    for (exit, duty) in context.exits.follow_history().await {
-        let is_on_chain = context.statuses.leaves(duty.validator);
+    for (exit, duty) in context.exits.drop_cancelled().await {
+        let is_on_chain = context.statuses.has_exit_epoch(duty.validator);
         let end = if is_on_chain { End::Submitted } else { End::Failed(FailureReason::ExitCancelled) };
         end_duty(context, routes, (exit, duty), end).await;
     }

@@ -18,7 +18,7 @@ use tokio::sync::broadcast::{self, error::TryRecvError};
 use types::rules::ChainRules;
 use types::{Address, RunnerRole, Slot};
 
-use crate::clock::slot_of_event;
+use crate::clock::duty_slot_of_event;
 use crate::committee::duties::deadlines;
 
 /// Changes that wait.
@@ -87,7 +87,7 @@ impl FeeRecipientChanges {
     }
 
     fn wait(&mut self, rules: &ChainRules, change: &RecipientChange) {
-        let slot = slot_of_event(rules, change.timestamp);
+        let slot = duty_slot_of_event(rules, change.timestamp);
         self.waiting.insert(Waiting { slot, block: change.block.number, owner: change.owner });
         if self.waiting.len() > WAITING
             && let Some(Waiting { slot, owner, .. }) = self.waiting.pop_first()

@@ -19,7 +19,7 @@ const TIMELY_MARGIN: u64 = 12;
 pub(crate) struct HeadEvents {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
-    pub bell: Arc<Notify>,
+    pub wake_fetcher: Arc<Notify>,
     pub guards: Arc<Guards>,
     pub heads: watch::Sender<Option<SeenHead>>,
 }
@@ -62,7 +62,7 @@ impl HeadEvents {
                         self.duty_cache.invalidate(self.clock.rules().network.epoch_of(head.slot), &head);
                     if !stale.is_empty() {
                         tracing::info!(epochs = ?stale, "duties changed after a reorg; refetching");
-                        self.bell.notify_one();
+                        self.wake_fetcher.notify_one();
                     }
                 }
                 EventKind::Reorg(reorg) => {

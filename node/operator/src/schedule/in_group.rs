@@ -7,7 +7,7 @@ use types::Slot;
 
 use super::{AWAY, Doubt, SEARCHING, Schedule, exits};
 use crate::clock::unix_millis;
-use crate::intake::newcomer::{Found, Newcomer, PATIENCE};
+use crate::intake::newcomer::{DuplicateSearcher, Found, PATIENCE};
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::lease::{OwnSlots, SlotClaim};
 
@@ -29,7 +29,7 @@ impl Schedule {
         loop {
             let Some(slot) = clock.now().filter(|now| Some(*now) != last) else {
                 last = last.filter(|_| clock.now().is_some());
-                clock.reach(clock.start_of(last.map_or(Slot(0), Slot::next))).await;
+                clock.try_sleep_until(clock.start_of(last.map_or(Slot(0), Slot::next))).await;
                 continue;
             };
             last = Some(slot);
@@ -84,7 +84,7 @@ impl Schedule {
     }
 
     /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.
-    async fn search(&self, newcomer: &Newcomer, own: &OwnSlots) -> Option<Slot> {
+    async fn search(&self, newcomer: &DuplicateSearcher, own: &OwnSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
@@ -98,7 +98,7 @@ impl Schedule {
         let voice = self.context.identity.voice();
         let (mut search, mut silent) = (newcomer.search().await, None);
         for tries in 0_u64.. {
-            let (slot, found) = search.through_a_slot().await;
+            let (slot, found) = search.search_next_slot().await;
             if found != Found::Nothing {
                 silent = (found == Found::Silence && slot == claimed).then_some(slot);
                 break;
@@ -121,7 +121,7 @@ impl Schedule {
         self.context.guards.results.stand_by(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.newcomer.is_none())) {
             let snapshot = self.snapshot();
-            self.plan_changes(slot, &snapshot);
+            self.plan_recipient_changes(slot, &snapshot);
             self.plan_preferences(slot, &snapshot);
         }
         exits::end_finished(&self.context, &self.routes).await;

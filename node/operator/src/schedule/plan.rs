@@ -178,7 +178,7 @@ pub(crate) fn plan_exits(
 
 /// The plans of registrations that follow from new fee recipients: the slot of the duty for each owner. It may be before `now`, the slot that
 /// begins. A validator whose own turn came since is left out: its peers hear of no earlier registration after it.
-pub(crate) fn plan_changes(
+pub(crate) fn plan_recipient_changes(
     known: &Known<'_>,
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
@@ -263,7 +263,7 @@ impl Known<'_> {
 
     fn payload_votes(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
-        for duty in self.duty_cache.payload_voters(epoch, slot) {
+        for duty in self.duty_cache.ptc_duties(epoch, slot) {
             if let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) {
                 plans.of(own, duty.validator_index).payload_votes.push((&duty).into());
             }

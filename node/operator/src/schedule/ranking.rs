@@ -9,7 +9,7 @@ use types::{Address, Slot, SubnetId};
 use crate::committee::context::Context;
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
-use crate::state::ranks::{Cluster, Rank, Records};
+use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
 /// A vote is judged when the slot after its own is over.
 const OVER: u64 = 2;
@@ -17,7 +17,7 @@ const OVER: u64 = 2;
 /// Keeps the ranks up to date.
 pub(crate) struct Ranking {
     serve_last: watch::Receiver<BTreeSet<Address>>,
-    records: Records,
+    records: TrackRecords,
     /// The slot of the last look.
     looked: Option<Slot>,
     /// The subnets that the network was told to prefer.
@@ -26,7 +26,7 @@ pub(crate) struct Ranking {
 
 impl Ranking {
     pub(crate) fn new(serve_last: watch::Receiver<BTreeSet<Address>>) -> Self {
-        Self { serve_last, records: Records::default(), looked: None, preferred: BTreeSet::new() }
+        Self { serve_last, records: TrackRecords::default(), looked: None, preferred: BTreeSet::new() }
     }
 
     /// Due in each slot, and with each change of the registry.
@@ -54,7 +54,7 @@ impl Ranking {
 
     fn judge(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(OVER), Vec::new());
-        context.ledger.review(slot, |entry, _| {
+        context.ledger.visit_slot(slot, |entry, _| {
             duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
             false
         });

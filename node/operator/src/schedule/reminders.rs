@@ -33,7 +33,7 @@ impl Reminders {
                 |slot| LOOKS.map(|part| clock.start_of(slot).saturating_add(twelfth.saturating_mul(part)));
             let slot = clock.slot();
             let next = [slot, slot.next()].into_iter().flat_map(looks).find(|at| *at > now).unwrap_or(now);
-            if !clock.reach(next).await {
+            if !clock.try_sleep_until(next).await {
                 continue;
             }
             let (count, slot) = (*uninformed.borrow(), clock.slot());

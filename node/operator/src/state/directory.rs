@@ -119,7 +119,7 @@ impl Directory {
     }
 
     /// All committees whose messages come by our subnets in these forks: what validation has to know.
-    pub(crate) fn audible_committees(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
+    pub(crate) fn committees_on_our_subnets(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
         let mut audible = HashSet::new();
         for fork in forks {
             let subnets = self.subnets(*fork);
@@ -131,7 +131,7 @@ impl Directory {
     }
 
     /// Whether a message of this name is about a duty of this operator's. What is no committee's role is a validator's.
-    pub(crate) fn has_duty_of(&self, id: &MessageId) -> bool {
+    pub(crate) fn is_own_message(&self, id: &MessageId) -> bool {
         if id.role().is_committee_role() {
             self.committee(id.committee_id()).is_some_and(|committee| committee.ours)
         } else {

@@ -22,13 +22,13 @@ const PERIODS: usize = 2;
 
 /// Whether a page serves that was asked for more validators than are wanted.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Fit {
+pub(crate) enum Coverage {
     Exactly,
     /// Among several owners: one who removes a validator in every block must not have everybody's duties fetched anew each time.
     AtLeast,
 }
 
-impl Fit {
+impl Coverage {
     pub(crate) const fn of(directory: &Directory) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
@@ -115,7 +115,12 @@ pub(crate) struct DutyCache(RwLock<Pages>);
 
 impl DutyCache {
     /// Whether the attester duties of an epoch are here for these validators, and not stale.
-    pub(crate) fn has_epoch(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+    pub(crate) fn has_attesters(
+        &self,
+        epoch: Epoch,
+        asked: &BTreeSet<ValidatorIndex>,
+        fit: Coverage,
+    ) -> bool {
         self.read().attesters.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
@@ -125,7 +130,12 @@ impl DutyCache {
     }
 
     /// Whether the sync committee duties of a period are here for these validators.
-    pub(crate) fn has_period(&self, period: u64, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+    pub(crate) fn has_sync_duties(
+        &self,
+        period: u64,
+        asked: &BTreeSet<ValidatorIndex>,
+        fit: Coverage,
+    ) -> bool {
         self.read().periods.get(&period).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
@@ -160,7 +170,12 @@ impl DutyCache {
     }
 
     /// Writes the page of an epoch.
-    pub(crate) fn put_epoch(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: AttesterDuties) {
+    pub(crate) fn put_attesters(
+        &self,
+        epoch: Epoch,
+        asked: BTreeSet<ValidatorIndex>,
+        duties: AttesterDuties,
+    ) {
         let mut by_slot = HashMap::<_, Vec<_>>::new();
         for duty in duties.duties {
             by_slot.entry(duty.slot).or_default().push(duty);
@@ -209,38 +224,48 @@ impl DutyCache {
     }
 
     /// Whether the votes on payloads of an epoch are here for these validators, and not stale.
-    pub(crate) fn has_payload_votes(&self, epoch: Epoch, asked: &BTreeSet<ValidatorIndex>, fit: Fit) -> bool {
+    pub(crate) fn has_ptc_duties(
+        &self,
+        epoch: Epoch,
+        asked: &BTreeSet<ValidatorIndex>,
+        fit: Coverage,
+    ) -> bool {
         self.read().payloads.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
     }
 
     /// Writes the votes on payloads of an epoch.
-    pub(crate) fn put_payload_votes(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: PtcDuties) {
+    pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: PtcDuties) {
         let PtcDuties { dependent_root, duties, .. } = duties;
         self.write().payloads.put(epoch, dependent_root, asked, duties);
     }
 
     /// Who votes on the payload of a slot.
-    pub(crate) fn payload_voters(&self, epoch: Epoch, slot: Slot) -> Vec<PtcDuty> {
+    pub(crate) fn ptc_duties(&self, epoch: Epoch, slot: Slot) -> Vec<PtcDuty> {
         let pages = self.read();
         let duties = pages.payloads.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
     /// Whether each of these validators has an attestation in the epoch, as every active one must.
-    pub(crate) fn has_a_vote_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
+    pub(crate) fn has_attester_duty_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
         let pages = self.read();
         let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         active.is_subset(&duties.map(|duty| duty.validator_index).collect())
     }
 
     /// Whether anything is known of the sync committee of a period.
-    pub(crate) fn knows_period(&self, period: u64) -> bool {
+    pub(crate) fn knows_sync_period(&self, period: u64) -> bool {
         self.read().periods.contains_key(&period)
     }
 
     /// Writes the page of a sync committee period.
-    pub(crate) fn put_period(&self, period: u64, asked: BTreeSet<ValidatorIndex>, duties: Vec<SyncDuty>) {
-        self.add_seated(period, &duties);
+    pub(crate) fn put_sync_duties(
+        &self,
+        period: u64,
+        asked: BTreeSet<ValidatorIndex>,
+        duties: Vec<SyncDuty>,
+    ) {
+        self.add_sync_members(period, &duties);
         let mut pages = self.write();
         pages.periods.insert(period, PeriodPage { asked, duties });
         while pages.periods.len() > PERIODS {
@@ -249,7 +274,7 @@ impl DutyCache {
     }
 
     /// Notes some members of a period's sync committee.
-    pub(crate) fn add_seated(&self, period: u64, duties: &[SyncDuty]) {
+    pub(crate) fn add_sync_members(&self, period: u64, duties: &[SyncDuty]) {
         let mut pages = self.write();
         pages.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
         while pages.seated.len() > PERIODS {
@@ -287,7 +312,7 @@ impl DutyCache {
     }
 
     /// Whether a validator sits in the sync committee of a period, as far as that is known.
-    pub(crate) fn sits_in(&self, period: u64, validator: ValidatorIndex) -> bool {
+    pub(crate) fn is_in_sync_committee(&self, period: u64, validator: ValidatorIndex) -> bool {
         self.read().seated.get(&period).is_some_and(|seated| seated.contains(&validator))
     }
 
@@ -342,20 +367,20 @@ mod tests {
     fn a_page_holds_for_its_validators_and_its_chain_and_stays_until_the_new_one_comes() {
         let duty_cache = DutyCache::default();
         let asked = BTreeSet::from([ValidatorIndex(8)]);
-        duty_cache.put_epoch(Epoch(1), asked.clone(), duties(1, &[8, 9]));
-        assert!(duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
-        assert!(!duty_cache.has_epoch(
+        duty_cache.put_attesters(Epoch(1), asked.clone(), duties(1, &[8, 9]));
+        assert!(duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
+        assert!(!duty_cache.has_attesters(
             Epoch(1),
             &BTreeSet::from([ValidatorIndex(8), ValidatorIndex(9)]),
-            Fit::Exactly
+            Coverage::Exactly
         ));
         assert!(duty_cache.invalidate(Epoch(1), &head(1, 2)).is_empty());
         assert_eq!(duty_cache.invalidate(Epoch(1), &head(2, 2)), BTreeSet::from([Epoch(1)]));
         assert!(duty_cache.invalidate(Epoch(1), &head(2, 2)).is_empty(), "told once");
-        assert!(!duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
+        assert!(!duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
         assert_eq!(duty_cache.attesters(Epoch(1), Slot(9)).len(), 1);
-        duty_cache.put_epoch(Epoch(1), asked.clone(), duties(2, &[8]));
-        assert!(duty_cache.has_epoch(Epoch(1), &asked, Fit::Exactly));
+        duty_cache.put_attesters(Epoch(1), asked.clone(), duties(2, &[8]));
+        assert!(duty_cache.has_attesters(Epoch(1), &asked, Coverage::Exactly));
         assert!(duty_cache.attesters(Epoch(1), Slot(9)).is_empty());
     }
 
@@ -404,8 +429,8 @@ mod tests {
             validator_index: ValidatorIndex(5),
             seats: vec![3],
         };
-        duty_cache.put_period(2, BTreeSet::from([ValidatorIndex(5), ValidatorIndex(6)]), vec![duty]);
-        let sits = |period, index| duty_cache.sits_in(period, ValidatorIndex(index));
+        duty_cache.put_sync_duties(2, BTreeSet::from([ValidatorIndex(5), ValidatorIndex(6)]), vec![duty]);
+        let sits = |period, index| duty_cache.is_in_sync_committee(period, ValidatorIndex(index));
         assert!(sits(2, 5) && !sits(2, 6) && !sits(1, 5));
     }
 
@@ -413,10 +438,10 @@ mod tests {
     fn old_epochs_leave() {
         let duty_cache = DutyCache::default();
         for epoch in 0..6 {
-            duty_cache.put_epoch(Epoch(epoch), BTreeSet::new(), duties(1, &[epoch * 8]));
+            duty_cache.put_attesters(Epoch(epoch), BTreeSet::new(), duties(1, &[epoch * 8]));
         }
         let kept: Vec<_> = (0..6)
-            .filter(|epoch| duty_cache.has_epoch(Epoch(*epoch), &BTreeSet::new(), Fit::Exactly))
+            .filter(|epoch| duty_cache.has_attesters(Epoch(*epoch), &BTreeSet::new(), Coverage::Exactly))
             .collect();
         assert_eq!(kept, [3, 4, 5]);
     }

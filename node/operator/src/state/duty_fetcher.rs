@@ -18,7 +18,7 @@ use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
-use crate::state::duty_cache::{DutyCache, Fit};
+use crate::state::duty_cache::{Coverage, DutyCache};
 use crate::state::registry_view::DirectoryView;
 use crate::state::seats::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
@@ -33,7 +33,7 @@ pub(crate) struct DutyFetcher {
     /// What validation sees; it changes with the directory and the validators' status.
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     /// Rung when something has changed that duties depend on.
-    pub bell: Arc<Notify>,
+    pub wake_fetcher: Arc<Notify>,
 }
 
 /// What was last sent to the beacon nodes: in which epoch, the value of [`BeaconNodes::uninformed`] then, and the content. It is sent
@@ -134,8 +134,8 @@ impl DutyFetcher {
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 // Also when the clock is set back: `next` may be hours away then.
-                _ = self.clock.reach(next) => {}
-                () = self.bell.notified() => {}
+                _ = self.clock.try_sleep_until(next) => {}
+                () = self.wake_fetcher.notified() => {}
             }
         }
     }
@@ -192,7 +192,7 @@ impl DutyFetcher {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
-        // As with `Fit::AtLeast`, a validator that leaves is no reason to tell all others again.
+        // As with `Coverage::AtLeast`, a validator that leaves is no reason to tell all others again.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
         let is_told = sent.recipients.as_ref().is_some_and(|told| {
             *told == now
@@ -219,8 +219,11 @@ impl DutyFetcher {
     ) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let epochs = [epoch, epoch.saturating_add(1)];
-        let now =
-            (epoch, uninformed, epochs.into_iter().flat_map(|epoch| self.duty_cache.votes(epoch)).collect());
+        let now = (
+            epoch,
+            uninformed,
+            epochs.into_iter().flat_map(|epoch| self.duty_cache.epoch_attesters(epoch)).collect(),
+        );
         if sent.as_ref() != Some(&now) {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
@@ -240,7 +243,7 @@ impl DutyFetcher {
         if sent.as_ref() != Some(&now) {
             // A validator keeps its seat after it has left, but Prysm refuses every list that names one.
             let (leaving, active): (Vec<_>, Vec<_>) =
-                now.2.iter().cloned().partition(|seat| self.statuses.leaves(seat.validator_index));
+                now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
             unless_final(self.beacon.subscribe_sync_committees(&active).await)?;
             self.beacon
                 .subscribe_sync_committees(&leaving)
@@ -255,7 +258,7 @@ impl DutyFetcher {
     fn seats(&self, epoch: Epoch) -> Vec<SyncSubscription> {
         let (directory, network) = (self.directory.load_full(), &self.clock.rules().network);
         let per_period = network.preset.epochs_per_sync_committee_period();
-        let is_own = |duty: &SyncDuty| directory.runs(&duty.public_key);
+        let is_own = |duty: &SyncDuty| directory.is_running(&duty.public_key);
         let of_period = |epoch| {
             let period = network.sync_period_of(epoch);
             let until_epoch = Epoch(period.saturating_add(1).saturating_mul(per_period));
@@ -315,12 +318,12 @@ impl DutyFetcher {
 
     async fn payload_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_payload_votes(epoch, &asked, self.fit()) {
+        if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.fit()) {
             return Ok(());
         }
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.ptc_duties(epoch, &indices).await?;
-        self.duty_cache.put_payload_votes(epoch, asked, duties);
+        self.duty_cache.put_ptc_duties(epoch, asked, duties);
         Ok(())
     }
 
@@ -335,8 +338,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    fn fit(&self) -> Fit {
-        Fit::of(&self.directory.load())
+    fn fit(&self) -> Coverage {
+        Coverage::of(&self.directory.load())
     }
 
     /// Whether half of the epoch is over.
@@ -365,8 +368,8 @@ impl DutyFetcher {
     async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
-        let is_known = self.duty_cache.has_epoch(epoch, &asked, self.fit());
-        if asked.is_empty() || (is_known && self.duty_cache.has_a_vote_for_each(epoch, &attesters)) {
+        let is_known = self.duty_cache.has_attesters(epoch, &asked, self.fit());
+        if asked.is_empty() || (is_known && self.duty_cache.has_attester_duty_for_each(epoch, &attesters)) {
             return Ok(());
         }
         if is_known {
@@ -374,7 +377,7 @@ impl DutyFetcher {
         }
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.attester_duties(epoch, &indices).await?;
-        self.duty_cache.put_epoch(epoch, asked, duties);
+        self.duty_cache.put_attesters(epoch, asked, duties);
         Ok(())
     }
 
@@ -386,7 +389,7 @@ impl DutyFetcher {
 
     async fn period_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let (period, asked) = (self.clock.rules().network.sync_period_of(epoch), self.syncing_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_period(period, &asked, self.fit()) {
+        if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.fit()) {
             return Ok(());
         }
         self.fetch_period(epoch, asked).await
@@ -395,7 +398,11 @@ impl DutyFetcher {
     async fn fetch_period(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>) -> Result<(), BeaconError> {
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.sync_duties(epoch, &indices).await?;
-        self.duty_cache.put_period(self.clock.rules().network.sync_period_of(epoch), asked, duties.duties);
+        self.duty_cache.put_sync_duties(
+            self.clock.rules().network.sync_period_of(epoch),
+            asked,
+            duties.duties,
+        );
         Ok(())
     }
 }

@@ -26,7 +26,7 @@ impl DutyView for DutyCacheView<'_> {
 
     /// Members of the next period have duties from the last slot of this one on.
     fn in_sync_committee(&self, epoch: Epoch, validator: ValidatorIndex) -> bool {
-        let of = |epoch| self.duty_cache.sits_in(self.rules.sync_period_of(epoch), validator);
+        let of = |epoch| self.duty_cache.is_in_sync_committee(self.rules.sync_period_of(epoch), validator);
         of(epoch) || of(epoch.saturating_add(1))
     }
 
@@ -101,7 +101,7 @@ mod tests {
             validator_index: ValidatorIndex(5),
             seats: vec![3],
         };
-        duty_cache.put_period(1, BTreeSet::from([ValidatorIndex(5)]), vec![duty]);
+        duty_cache.put_sync_duties(1, BTreeSet::from([ValidatorIndex(5)]), vec![duty]);
         let exits = crate::state::exits::tests::none();
         let view = DutyCacheView { duty_cache: &duty_cache, exits: Some(&exits), rules: &rules };
         let sits = |epoch| view.in_sync_committee(Epoch(epoch), ValidatorIndex(5));

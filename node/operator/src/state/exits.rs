@@ -29,7 +29,7 @@ use tokio::time::Instant;
 use types::{CommitteeId, PublicKeyBytes, Slot, ValidatorIndex};
 use vault::{HistoryError, PendingExit, Vault};
 
-use crate::clock::{SlotClock, slot_of_event};
+use crate::clock::{SlotClock, duty_slot_of_event};
 
 /// Slots for which announcements of foreign exits are kept.
 const KEPT_SLOTS: u64 = 32;
@@ -97,7 +97,7 @@ impl Exits {
                         lost,
                         "exit request queue overflow: exit messages for other operators' validators will not be accepted"
                     );
-                    self.take_up(Vault::pending_exits).await;
+                    self.load_pending(Vault::pending_exits).await;
                 }
                 Err(RecvError::Closed) => return,
             }
@@ -108,12 +108,12 @@ impl Exits {
         let exit = pending(&self.clock, &request);
         self.requests().announce(exit);
         if request.own {
-            self.take_up(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
+            self.load_pending(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
         }
     }
 
     /// Takes on what `read` finds in the history, which may have refused a request, or hold a newer one of the same validator.
-    async fn take_up(
+    async fn load_pending(
         self: &Arc<Self>,
         read: impl FnOnce(&Vault) -> Result<Vec<PendingExit>, HistoryError> + Send + 'static,
     ) {
@@ -180,7 +180,7 @@ impl Exits {
 
     /// Forgets the requests that the history holds no more: their validators were removed, or newer requests took their place.
     /// Returns those whose duties were begun.
-    pub(crate) async fn follow_history(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
+    pub(crate) async fn drop_cancelled(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
         let known = self.pending();
         if known.is_empty() {
             return Vec::new();
@@ -258,7 +258,7 @@ impl Requests {
 
 /// The exit that a request asks for.
 pub(crate) fn pending(clock: &SlotClock, request: &ExitRequest) -> PendingExit {
-    PendingExit { slot: slot_of_event(clock.rules(), request.timestamp), validator: request.validator }
+    PendingExit { slot: duty_slot_of_event(clock.rules(), request.timestamp), validator: request.validator }
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use types::{Epoch, PublicKeyBytes};
 
 use crate::state::directory::Directory;
 use crate::state::moment::Moment;
-use crate::state::registrations::turn_of;
+use crate::state::registrations::slot_offset_of;
 use crate::state::validator_statuses::Statuses;
 
 /// Validators of one turn, if there are not more than an epoch has room for. So few are not spread at all.
@@ -31,10 +31,10 @@ impl Inquiry {
         known: &Statuses,
         now: Moment,
     ) -> Vec<PublicKeyBytes> {
-        self.0.retain(|key, _| directory.runs(key));
+        self.0.retain(|key, _| directory.is_running(key));
         let turns = u64::try_from(self.0.len().div_ceil(IN_A_TURN)).unwrap_or(u64::MAX).min(now.slots);
         let has_turn = |key: &PublicKeyBytes| {
-            turns <= 1 || turn_of(key, turns) < Some(now.place + u64::from(now.is_quiet))
+            turns <= 1 || slot_offset_of(key, turns) < Some(now.place + u64::from(now.is_quiet))
         };
         let can_wait = |key: &PublicKeyBytes| {
             directory.has_several_owners && directory.own(key).is_some_and(|own| own.joined.is_some())

@@ -61,7 +61,7 @@ impl Rank {
 
 /// The ranks of one moment.
 #[derive(Debug, Default)]
-pub(crate) struct Order {
+pub(crate) struct RankTable {
     /// With one owner there is no stranger, and everything is established.
     is_ranked: bool,
     clusters: HashMap<Cluster, Rank>,
@@ -71,7 +71,7 @@ pub(crate) struct Order {
     last_completed: Option<Slot>,
 }
 
-impl Order {
+impl RankTable {
     fn or_unknown(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
@@ -131,12 +131,12 @@ impl Record {
 
 /// How the votes of all clusters went.
 #[derive(Debug, Default)]
-pub(crate) struct Records {
+pub(crate) struct TrackRecords {
     clusters: HashMap<Cluster, Record>,
     last_completed: Option<Slot>,
 }
 
-impl Records {
+impl TrackRecords {
     /// Notes for each cluster that voted in a slot whether any of its votes was completed. A failure counts only if another vote was completed
     /// since the cluster's last one: an outage of this node costs nobody a rank.
     pub(crate) fn judge(&mut self, slot: Slot, votes: &HashMap<Cluster, bool>) {
@@ -155,14 +155,14 @@ impl Records {
     }
 
     /// The ranks of this directory's clusters. Those that have left are forgotten, so who registers anew begins anew.
-    pub(crate) fn order(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> Order {
+    pub(crate) fn order(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();
         }
         self.clusters.retain(|cluster, _| present.contains_key(cluster));
         let (is_ranked, last_completed) = (directory.has_several_owners, self.last_completed);
-        let mut order = Order { is_ranked, last_completed, ..Order::default() };
+        let mut order = RankTable { is_ranked, last_completed, ..RankTable::default() };
         for ((committee, owner), was_there) in present {
             let record = self.clusters.entry((committee, owner)).or_insert(Record::new(was_there));
             let earned = if record.is_established { Rank::Established } else { Rank::Unproven };
@@ -177,17 +177,17 @@ impl Records {
 /// The present ranks, shared.
 #[derive(Debug, Default)]
 pub(crate) struct Ranks {
-    order: ArcSwap<Order>,
+    order: ArcSwap<RankTable>,
     /// Warnings that were asked for since the budget was renewed.
     warnings: AtomicU64,
 }
 
 impl Ranks {
-    pub(crate) fn now(&self) -> Guard<Arc<Order>> {
+    pub(crate) fn now(&self) -> Guard<Arc<RankTable>> {
         self.order.load()
     }
 
-    pub(crate) fn set(&self, order: Order) {
+    pub(crate) fn set(&self, order: RankTable) {
         self.order.store(Arc::new(order));
     }
 

@@ -36,7 +36,10 @@ impl Registrations {
         let mut held = self.lock();
         held.retain(|_, held| wanted(&held.message));
         let turn = slot.get().checked_rem(slots_per_epoch);
-        held.iter().filter(|(key, _)| turn_of(key, slots_per_epoch) == turn).map(|(_, held)| *held).collect()
+        held.iter()
+            .filter(|(key, _)| slot_offset_of(key, slots_per_epoch) == turn)
+            .map(|(_, held)| *held)
+            .collect()
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, SignedValidatorRegistration>> {
@@ -52,7 +55,7 @@ pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistra
 }
 
 /// Keys are as good as random, so their last bytes spread the load over the epoch.
-pub(super) fn turn_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
+pub(super) fn slot_offset_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
     let [.., a, b] = key.0;
     u64::from(u16::from_be_bytes([a, b])).checked_rem(slots_per_epoch)
 }

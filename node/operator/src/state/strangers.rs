@@ -48,7 +48,7 @@ impl Strangers {
             return;
         }
         let before = std::mem::replace(&mut self.directory, Arc::clone(directory));
-        self.audible = directory.audible_committees(forks);
+        self.audible = directory.committees_on_our_subnets(forks);
         let subnets: Vec<_> = forks.iter().map(|fork| (*fork, directory.subnets(*fork))).collect();
         let (mut come, mut gone) = (Vec::new(), Vec::new());
         for (key, _, now) in before.validators.changes_to(&directory.validators) {
@@ -60,7 +60,7 @@ impl Strangers {
             (self.subnets, self.never_asked) = (subnets, BTreeSet::new());
             come = directory.validators.keys().copied().collect();
         }
-        come.retain(|key| self.hears(key) && !directory.runs(key) && !statuses.was_asked_for(key));
+        come.retain(|key| self.hears(key) && !directory.is_running(key) && !statuses.was_asked_for(key));
         self.never_asked.extend(come);
     }
 
@@ -85,7 +85,7 @@ impl Strangers {
         let heard = sizes.filter_map(|committee| usize::try_from(committee.validators).ok()).sum();
         let ahead = directory.validators.after(self.passed);
         let mut ahead =
-            ahead.filter(|(key, of)| self.audible.contains(&of.committee) && !directory.runs(key));
+            ahead.filter(|(key, of)| self.audible.contains(&of.committee) && !directory.is_running(key));
         let keys: Vec<_> = ahead.by_ref().take(now.portion_of(heard)).map(|(key, _)| *key).collect();
         let last = ahead.next().and(keys.last().copied());
         statuses.forget(&self.unheard(&statuses.all(), last));

@@ -164,9 +164,9 @@ mod tests {
         assert_eq!(topics, expected.map(|(fork, subnet)| Topic { fork, subnet }));
         // Operator 3's hash is the smallest of the four: with it the committee is heard.
         let committee = directory.committees.values().next().unwrap().id;
-        assert!(directory.audible_committees(&[SsvFork::Boole]).is_empty());
+        assert!(directory.committees_on_our_subnets(&[SsvFork::Boole]).is_empty());
         directory.operator = Some(OperatorId(3));
-        assert_eq!(directory.audible_committees(&[SsvFork::Boole]), HashSet::from([committee]));
+        assert_eq!(directory.committees_on_our_subnets(&[SsvFork::Boole]), HashSet::from([committee]));
     }
 
     #[test]

@@ -99,8 +99,9 @@ impl Node {
     /// So many seconds into a slot.
     fn ask(&mut self, slot: u64, second: u64) -> Asked {
         let now = Moment::at(&self.rules, self.rules.slot_start_millis(Slot(slot)) + second * 1_000);
-        let answer =
-            |keys: &[PublicKeyBytes]| self.statuses.learn(keys, &keys.iter().map(active).collect::<Vec<_>>());
+        let answer = |keys: &[PublicKeyBytes]| {
+            self.statuses.apply_response(keys, &keys.iter().map(active).collect::<Vec<_>>())
+        };
         let mut asked =
             Asked { own: self.inquiry.due(&self.directory, &self.statuses.all(), now), ..Asked::default() };
         answer(&asked.own);
@@ -186,7 +187,7 @@ fn who_is_new_or_about_to_change_waits_for_no_turn() {
     assert_eq!(asked.seats, [(0, vec![ValidatorIndex(2_001), ValidatorIndex(2_000)])]);
 
     node.statuses.add(&[Validator { status: ValidatorStatus::ActiveExiting, ..active(&key(7)) }]);
-    node.statuses.learn(&[key(8), key(1_500)], &[]);
+    node.statuses.apply_response(&[key(8), key(1_500)], &[]);
     let asked = node.ask(7, 0);
     assert_eq!((asked.statuses(), asked.own), (1, vec![key(8)]), "its deposit may have come");
     assert_eq!(node.ask(32, 0).own, [key(7)]);
@@ -197,7 +198,7 @@ fn who_is_new_or_about_to_change_waits_for_no_turn() {
 fn who_is_not_registered_or_not_heard_any_more_is_forgotten() {
     let mut node = Node::new(directory(10, 0));
     node.ask(0, 0);
-    node.statuses.learn(&[key(8)], &[]);
+    node.statuses.apply_response(&[key(8)], &[]);
     let mut fewer = directory(9, 0);
     for number in [7, 8] {
         fewer
@@ -216,14 +217,18 @@ fn who_is_not_registered_or_not_heard_any_more_is_forgotten() {
 fn the_statuses_say_what_is_news_and_forget_what_the_chain_forgot() {
     let (statuses, keys) = (ValidatorStatuses::default(), [key(0), key(1)]);
     let [one, other] = keys.each_ref().map(active);
-    assert!(statuses.learn(&keys, &[one, other]));
-    assert!(!statuses.learn(&keys, &[other, one]));
-    assert!(statuses.learn(&[key(1)], &[]));
+    assert!(statuses.apply_response(&keys, &[one, other]));
+    assert!(!statuses.apply_response(&keys, &[other, one]));
+    assert!(statuses.apply_response(&[key(1)], &[]));
     assert_eq!((statuses.get(&key(0)), statuses.get(&key(1))), (Some(one), None));
     assert_eq!([0, 1, 2].map(|number| statuses.is_absent(&key(number))), [false, true, false]);
     assert!(statuses.add(&[Validator { exit_epoch: Epoch(9), ..one }, other]));
-    assert!(statuses.leaves(one.index) && !statuses.leaves(other.index) && !statuses.is_absent(&key(1)));
-    assert!(statuses.add(&[one]) && !statuses.leaves(one.index));
+    assert!(
+        statuses.has_exit_epoch(one.index)
+            && !statuses.has_exit_epoch(other.index)
+            && !statuses.is_absent(&key(1))
+    );
+    assert!(statuses.add(&[one]) && !statuses.has_exit_epoch(one.index));
 }
 
 #[test]
@@ -250,7 +255,7 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
                 4 | 5 => drop(
                     statuses.add(&[Validator { index: ValidatorIndex(random.random()), ..active(&key) }]),
                 ),
-                6 => drop(statuses.learn(&[key], &[])),
+                6 => drop(statuses.apply_response(&[key], &[])),
                 _ => statuses.forget(&[key]),
             }
         }

@@ -45,7 +45,7 @@ impl AttestationDataCache {
         let last = self.last.load();
         last.as_deref()
             .filter(|data| data.slot < slot && epoch(data.slot) == epoch(slot))
-            .map(|data| self.vote_of(data, slot))
+            .map(|data| self.committee_duty_record(data, slot))
     }
 
     /// The source of this epoch's votes, once a beacon node has given one.
@@ -65,11 +65,11 @@ impl AttestationDataCache {
         head_source: Option<NodeId>,
         note: &Note<'_>,
     ) -> Option<AnyBeaconVote> {
-        self.data(slot, head_source, note).await.as_ref().map(|data| self.vote_of(data, slot))
+        self.data(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
     }
 
     /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
-    fn vote_of(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
+    fn committee_duty_record(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
         let beacon =
             BeaconVote { block_root: data.beacon_block_root, source: data.source, target: data.target };
         let is_gloas = self.clock.rules().forks_at(slot).beacon.is_gloas();

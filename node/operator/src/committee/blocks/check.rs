@@ -89,7 +89,7 @@ impl Context {
 
     /// What speaks against the parent of a block of this slot, by the heads of the own beacon nodes.
     pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
-        match self.guards.heads.judge(parent, slot) {
+        match self.guards.heads.check_parent(parent, slot) {
             Parent::Plausible => None,
             Parent::Old => Some(Objection::OldParent),
             Parent::Unknown => Some(Objection::UnknownParent),

@@ -186,7 +186,7 @@ impl BlockWatch {
         if let Some(decided) = decided {
             let proposed_by = proposed.iter().find(|one| one.value == *decided).map(|one| one.leader);
             let owed_to = self.context.owed_to(&self.validator, self.scope.slot);
-            ledger.note(self.scope, |record| {
+            ledger.update_records(self.scope, |record| {
                 let block = record.block.get_or_insert_default();
                 (block.proposed_by, block.owed_to) = (proposed_by, owed_to.clone());
             });

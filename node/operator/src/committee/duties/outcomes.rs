@@ -44,7 +44,7 @@ impl Context {
     pub(crate) fn judge_run(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
-            && !self.failure(reason, slot, self.ledger.vote_of(slot, committee)).is_own
+            && !self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)).is_own
         {
             self.guards.quorums.has_not_decided(committee, slot);
         }
@@ -87,7 +87,9 @@ impl Context {
             // The registry is recent, so it is the validator that leaves.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
-            End::Failed(reason) => Some(self.failure(reason, slot, self.ledger.vote_of(slot, committee))),
+            End::Failed(reason) => {
+                Some(self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)))
+            }
         };
         self.guards.results.note(slot, committee, failure);
     }

@@ -23,7 +23,7 @@ use crate::committee::gas_limit::poll::GasPoll;
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
-use crate::state::ranks::{Order, Rank};
+use crate::state::ranks::{Rank, RankTable};
 
 /// The name of a duty: its slot, and what its messages are addressed to (role, and committee or validator).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -67,7 +67,7 @@ impl Assignment {
     }
 
     /// Takes its rank from its validators, and keeps it until it ends.
-    pub(crate) fn take_rank(&mut self, order: &Order, directory: &Directory) {
+    pub(crate) fn take_rank(&mut self, order: &RankTable, directory: &Directory) {
         let role = self.id().role();
         let rank_of =
             |signer: &vault::Signer| order.of_validator(directory, &signer.validator).for_role(role);
@@ -316,7 +316,7 @@ pub(crate) fn note_start(
     head_event_unix_micros: Option<u64>,
 ) {
     let now = clock.micros_into(scope.slot, unix_micros());
-    ledger.note(scope, |record| {
+    ledger.update_records(scope, |record| {
         record.micros.start = Some(now);
         record.start_cause = Some(cause);
         record.head_event_unix_micros = head_event_unix_micros;
@@ -335,26 +335,26 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
     let slot = scope.slot;
     let now = Some(clock.micros_into(slot, unix_micros()));
     match effect {
-        Effect::Reached(Milestone::Value) => ledger.note(scope, |record| record.micros.data = now),
-        Effect::Reached(Milestone::Proposal { round, leader }) => ledger.note(scope, |record| {
+        Effect::Reached(Milestone::Value) => ledger.update_records(scope, |record| record.micros.data = now),
+        Effect::Reached(Milestone::Proposal { round, leader }) => ledger.update_records(scope, |record| {
             record.micros.proposal = now;
             record.round = Some(*round);
             record.leader = Some(*leader);
         }),
-        Effect::Reached(Milestone::Decided { round }) => ledger.note(scope, |record| {
+        Effect::Reached(Milestone::Decided { round }) => ledger.update_records(scope, |record| {
             record.micros.decided = now;
             record.round = Some(*round);
         }),
         Effect::Reached(Milestone::Quorum(Stage::Pre)) => {
-            ledger.note(scope, |record| record.micros.pre_quorum = now);
+            ledger.update_records(scope, |record| record.micros.pre_quorum = now);
         }
         Effect::Reached(Milestone::Quorum(Stage::Post)) => {
-            ledger.note(scope, |record| record.micros.post_quorum = now);
+            ledger.update_records(scope, |record| record.micros.post_quorum = now);
         }
         Effect::SubmitCommitteeDuty(submission) => {
             for object in &submission.objects {
                 let key = (object.duty.validator_index, object.duty.role);
-                ledger.note_one(slot, key, |record| record.micros.submit_start = now);
+                ledger.update_record(slot, key, |record| record.micros.submit_start = now);
             }
         }
         Effect::Submit(submission) => note_handover(ledger, scope, now, submission),
@@ -367,9 +367,9 @@ pub(crate) fn note_effect(ledger: &Ledger, clock: &SlotClock, scope: Scope, effe
         Effect::Ended(outcome) => {
             let key = (outcome.validator, outcome.role);
             if outcome.end == End::Submitted {
-                ledger.note_one(slot, key, |record| record.micros.submitted = now);
+                ledger.update_record(slot, key, |record| record.micros.submitted = now);
             } else if matches!(outcome.end, End::Failed(reason) if reason.phase() == DutyPhase::Submission) {
-                ledger.note_one(slot, key, |record| record.micros.failed = now);
+                ledger.update_record(slot, key, |record| record.micros.failed = now);
             }
             ledger.end(slot, outcome.validator, outcome.role, outcome.end);
         }
@@ -398,7 +398,9 @@ fn note_handover(ledger: &Ledger, scope: Scope, now: Option<u64>, submission: &d
         }
     };
     for validator in validators {
-        ledger.note(Scope { validator: Some(validator), ..scope }, |record| record.micros.submit_start = now);
+        ledger.update_records(Scope { validator: Some(validator), ..scope }, |record| {
+            record.micros.submit_start = now
+        });
     }
 }
 
@@ -410,7 +412,7 @@ fn note_operator(
     validator: ValidatorIndex,
     list: fn(&mut DutyRecord) -> &mut Vec<OperatorId>,
 ) {
-    ledger.note(Scope { validator: Some(validator), ..scope }, |record| {
+    ledger.update_records(Scope { validator: Some(validator), ..scope }, |record| {
         let operators = list(record);
         if !operators.contains(&operator) {
             operators.push(operator);

@@ -14,7 +14,7 @@ impl Context {
     /// Times a request to the beacon nodes for the duty's data. What the duty waits for by plan must be over.
     pub(crate) async fn ask_beacon_nodes<T>(&self, scope: Scope, request: impl Future<Output = T>) -> T {
         let (began, asked) = (Instant::now(), self.clock.micros_into(scope.slot, unix_micros()));
-        self.ledger.note(scope, |record| record.micros.asked = record.micros.asked.or(Some(asked)));
+        self.ledger.update_records(scope, |record| record.micros.asked = record.micros.asked.or(Some(asked)));
         let answer = request.await;
         self.note_wait(scope, Party::BeaconNode, began.elapsed());
         answer
@@ -22,12 +22,12 @@ impl Context {
 
     /// Notes one call.
     pub(crate) fn note_wait(&self, scope: Scope, party: Party, took: Duration) {
-        self.ledger.note(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
+        self.ledger.update_records(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
     }
 
     /// Notes how long disk, etcd, remote signer and processor took within this time. Duties share their calls, so these are the node's.
     pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.within(within, self.guards.lag());
-        self.ledger.note(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
+        self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
     }
 }

@@ -38,7 +38,7 @@ impl Outgoing {
 
     /// Says in the record of its duty that it was given up: the duty's reason alone would blame the other operators.
     pub(crate) fn note_unsent(&self, ledger: &Ledger) {
-        ledger.note(self.scope, |record| warn(record, Warning::NotPublished));
+        ledger.update_records(self.scope, |record| warn(record, Warning::NotPublished));
     }
 
     /// The round of a consensus message; `None` for partial signatures.
@@ -74,9 +74,9 @@ impl Broadcaster {
         for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
             if is_out {
                 let micros = self.context.clock.micros_into(id.slot, unix_micros());
-                ledger.hear(id.slot, self.committee, message, micros);
+                ledger.record_message(id.slot, self.committee, message, micros);
             } else {
-                ledger.note(*scope, |record| warn(record, Warning::NotPublished));
+                ledger.update_records(*scope, |record| warn(record, Warning::NotPublished));
             }
         }
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
@@ -113,7 +113,7 @@ impl Broadcaster {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
                     tracing::error!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
-                    self.context.ledger.note(scope, |record| warn(record, Warning::NotPublished));
+                    self.context.ledger.update_records(scope, |record| warn(record, Warning::NotPublished));
                 }
             }
         }

@@ -9,7 +9,7 @@ use validation::SeenState;
 
 use super::*;
 use crate::committee::routes::Routes;
-use crate::intake::newcomer::{Found, Newcomer};
+use crate::intake::newcomer::{DuplicateSearcher, Found};
 use crate::intake::probe::tests::question;
 use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
@@ -209,7 +209,7 @@ async fn next_probe(node: &mut Witness) -> Probe {
         if let NetworkEvent::Message(message) = node.events.recv().await.unwrap() {
             node.handle.verdict(message.receipt, network::Verdict::Accept);
             let signed = SignedSsvMessage::from_wire(&message.data, SsvFork::Alan).unwrap();
-            if let Some(probe) = Probe::of(&signed.ssv_message) {
+            if let Some(probe) = Probe::parse(&signed.ssv_message) {
                 return probe;
             }
         }
@@ -253,12 +253,21 @@ async fn of_two_that_ask_at_once_none_goes_on() {
 }
 
 /// A newcomer beside a node that knows it under a stranger's name alone, and the slots it searches.
-async fn newcomer(world: &mut World) -> (Newcomer, Witness) {
+async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
     let other = neighbour(world).await;
     let (context, intake) = (Arc::clone(&world.context), intake(world));
     context.identity.voice().begin(context.clock.slot());
     let stranger = NetworkConfig { bootnodes: vec![other.handle.local_enr()], ..NetworkConfig::loopback() };
-    (Newcomer { context, intake, stranger: Some(stranger), spoken: Slot(0), used: Default::default() }, other)
+    (
+        DuplicateSearcher {
+            context,
+            intake,
+            stranger: Some(stranger),
+            spoken: Slot(0),
+            used: Default::default(),
+        },
+        other,
+    )
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -268,7 +277,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     let mut search = newcomer.search().await;
     let asked = tokio::spawn(async move { [next_probe(&mut other).await, next_probe(&mut other).await] });
     let (slot, found) = loop {
-        let (slot, found) = search.through_a_slot().await;
+        let (slot, found) = search.search_next_slot().await;
         if found != Found::Nothing {
             break (slot, found);
         }
@@ -292,7 +301,7 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     world.context.network.meet(vec![other.handle.local_enr()]).await.unwrap();
     let searching = tokio::spawn(async move {
         let mut search = newcomer.search().await;
-        while search.through_a_slot().await.1 == Found::Nothing {}
+        while search.search_next_slot().await.1 == Found::Nothing {}
     });
     let asked = tokio::time::timeout(Duration::from_secs(60), next_probe(&mut other)).await.unwrap();
     assert_eq!(asked.kind, Kind::Question);
@@ -307,12 +316,17 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
     context.network.subscribe([topic()]).await.unwrap();
     let stranger =
         NetworkConfig { bootnodes: vec![context.network.local_enr()], ..NetworkConfig::loopback() };
-    let newcomer =
-        Newcomer { context, intake, stranger: Some(stranger), spoken: Slot(0), used: Default::default() };
+    let newcomer = DuplicateSearcher {
+        context,
+        intake,
+        stranger: Some(stranger),
+        spoken: Slot(0),
+        used: Default::default(),
+    };
     let mut search = newcomer.search().await;
     while !matches!(world.events.recv().await.unwrap(), NetworkEvent::PeerSubscribed { .. }) {}
     for _ in 0..2 {
-        assert_eq!(search.through_a_slot().await.1, Found::Nothing);
+        assert_eq!(search.search_next_slot().await.1, Found::Nothing);
         assert_eq!(*world.context.identity.voice().presence().borrow(), Presence::Hidden { peers: 0 });
     }
 }
@@ -323,7 +337,7 @@ async fn a_newcomer_ends_at_an_answer() {
     let (newcomer, mut other) = newcomer(&mut world).await;
     let searching = tokio::spawn(async move {
         let mut search = newcomer.search().await;
-        while search.through_a_slot().await.1 == Found::Nothing {}
+        while search.search_next_slot().await.1 == Found::Nothing {}
     });
     let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();

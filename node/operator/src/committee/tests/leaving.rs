@@ -38,7 +38,7 @@ async fn asked_in(world: World) -> (World, Schedule) {
         block: BlockRef { number: 7, hash: Root::ZERO },
         timestamp: context.clock.start_of(world.slot.saturating_sub(4)) / 1_000,
     };
-    context.exits.ask(request).await;
+    context.exits.on_request(request).await;
     assert_eq!(context.exits.pending(), [exit]);
     let duty_cache = Arc::new(DutyCache::default());
     let heads = tokio::sync::watch::channel(None).1;

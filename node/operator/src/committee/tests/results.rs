@@ -61,7 +61,7 @@ async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one()
     world.committee.open(CommitteeEvent::Timeout { id, round: Round::FIRST }).await;
     // As under a dead leader: without a proposal, the record tells of the last round that was entered.
     let duty = (VALIDATOR, BeaconRole::Attester);
-    world.context.ledger.note_one(world.slot, duty, |record| record.round = None);
+    world.context.ledger.update_record(world.slot, duty, |record| record.round = None);
     let results = results(&mut world).await;
     assert_eq!((results.failed_elsewhere, results.missing), (1, dead));
 }

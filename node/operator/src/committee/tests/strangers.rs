@@ -248,7 +248,7 @@ async fn a_strangers_vote_begins_when_the_established_one_is_through() {
     };
     let (duties, duty_cache) = ([(51, 8), (50, 7)].map(duty).into(), DutyCache::default());
     let duties = beacon::AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties };
-    duty_cache.put_epoch(context.clock.rules().network.epoch_of(slot), BTreeSet::new(), duties);
+    duty_cache.put_attesters(context.clock.rules().network.epoch_of(slot), BTreeSet::new(), duties);
     let mut schedule = schedule(&joined.world, duty_cache);
     let mut inboxes = [id(), joined.theirs].map(|committee| {
         let (sender, inbox) = mpsc::channel(MAILBOX);

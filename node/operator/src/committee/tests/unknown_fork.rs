@@ -72,7 +72,7 @@ pub(super) async fn prepare_a_vote(world: &World) -> (Vec<journal::DutyRecord>, 
     let duties =
         AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties: vec![duty] };
     let duty_cache = DutyCache::default();
-    duty_cache.put_epoch(context.clock.rules().network.epoch_of(slot), [VALIDATOR].into(), duties);
+    duty_cache.put_attesters(context.clock.rules().network.epoch_of(slot), [VALIDATOR].into(), duties);
     // The committee ends its duties with the last sender to its mailbox: the schedule must outlive the look at the ledger.
     let mut schedule = schedule(world, duty_cache);
     let votes = schedule.prepare(slot).await;

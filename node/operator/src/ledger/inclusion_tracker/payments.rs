@@ -40,7 +40,7 @@ impl<B: Blocks> InclusionTracker<B> {
     /// Checks a block that has joined the chain, if it is of a validator of ours.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
-        self.ledger.review(block.slot, |entry, _| {
+        self.ledger.visit_slot(block.slot, |entry, _| {
             if is_proposal_of(&entry.record, block.proposer) {
                 committee = Some(entry.record.committee_id);
             }

@@ -231,7 +231,7 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     let mut blocks = chain(112);
     blocks[5].votes.clear();
     let mut tracker = tracker(&ledger, blocks, None);
-    ledger.review(Slot(90), |_, _| true);
+    ledger.visit_slot(Slot(90), |_, _| true);
     for slot in 100..=112 {
         tracker.follow(Slot(slot), root('a', slot)).await;
     }
@@ -361,7 +361,9 @@ fn signed() -> BlockRecord {
 }
 
 fn decide(ledger: &Ledger, block: BlockRecord) {
-    ledger.note_one(Slot(102), (VALIDATOR, BeaconRole::Proposer), |record| record.block = Some(block.into()));
+    ledger.update_record(Slot(102), (VALIDATOR, BeaconRole::Proposer), |record| {
+        record.block = Some(block.into())
+    });
 }
 
 fn faults(ledger: &Ledger) -> Vec<BlockFault> {

@@ -19,8 +19,8 @@ use super::tally::{Ending, Outcome, Question, Why};
 use super::{Judge, Sheet, lock};
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
-use crate::schedule::head_from;
 use crate::schedule::plan::Plan;
+use crate::schedule::wait_for_head;
 
 /// How often a block is asked for at most. The first answer ends it.
 const BLOCK_ATTEMPTS: u64 = 3;
@@ -54,8 +54,8 @@ impl Judge {
         let due = start.saturating_add(deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot));
         let head_source = tokio::select! {
             biased;
-            head = head_from(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
-            _ = clock.reach(due) => None,
+            head = wait_for_head(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
+            _ = clock.try_sleep_until(due) => None,
         };
         let (said, began) = (std::sync::Mutex::new(None), Instant::now());
         let note = |failure: &str| *lock(&said) = Some(failure.to_owned());

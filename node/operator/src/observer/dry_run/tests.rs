@@ -259,7 +259,9 @@ async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_
         target: None,
         source: None,
     };
-    ledger.note_one(world.slot, (VALIDATOR, BeaconRole::Attester), |record| record.included = Some(included));
+    ledger.update_record(world.slot, (VALIDATOR, BeaconRole::Attester), |record| {
+        record.included = Some(included)
+    });
     world.judge.end_undecided(&sheet, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
     assert_eq!(world.endings(), ["attester missed decision_not_heard", "sync_committee excused not_decided"]);
     world.judge.compare_votes(&sheet, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));

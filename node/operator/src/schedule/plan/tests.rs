@@ -92,14 +92,14 @@ impl World {
         }
         let dependent_root = Root::ZERO;
         let execution_optimistic = false;
-        duty_cache.put_epoch(
+        duty_cache.put_attesters(
             epoch,
             BTreeSet::new(),
             AttesterDuties { dependent_root, execution_optimistic, duties: attesters },
         );
         duty_cache
             .put_proposers(epoch, ProposerDuties { dependent_root, execution_optimistic, duties: proposers });
-        duty_cache.put_period(rules.network.sync_period_of(epoch), BTreeSet::new(), seats);
+        duty_cache.put_sync_duties(rules.network.sync_period_of(epoch), BTreeSet::new(), seats);
         Self { rules, directory, statuses, duty_cache, proposals: Proposals::default() }
     }
 
@@ -219,7 +219,7 @@ fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
     let seat = |number| PtcDuty { public_key: key(number), validator_index: index(number), slot };
     let (dependent_root, execution_optimistic) = (Root::repeat_byte(4), false);
     let duties = vec![seat(7), seat(9)];
-    world.duty_cache.put_payload_votes(
+    world.duty_cache.put_ptc_duties(
         epoch,
         BTreeSet::new(),
         PtcDuties { dependent_root, execution_optimistic, duties },
@@ -287,7 +287,7 @@ fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
     world.directory.own.insert(key(7), Arc::new(own));
     let planned = |world: &World, owner, slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(owner), Slot(slot))]);
-        plan_changes(&world.known(), &changes, Slot(now))
+        plan_recipient_changes(&world.known(), &changes, Slot(now))
     };
     // The epoch after the duty's has begun.
     let slot = 2 * CYCLE - 1;
@@ -314,7 +314,7 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
     let world = World::new(Slot(0), &[7]);
     let is_planned = |slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(1), Slot(slot))]);
-        !plan_changes(&world.known(), &changes, Slot(now)).is_empty()
+        !plan_recipient_changes(&world.known(), &changes, Slot(now)).is_empty()
     };
     let turn = CYCLE + 7;
     assert!(is_planned(turn - 3, turn - 1), "the turn is still to come");

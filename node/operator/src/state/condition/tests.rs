@@ -20,7 +20,7 @@ fn known(number: u8, status: ValidatorStatus) -> Validator {
 /// Nobody but these was asked for, and the chain does not know them.
 fn nobody_deposited() -> ValidatorStatuses {
     let statuses = ValidatorStatuses::default();
-    statuses.learn(&(1..=7).map(key).collect::<Vec<_>>(), &[]);
+    statuses.apply_response(&(1..=7).map(key).collect::<Vec<_>>(), &[]);
     statuses
 }
 
@@ -53,7 +53,7 @@ fn every_validator_has_its_condition_and_its_cause() {
         known(6, ValidatorStatus::ActiveOngoing),
         known(7, ValidatorStatus::ActiveOngoing),
     ];
-    statuses.learn(&[key(4)], &chain);
+    statuses.apply_response(&[key(4)], &chain);
     let all = survey(&directory(), &statuses, &HashSet::from([key(106)]));
     let causes: Vec<_> = all.iter().map(|one| one.cause).collect();
     let expected = [
@@ -85,14 +85,14 @@ fn every_validator_has_its_condition_and_its_cause() {
 fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
     let (conditions, all) =
         (Conditions::default(), survey(&directory(), &nobody_deposited(), &HashSet::new()));
-    conditions.look(all.clone(), false);
+    conditions.update(all.clone(), false);
     assert!(conditions.removed().is_empty());
-    conditions.look(all[1..].to_vec(), false);
+    conditions.update(all[1..].to_vec(), false);
     let removed = conditions.removed();
     assert_eq!((removed.len(), removed[0].public_key, removed[0].cause), (1, key(1), Cause::Removed));
-    conditions.look(all.clone(), false);
+    conditions.update(all.clone(), false);
     assert!(conditions.removed().is_empty(), "it was registered again");
-    conditions.look(Vec::new(), true);
+    conditions.update(Vec::new(), true);
     assert!(conditions.removed().iter().all(|one| one.cause == Cause::OperatorRemoved));
 
     let numbered = |number: u16| {
@@ -101,8 +101,8 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
         Assigned { public_key, ..all[0] }
     };
     let many = (0..=u16::try_from(REMOVED_KEPT).unwrap()).map(numbered);
-    conditions.look(many.collect(), false);
-    conditions.look(Vec::new(), false);
+    conditions.update(many.collect(), false);
+    conditions.update(Vec::new(), false);
     let removed = conditions.removed();
     assert_eq!(removed.len(), REMOVED_KEPT);
     assert_eq!(removed[0].public_key, numbered(1).public_key, "the oldest leaves");
@@ -113,10 +113,10 @@ fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
     let conditions = Conditions::default();
     let unasked = survey(&directory(), &ValidatorStatuses::default(), &HashSet::new());
     assert_eq!(unasked[0].cause, Cause::NotAsked);
-    conditions.look(unasked.clone(), false);
+    conditions.update(unasked.clone(), false);
     assert_eq!(conditions.seen().last.len(), 2, "the liquidated one and the share that does not decrypt");
-    conditions.look(survey(&directory(), &nobody_deposited(), &HashSet::new()), false);
-    conditions.look(unasked, false);
+    conditions.update(survey(&directory(), &nobody_deposited(), &HashSet::new()), false);
+    conditions.update(unasked, false);
     assert_eq!(conditions.seen().last.len(), 7);
     assert!(conditions.removed().is_empty());
 }
@@ -128,7 +128,7 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
         statuses.add(chain);
         let now = survey(&directory(), &statuses, &HashSet::new());
         let news: Vec<_> = conditions.seen().newly_slashed(&now).iter().map(|one| one.public_key).collect();
-        conditions.look(now, false);
+        conditions.update(now, false);
         news
     };
     let at_the_start = [

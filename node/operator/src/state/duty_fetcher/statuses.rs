@@ -38,7 +38,7 @@ impl DutyFetcher {
         loop {
             let now = self.now();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
-            if self.clock.reach(Moment::quiet_from(self.clock.rules(), slot)).await {
+            if self.clock.try_sleep_until(Moment::quiet_from(self.clock.rules(), slot)).await {
                 due.statuses.notify_one();
                 due.seats.notify_one();
             }
@@ -67,7 +67,7 @@ impl DutyFetcher {
         for keys in keys.chunks(PORTION) {
             let found = self.beacon.validators(keys).await;
             self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
-            let is_news = self.statuses.learn(keys, &found?);
+            let is_news = self.statuses.apply_response(keys, &found?);
             inquiry.note(keys, now.epoch);
             if is_news {
                 self.update_view();
@@ -101,7 +101,7 @@ impl DutyFetcher {
             let work = move |strangers: &mut Strangers| {
                 let is_news = answer.is_some_and(|(portion, found): (_, Vec<_>)| {
                     strangers.note(&portion);
-                    statuses.learn(&portion.keys, &found)
+                    statuses.apply_response(&portion.keys, &found)
                 });
                 strangers.follow(&directory.load_full(), &forks, &statuses);
                 let next = strangers.next(now, &statuses);
@@ -147,10 +147,10 @@ impl DutyFetcher {
         if own.intersection(&missing).any(|index| !planned.contains(index)) {
             self.fetch_period(epoch, own).await?;
         }
-        missing.retain(|index| !self.duty_cache.sits_in(period, *index));
+        missing.retain(|index| !self.duty_cache.is_in_sync_committee(period, *index));
         if !missing.is_empty() {
             let seated = self.beacon.sync_duties(epoch, &Vec::from_iter(missing)).await?;
-            self.duty_cache.add_seated(period, &seated.duties);
+            self.duty_cache.add_sync_members(period, &seated.duties);
         }
         Ok(())
     }
@@ -161,7 +161,7 @@ impl DutyFetcher {
             let next = aside(seats, move |seats| seats.next(&rules.network, now, &known)).await;
             let Some(question) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
-            self.duty_cache.add_seated(question.period, &seated.duties);
+            self.duty_cache.add_sync_members(question.period, &seated.duties);
             seats.note(&question, now);
         }
     }

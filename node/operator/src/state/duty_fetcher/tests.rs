@@ -99,7 +99,7 @@ fn fetcher_of(own: PublicKeyBytes, beacon: BeaconNodes) -> DutyFetcher {
         statuses: ValidatorStatuses::default(),
         duty_cache: Arc::default(),
         registry_view: Arc::default(),
-        bell: Arc::default(),
+        wake_fetcher: Arc::default(),
     }
 }
 
@@ -152,7 +152,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(12));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
     let clock = Arc::new(SlotClock::new(chain()));
-    let (duty_cache, bell) = (Arc::new(DutyCache::default()), Arc::new(Notify::new()));
+    let (duty_cache, wake_fetcher) = (Arc::new(DutyCache::default()), Arc::new(Notify::new()));
     let directories = Arc::new(ArcSwap::from_pointee(directory(own)));
     let registry_view = Arc::new(ArcSwap::from_pointee(DirectoryView::default()));
     let duties = DutyFetcher {
@@ -162,7 +162,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
         statuses: ValidatorStatuses::default(),
         duty_cache: Arc::clone(&duty_cache),
         registry_view: Arc::clone(&registry_view),
-        bell: Arc::clone(&bell),
+        wake_fetcher: Arc::clone(&wake_fetcher),
     };
     let running = tokio::spawn(duties.run());
     // Our validators come first; the question about the others stays open from here on.
@@ -184,7 +184,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
         while duty_cache.invalidate(clock.epoch(), &head).is_empty() {
             tokio::task::yield_now().await;
         }
-        bell.notify_one();
+        wake_fetcher.notify_one();
     };
     reorganise().await;
     node.wait_for(ATTESTERS, 2).await;
@@ -233,7 +233,7 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     let settings = Settings::new(vec![node.url.clone()], std::time::Duration::from_secs(1));
     let (beacon, _) = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap();
     let clock = Arc::new(SlotClock::new(chain()));
-    let (duty_cache, bell) = (Arc::new(DutyCache::default()), Arc::new(Notify::new()));
+    let (duty_cache, wake_fetcher) = (Arc::new(DutyCache::default()), Arc::new(Notify::new()));
     let duty = AttesterDuty {
         public_key: own,
         validator_index: ValidatorIndex(7),
@@ -246,10 +246,10 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     let duties =
         AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties: vec![duty] };
     let asked = BTreeSet::from([duty.validator_index]);
-    duty_cache.put_epoch(clock.epoch(), asked.clone(), duties);
+    duty_cache.put_attesters(clock.epoch(), asked.clone(), duties);
     let seat = SyncDuty { public_key: own, validator_index: duty.validator_index, seats: vec![3] };
     let period = clock.rules().network.sync_period_of(clock.epoch());
-    duty_cache.put_period(period, asked, vec![seat]);
+    duty_cache.put_sync_duties(period, asked, vec![seat]);
     let directory = Arc::new(ArcSwap::from_pointee(directory(own)));
     let (registry_view, statuses) =
         (Arc::new(ArcSwap::from_pointee(DirectoryView::default())), ValidatorStatuses::default());
@@ -260,7 +260,7 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
         statuses,
         duty_cache,
         registry_view,
-        bell: Arc::clone(&bell),
+        wake_fetcher: Arc::clone(&wake_fetcher),
     };
     let running = tokio::spawn(duties.run());
     node.wait_for(SUBSCRIPTIONS, 1).await;
@@ -274,7 +274,7 @@ async fn a_beacon_node_that_was_restarted_is_told_again_what_to_collect() {
     until("it is missed", async || beacon.status().nodes[0].syncing.is_none()).await;
     node.set_down(false);
     uninformed.changed().await.unwrap();
-    bell.notify_one();
+    wake_fetcher.notify_one();
     node.wait_for(SUBSCRIPTIONS, votes + 1).await;
     node.wait_for(SEATS, seats + 1).await;
     running.abort();
@@ -296,7 +296,7 @@ async fn a_seat_that_is_refused_for_good_is_announced_once_in_an_epoch() {
     let (epoch, index) = (fetcher.clock.epoch(), ValidatorIndex(7));
     let seat = SyncDuty { public_key: own, validator_index: index, seats: vec![3] };
     let period = fetcher.clock.rules().network.sync_period_of(epoch);
-    fetcher.duty_cache.put_period(period, BTreeSet::from([index]), vec![seat]);
+    fetcher.duty_cache.put_sync_duties(period, BTreeSet::from([index]), vec![seat]);
     let mut sent = LastSent::default();
     for epoch in [epoch, epoch, epoch, epoch.next()] {
         fetcher.subscribe(epoch, &mut sent).await.unwrap();
@@ -339,7 +339,7 @@ async fn seats_that_an_answer_has_left_out_are_found() {
     );
     let cache = Arc::clone(&fetcher.duty_cache);
     let running = tokio::spawn(fetcher.run());
-    until("the stranger is seated", async || cache.sits_in(0, ValidatorIndex(99))).await;
+    until("the stranger is seated", async || cache.is_in_sync_committee(0, ValidatorIndex(99))).await;
     assert_eq!(cache.sync_members(0).len(), 1, "and ours has its duties");
     running.abort();
 }

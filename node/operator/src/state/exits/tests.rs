@@ -56,7 +56,7 @@ async fn an_exit_survives_a_restart_until_it_is_done() {
     let exits = open();
     let asked = request(&clock, Slot(500), 1, true);
     door(&vault, &clock).keep_exits(&[asked]).unwrap();
-    exits.ask(asked).await;
+    exits.on_request(asked).await;
     assert!(exits.due(Slot(503)).is_empty(), "its slot is the fourth after the block's");
     assert_eq!(exits.due(Slot(504)), [exit(504, 1)]);
     assert!(exits.due(Slot(505)).is_empty(), "it is begun once");
@@ -88,7 +88,7 @@ async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
     broken.store(true, Ordering::SeqCst);
     assert!(door(&vault, &clock).keep_exits(&[asked]).is_err());
     broken.store(false, Ordering::SeqCst);
-    exits.ask(asked).await;
+    exits.on_request(asked).await;
     assert!(exits.pending().is_empty(), "nothing would be signed for it");
 
     let vault = sound(&clock);
@@ -107,10 +107,10 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
     for number in [1, 2] {
         let asked = request(&clock, Slot(500), number, true);
         door(&vault, &clock).keep_exits(&[asked]).unwrap();
-        exits.ask(asked).await;
+        exits.on_request(asked).await;
     }
     door(&vault, &clock).remove_exits(&[exit(504, 1).validator]).unwrap();
-    assert!(exits.follow_history().await.is_empty(), "no duty was begun");
+    assert!(exits.drop_cancelled().await.is_empty(), "no duty was begun");
     assert_eq!(exits.due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
 }
 
@@ -118,8 +118,8 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
 async fn foreign_exits_are_announced_for_a_while_and_never_run() {
     let clock = clock();
     let exits = Arc::new(Exits::open(sound(&clock), Arc::clone(&clock)).unwrap());
-    exits.ask(request(&clock, Slot(500), 2, false)).await;
-    exits.ask(request(&clock, Slot(500), 2, false)).await;
+    exits.on_request(request(&clock, Slot(500), 2, false)).await;
+    exits.on_request(request(&clock, Slot(500), 2, false)).await;
     let key = exit(504, 2).validator;
     assert_eq!(exits.announced(Slot(504), &key), 2);
     assert!(exits.due(Slot(536)).is_empty() && exits.announced(Slot(504), &key) == 2);

@@ -34,20 +34,20 @@ pub(crate) fn directory(clusters: &[(u64, Address)]) -> Directory {
 
 struct Node {
     clusters: Vec<(u64, Address)>,
-    records: Records,
+    records: TrackRecords,
     serve_last: BTreeSet<Address>,
     slot: Slot,
 }
 
 impl Node {
     fn with(clusters: &[(u64, Address)]) -> Self {
-        let (records, serve_last) = (Records::default(), BTreeSet::new());
+        let (records, serve_last) = (TrackRecords::default(), BTreeSet::new());
         let mut node = Self { clusters: clusters.into(), records, serve_last, slot: Slot(10) };
         node.order();
         node
     }
 
-    fn order(&mut self) -> Order {
+    fn order(&mut self) -> RankTable {
         self.records.order(&directory(&self.clusters), &self.serve_last)
     }
 
