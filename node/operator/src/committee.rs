@@ -5,9 +5,9 @@
 //! waits for delays no other, but for the bounded waits of [`vote_batches`]. Each duty has a name, which its messages carry ([`RunId`]): the committee's vote, its aggregation, and
 //! those of single validators run side by side.
 //!
-//! **Bounds**: the mailbox holds [`MAILBOX`] events, the last [`RESERVED`] places of which are not for messages, and of one operator's messages a
+//! **Bounds**: the mailbox holds [`MAILBOX_CAPACITY`] events, the last [`RESERVED`] places of which are not for messages, and of one operator's messages a
 //! [`QUOTA`]; a message that finds no place is dropped and counted, answers and duties wait for one. Messages of duties that are not prepared yet (peers' clocks are a little ahead of ours)
-//! are held ([`Early`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
+//! are held ([`EarlyMessages`]); what finds no place there is dropped and counted. Finished duties leave at once, unfinished ones when they expire.
 
 pub(crate) mod attestations;
 pub(crate) mod blocks;
@@ -34,7 +34,7 @@ use tokio::sync::mpsc;
 use tokio::sync::mpsc::error::TrySendError;
 use types::{CommitteeId, Round, RunnerRole, SignedSsvMessage, Slot};
 
-use crate::batching::slot_batcher::Expected;
+use crate::batching::slot_batcher::Reservation;
 use crate::clock::unix_micros;
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::context::Context;
@@ -43,18 +43,19 @@ use crate::committee::duties::outcomes::FailedDuties;
 use crate::committee::duties::run::{Assignment, Run, RunId};
 use crate::committee::duties::{deadlines, run};
 use crate::committee::effects::Interpreter;
-use crate::committee::gas_limit::follow::{GasFollowing, GasNews};
+use crate::committee::gas_limit::follow::{GasFollowing, GasLimitEvent};
 use crate::committee::messages::broadcast::{Outgoing, Sent};
-use crate::committee::messages::early::{Early, MOST_VALIDATORS};
+use crate::committee::messages::early::{EarlyMessages, MAX_VALIDATORS};
 use crate::committee::messages::unfinished_exits::UnfinishedExits;
 use crate::drops::DropReason;
 
 /// Events a committee's mailbox holds: four operators may send a message for each validator of the largest committee at once.
-pub(crate) const MAILBOX: usize = RESERVED + 4 * MOST_VALIDATORS;
+pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
 /// Places of it that messages leave free: duties, answers and timers must find one, or one committee's flood would hold up the schedule of all.
 const RESERVED: usize = 128;
 /// What lies in it of one operator: a message for each validator, and as many bytes as one message can have.
-const QUOTA: Quota = Quota { messages: (MAILBOX - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
+const QUOTA: Quota =
+    Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
 /// Events that are taken from the mailbox at once. Their messages that can wait are sent in one burst.
 const BATCH: usize = 64;
@@ -72,15 +73,15 @@ pub(crate) enum CommitteeEvent {
     /// The round of a silent leader may be left now, if it is still silent.
     MaySkip { id: RunId, round: Round },
     /// Time has passed in a block's first round.
-    LookAgain(RunId),
+    RecheckBlock(RunId),
     /// The own block pays a stranger, and is asked for again.
-    AskingAgain(RunId),
+    BlockRequestedAgain(RunId),
     /// The answer to an effect.
     Answer { id: RunId, input: Input },
     /// The same with whole signatures of a vote, whose submission other committees wait for.
-    WholeVotes { id: RunId, input: Input, place: Expected },
+    AttestationsRecombined { id: RunId, input: Input, place: Reservation },
     /// For a duty that follows the committee's gas limit.
-    GasLimit { id: RunId, news: GasNews },
+    GasLimit { id: RunId, news: GasLimitEvent },
     /// A new slot: expired duties end.
     Tick { slot: Slot },
     /// The chain has what this duty was for, or it was cancelled: it ends, and its record has its outcome.
@@ -158,7 +159,7 @@ struct Committee {
     context: Arc<Context>,
     interpreter: Interpreter,
     runs: BTreeMap<RunId, Run>,
-    early: Early,
+    early: EarlyMessages,
     exits: UnfinishedExits,
     unread: Unread,
     failed: FailedDuties,
@@ -167,7 +168,7 @@ struct Committee {
 
 /// Starts the task of a committee.
 pub(crate) fn spawn(id: CommitteeId, context: Arc<Context>) -> Mailbox {
-    let (sender, events) = mpsc::channel(MAILBOX);
+    let (sender, events) = mpsc::channel(MAILBOX_CAPACITY);
     let mailbox = Mailbox::new(sender);
     let committee = Committee::new(id, Arc::clone(&context), &mailbox);
     let runtime = context.runtime.clone();
@@ -185,7 +186,7 @@ impl Committee {
     fn new(id: CommitteeId, context: Arc<Context>, mailbox: &Mailbox) -> Self {
         // The interpreter's own copy must not keep the task alive.
         let interpreter = Interpreter::new(id, Arc::clone(&context), mailbox.events.downgrade());
-        let (early, unread) = (Early::default(), mailbox.unread.clone());
+        let (early, unread) = (EarlyMessages::default(), mailbox.unread.clone());
         Self {
             id,
             context,
@@ -205,7 +206,7 @@ impl Committee {
         loop {
             tokio::select! {
                 biased;
-                Some(sent) = self.interpreter.outbox.send() => self.hear_own(sent).await,
+                Some(sent) = self.interpreter.outbox.send() => self.receive_sent(sent).await,
                 count = events.recv_many(&mut batch, BATCH) => if count == 0 { break },
             }
             if batch.iter().any(|event| matches!(event, CommitteeEvent::Leave)) {
@@ -221,10 +222,10 @@ impl Committee {
         for event in events {
             self.handle(event).await;
         }
-        self.failed.log(self.id, || self.context.may_warn_of(self.id));
+        self.failed.log(self.id, || self.context.may_warn_about(self.id));
     }
 
-    async fn hear_own(&mut self, sent: Sent) {
+    async fn receive_sent(&mut self, sent: Sent) {
         for (id, message) in sent {
             self.feed(id, Input::Message(message)).await;
         }
@@ -250,19 +251,19 @@ impl Committee {
                     self.time_out(id, round).await;
                 }
             }
-            CommitteeEvent::LookAgain(id) => {
+            CommitteeEvent::RecheckBlock(id) => {
                 if let Some(run) = self.runs.get_mut(&id) {
-                    run.looks_again = false;
+                    run.is_recheck_pending = false;
                 }
                 self.advance(id, None).await;
             }
-            CommitteeEvent::AskingAgain(id) => {
+            CommitteeEvent::BlockRequestedAgain(id) => {
                 if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
                     watch.note_first_built();
                 }
             }
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,
-            CommitteeEvent::WholeVotes { id, input, place } => {
+            CommitteeEvent::AttestationsRecombined { id, input, place } => {
                 self.interpreter.submitting = Some(place);
                 self.feed(id, input).await;
                 self.interpreter.submitting = None;
@@ -352,7 +353,7 @@ impl Committee {
             // The clock may have jumped, and come back.
             self.interpreter
                 .tell_after(rules.network.timeouts.quick_ms, CommitteeEvent::Timeout { id, round });
-        } else if run.block_watch.as_mut().is_some_and(|watch| watch.take_timeout()) {
+        } else if run.block_watch.as_mut().is_some_and(|watch| watch.intercept_timeout()) {
             self.advance(id, None).await;
         } else {
             self.feed(id, Input::Timeout { round }).await;
@@ -363,8 +364,8 @@ impl Committee {
         let rules = Arc::clone(&self.context.clock.rules().network);
         // Ticks come a third into the slot, and may skip slots.
         for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
-            if let Some(reason) = run.late_vote() {
-                self.context.judge_run(run, End::Failed(reason));
+            if let Some(reason) = run.take_delay_reason() {
+                self.context.record_run_result(run, End::Failed(reason));
             }
         }
         let is_over = |id: &&RunId| deadlines::is_over(&rules, id.role(), id.slot, slot);
@@ -403,7 +404,7 @@ impl Committee {
         let (mut inputs, mut has_news) = (VecDeque::from_iter(input), false);
         while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
             let is_patient = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
-            self.interpreter.note_failures(id.slot, &input, &run.riders);
+            self.interpreter.note_bad_signatures(id.slot, &input, &run.lower_ranked);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
@@ -415,9 +416,9 @@ impl Committee {
                     if let End::Failed(reason) = outcome.end {
                         self.failed.add(id.slot, id.role(), reason, outcome.validator);
                     }
-                    if run.is_first_word(outcome.end) {
+                    if run.take_first_result(outcome.end) {
                         self.context.precedence.end(id.slot, self.id);
-                        self.context.judge_run(run, outcome.end);
+                        self.context.record_run_result(run, outcome.end);
                     }
                 }
                 has_news |= run.is_sign_only() && matches!(effect, Effect::Ended(_));

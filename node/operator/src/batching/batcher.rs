@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
-use super::slot_batcher::in_order;
+use super::slot_batcher::answer_in_order;
 use super::{QUEUE, next_batch};
 
 /// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
@@ -25,7 +25,7 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
         let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE);
         tokio::spawn(async move {
             while let Some(batch) = next_batch(&mut asked, pause).await {
-                tokio::spawn(in_order(batch, work.clone()));
+                tokio::spawn(answer_in_order(batch, work.clone()));
             }
         });
         Self(sender)

@@ -1,6 +1,6 @@
 //! Answers that several duties ask for at the same moment, asked for once.
 //!
-//! **Bound**: the newest [`KEPT`] questions; a question that failed is forgotten, so that a later one asks again.
+//! **Bound**: the newest [`CAPACITY`] questions; a question that failed is forgotten, so that a later one asks again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,7 +9,7 @@ use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
 /// Questions remembered: the beacon committees and subcommittees of two slots.
-const KEPT: usize = 136;
+const CAPACITY: usize = 136;
 
 type Cell<V, E> = Arc<OnceCell<Result<V, E>>>;
 
@@ -58,7 +58,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
             return Arc::clone(cell);
         }
-        if kept.len() >= KEPT {
+        if kept.len() >= CAPACITY {
             kept.pop_front();
         }
         let cell = Cell::default();
@@ -92,9 +92,9 @@ mod tests {
         assert_eq!(memo.get(1, ask(Ok(7))).await, Ok(7));
         assert_eq!(memo.get(1, ask(Ok(8))).await, Ok(7));
         assert_eq!(asked.load(Ordering::Relaxed), 2);
-        for other in 2..2 + KEPT as u64 {
+        for other in 2..2 + CAPACITY as u64 {
             assert_eq!(memo.get(other, ask(Ok(other))).await, Ok(other));
         }
-        assert_eq!((memo.get(1, ask(Ok(9))).await, memo.lock().len()), (Ok(9), KEPT));
+        assert_eq!((memo.get(1, ask(Ok(9))).await, memo.lock().len()), (Ok(9), CAPACITY));
     }
 }

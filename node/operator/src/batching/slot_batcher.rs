@@ -1,6 +1,6 @@
 //! Questions of one slot that come spread over some time, answered together.
 //!
-//! Whoever will ask soon says so ([`Reservations::expect`]). A question waits only while others are expected, and for a bounded time ([`Patience`]).
+//! Whoever will ask soon says so ([`Reservations::reserve`]). A question waits only while others are expected, and for a bounded time ([`MaxWait`]).
 //! Questions also gather while the batch before them is worked on, for a bounded time too.
 //!
 //! **Bound**: [`QUEUE`] questions wait to be seen; who comes then waits for a place. A batch that has [`BATCH`] of them waits for no more.
@@ -17,35 +17,35 @@ use super::{BATCH, QUEUE};
 
 /// How long a question waits for others.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Patience {
+pub(crate) struct MaxWait {
     /// After the newest question, for each one that is still expected: few who never come cost little.
-    pub for_each: Duration,
+    pub per_missing: Duration,
     /// After the oldest question, however many are expected.
-    pub longest: Duration,
+    pub total: Duration,
 }
 
 /// A question, and where its answer goes.
-pub(crate) type Asked<Q, A> = (Q, oneshot::Sender<A>);
+pub(crate) type PendingRequest<Q, A> = (Q, oneshot::Sender<A>);
 
 /// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
 pub(crate) struct SlotBatcher<Q, A> {
-    questions: mpsc::Sender<(Slot, Asked<Q, A>)>,
+    questions: mpsc::Sender<(Slot, PendingRequest<Q, A>)>,
     list: Reservations,
 }
 
 /// Who is expected, by slot. Shared by its clones.
 #[derive(Clone, Default)]
-pub(crate) struct Reservations(Arc<(Mutex<BTreeMap<Slot, Coming>>, Notify)>);
+pub(crate) struct Reservations(Arc<(Mutex<BTreeMap<Slot, Outstanding>>, Notify)>);
 
 #[derive(Clone, Copy)]
-struct Coming {
+struct Outstanding {
     count: u32,
     /// From then on nobody waits for them.
     until: Instant,
 }
 
 /// A question is expected for as long as this lives.
-pub(crate) struct Expected {
+pub(crate) struct Reservation {
     list: Reservations,
     slot: Slot,
     until: Instant,
@@ -53,26 +53,26 @@ pub(crate) struct Expected {
 
 impl Reservations {
     /// Says that a question of this slot is coming, and until when it is worth waiting for.
-    pub(crate) fn expect(&self, slot: Slot, until: Instant) -> Expected {
+    pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
         let mut all = self.lock();
-        let coming = all.entry(slot).or_insert(Coming { count: 0, until });
-        *coming = Coming { count: coming.count.saturating_add(1), until: coming.until.max(until) };
-        Expected { list: self.clone(), slot, until }
+        let coming = all.entry(slot).or_insert(Outstanding { count: 0, until });
+        *coming = Outstanding { count: coming.count.saturating_add(1), until: coming.until.max(until) };
+        Reservation { list: self.clone(), slot, until }
     }
 
     // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, Coming>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, Outstanding>> {
         self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Clone for Expected {
+impl Clone for Reservation {
     fn clone(&self) -> Self {
-        self.list.expect(self.slot, self.until)
+        self.list.reserve(self.slot, self.until)
     }
 }
 
-impl Drop for Expected {
+impl Drop for Reservation {
     fn drop(&mut self) {
         let mut all = self.list.lock();
         if let Some(coming) = all.get_mut(&self.slot) {
@@ -87,7 +87,10 @@ impl Drop for Expected {
 
 impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
     /// Starts the task, which hands the questions of a slot to `work`; it ends with the returned handle.
-    pub(crate) fn start<F>(patience: Patience, work: impl Fn(Vec<Asked<Q, A>>) -> F + Send + 'static) -> Self
+    pub(crate) fn start<F>(
+        patience: MaxWait,
+        work: impl Fn(Vec<PendingRequest<Q, A>>) -> F + Send + 'static,
+    ) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
     {
@@ -97,12 +100,12 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
     }
 
     /// Who is expected here.
-    pub(crate) const fn guests(&self) -> &Reservations {
+    pub(crate) const fn reservations(&self) -> &Reservations {
         &self.list
     }
 
     /// Asks; `None` while the node stops, or where `work` had no answer. `expected` has announced this question.
-    pub(crate) async fn ask(&self, slot: Slot, question: Q, expected: Option<Expected>) -> Option<A> {
+    pub(crate) async fn ask(&self, slot: Slot, question: Q, expected: Option<Reservation>) -> Option<A> {
         let (asker, answered) = oneshot::channel();
         self.questions.send((slot, (question, asker))).await.ok()?;
         // Not earlier: the others would leave without it.
@@ -112,8 +115,8 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
 }
 
 /// Answers each question with what stands at its place in the result of `work`.
-pub(crate) async fn in_order<Q, A, F: Future<Output = Vec<A>>>(
-    batch: Vec<Asked<Q, A>>,
+pub(crate) async fn answer_in_order<Q, A, F: Future<Output = Vec<A>>>(
+    batch: Vec<PendingRequest<Q, A>>,
     work: impl FnOnce(Vec<Q>) -> F,
 ) {
     let (questions, askers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
@@ -131,17 +134,17 @@ struct Waiting<T> {
 }
 
 impl<T> Waiting<T> {
-    fn due(&self, coming: Option<&Coming>, patience: Patience) -> Instant {
+    fn due(&self, coming: Option<&Outstanding>, patience: MaxWait) -> Instant {
         let Some(coming) = coming.filter(|_| self.questions.len() < BATCH) else { return self.oldest };
-        let quiet = patience.for_each.saturating_mul(coming.count);
-        (self.newest + quiet).min(self.oldest + patience.longest).min(coming.until)
+        let quiet = patience.per_missing.saturating_mul(coming.count);
+        (self.newest + quiet).min(self.oldest + patience.total).min(coming.until)
     }
 }
 
 async fn gather<T, F: Future<Output = ()> + Send + 'static>(
     mut asked: mpsc::Receiver<(Slot, T)>,
     list: Reservations,
-    patience: Patience,
+    patience: MaxWait,
     work: impl Fn(Vec<T>) -> F,
 ) {
     let (mut slots, mut first) = (BTreeMap::<Slot, Waiting<T>>::new(), None);
@@ -160,7 +163,7 @@ async fn gather<T, F: Future<Output = ()> + Send + 'static>(
             Some((due, slot)) if due <= now => {
                 let batch = slots.remove(&slot).map(|waiting| waiting.questions).unwrap_or_default();
                 // Work that hangs goes on by itself.
-                let _ = timeout(patience.longest, tokio::spawn(work(batch))).await;
+                let _ = timeout(patience.total, tokio::spawn(work(batch))).await;
             }
             Some((due, _)) => tokio::select! {
                 biased;
@@ -183,7 +186,7 @@ mod tests {
     use super::*;
 
     const SLOT: Slot = Slot(9);
-    const PATIENCE: Patience = Patience { for_each: millis(40), longest: millis(250) };
+    const PATIENCE: MaxWait = MaxWait { per_missing: millis(40), total: millis(250) };
     const FAR: u64 = 60_000;
 
     const fn millis(count: u64) -> Duration {
@@ -195,14 +198,14 @@ mod tests {
     async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);
-        let cohort = SlotBatcher::start(PATIENCE, move |batch: Vec<Asked<u64, u64>>| {
+        let cohort = SlotBatcher::start(PATIENCE, move |batch: Vec<PendingRequest<u64, u64>>| {
             noted.lock().unwrap().push((start.elapsed().as_millis(), batch.len()));
-            in_order(batch, move |questions| async move {
+            answer_in_order(batch, move |questions| async move {
                 sleep(millis(work)).await;
                 questions
             })
         });
-        let expect = || cohort.guests().expect(SLOT, start + millis(until));
+        let expect = || cohort.reservations().reserve(SLOT, start + millis(until));
         let _absent: Vec<_> = (0..absent).map(|_| expect()).collect();
         let ask = |time: &u64| {
             let (cohort, expected, time) = (&cohort, expect(), *time);
@@ -246,9 +249,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
-        let cohort = SlotBatcher::start(PATIENCE, |batch| in_order(batch, std::future::ready::<Vec<u8>>));
+        let cohort =
+            SlotBatcher::start(PATIENCE, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
-        let expected = cohort.guests().expect(SLOT, start + millis(FAR));
+        let expected = cohort.reservations().reserve(SLOT, start + millis(FAR));
         assert_eq!((cohort.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
         let leave = async {
             sleep(millis(5)).await;
@@ -256,6 +260,6 @@ mod tests {
         };
         let (answer, ()) = tokio::join!(cohort.ask(SLOT, 2, None), leave);
         assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
-        assert!(cohort.guests().lock().is_empty());
+        assert!(cohort.reservations().lock().is_empty());
     }
 }

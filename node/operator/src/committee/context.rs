@@ -100,7 +100,7 @@ impl Context {
     /// Partial signatures for one duty, in the order of its tasks. Lower ranks stay out of the shared batch, which no vote can interrupt.
     pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<Answer> {
         if rank != Rank::Established {
-            let _turn = self.precedence.turn(rank).await;
+            let _turn = self.precedence.acquire(rank).await;
             self.signer.sign_all(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
         } else if can_wait {
             self.signing.ask(job).await.unwrap_or_default()
@@ -124,10 +124,10 @@ impl Context {
 }
 
 /// The part of a slot for which aggregates are gathered before they are submitted: 20 ms at 12 s.
-const GATHERING: u64 = 600;
+const AGGREGATE_BATCH_SLOT_DIVISOR: u64 = 600;
 
 /// The part of a slot for which registrations are gathered: they come by the thousand, and nobody waits for them.
-const GATHERING_REGISTRATIONS: u64 = 24;
+const REGISTRATION_BATCH_SLOT_DIVISOR: u64 = 24;
 
 /// Starts the tasks that submit in batches: aggregates, contributions and registrations.
 pub(crate) fn start_submission_batchers(
@@ -138,7 +138,7 @@ pub(crate) fn start_submission_batchers(
     SubmissionBatch<SignedContribution>,
     SubmissionBatch<SignedValidatorRegistration>,
 ) {
-    let pause = Duration::from_millis(slot_millis / GATHERING);
+    let pause = Duration::from_millis(slot_millis / AGGREGATE_BATCH_SLOT_DIVISOR);
     let nodes = beacon.clone();
     let aggregates = SubmissionBatch::start(Call::SubmitAggregates, pause, move |fork, all: Vec<_>| {
         let nodes = nodes.clone();
@@ -149,7 +149,8 @@ pub(crate) fn start_submission_batchers(
         let nodes = nodes.clone();
         async move { nodes.submit_contributions(&all).await.map(|done| done.refused) }
     });
-    let (nodes, pause) = (beacon.clone(), Duration::from_millis(slot_millis / GATHERING_REGISTRATIONS));
+    let (nodes, pause) =
+        (beacon.clone(), Duration::from_millis(slot_millis / REGISTRATION_BATCH_SLOT_DIVISOR));
     let registrations = SubmissionBatch::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
         let pause = Duration::from_millis(slot_millis / 2);

@@ -22,19 +22,19 @@ use types::{
     BeaconRole, CommitteeId, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, Slot, ValidatorIndex,
 };
 
-use crate::batching::slot_batcher::Expected;
+use crate::batching::slot_batcher::Reservation;
 use crate::clock::{unix_micros, unix_millis};
 use crate::committee::CommitteeEvent;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::blocks::watch::Steering;
-use crate::committee::consensus::silent_leaders::{Leaders, Skip, is_before_timeout};
+use crate::committee::blocks::watch::WatchAction;
+use crate::committee::consensus::silent_leaders::{Skip, SlotLeaders, is_before_first_timeout};
 use crate::committee::context::Context;
 use crate::committee::duties::deferrable::can_wait;
 use crate::committee::duties::run::{Run, RunId, warn};
 use crate::committee::fetch::{Asking, fetch, observe};
 use crate::committee::messages::broadcast::{Broadcaster, Outgoing};
 use crate::committee::messages::outbox::Outbox;
-use crate::committee::signing::recombiner::{FEW_ROOTS, Parts};
+use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
 use crate::committee::signing::signer::{Answer, SignJob};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
@@ -50,9 +50,9 @@ pub(crate) struct Interpreter {
     broadcaster: Broadcaster,
     pub outbox: Outbox,
     /// Before this slot the committee's votes are recombined by themselves.
-    apart_until: Slot,
+    isolated_until: Slot,
     /// The place among those who submit, while the machine is told of whole signatures.
-    pub submitting: Option<Expected>,
+    pub submitting: Option<Reservation>,
 }
 
 impl Interpreter {
@@ -71,18 +71,24 @@ impl Interpreter {
             broadcaster,
             mailbox,
             decided,
-            apart_until: Slot(0),
+            isolated_until: Slot(0),
             submitting: None,
         }
     }
 
     /// The search for bad partial signatures delays their whole batch, so a committee that had some stays out of the others' for a while.
     /// Riders are in no batch of others.
-    pub(crate) fn note_failures(&mut self, slot: Slot, input: &Input, riders: &BTreeSet<ValidatorIndex>) {
-        let counts = |one: &duty::Recombined| one.result.is_err() && !riders.contains(&one.id.validator);
+    pub(crate) fn note_bad_signatures(
+        &mut self,
+        slot: Slot,
+        input: &Input,
+        lower_ranked: &BTreeSet<ValidatorIndex>,
+    ) {
+        let counts =
+            |one: &duty::Recombined| one.result.is_err() && !lower_ranked.contains(&one.id.validator);
         if matches!(input, Input::Recombined { results, .. } if results.iter().any(counts)) {
             let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(APART_EPOCHS);
-            self.apart_until = self.apart_until.max(slot.saturating_add(slots));
+            self.isolated_until = self.isolated_until.max(slot.saturating_add(slots));
         }
     }
 
@@ -99,9 +105,9 @@ impl Interpreter {
                 if id.role() == RunnerRole::Committee {
                     self.decided.begin(id.slot);
                     if run.rank == Rank::Established {
-                        run.places = self.context.batches.expect(id.slot);
+                        run.reservations = self.context.batches.reserve(id.slot);
                     }
-                    run.places.recombining.take_if(|_| id.slot < self.apart_until);
+                    run.reservations.recombining.take_if(|_| id.slot < self.isolated_until);
                 }
                 if std::mem::take(&mut run.is_start_recorded) {
                     return Some(Input::ConsensusPermitted(true));
@@ -160,7 +166,7 @@ impl Interpreter {
         quorums.has_decided(self.committee, slot);
         if run.skipped >= Round::FIRST {
             let millis = unix_millis().saturating_sub(clock.start_of(slot));
-            let together = round > Round::FIRST && is_before_timeout(clock.rules(), slot, millis);
+            let together = round > Round::FIRST && is_before_first_timeout(clock.rules(), slot, millis);
             quorums.has_skipped(self.committee, slot, together);
         }
     }
@@ -169,26 +175,26 @@ impl Interpreter {
     pub(crate) fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };
-            if let Some(input) = watch.screen(input, &self.decided) {
+            if let Some(input) = watch.filter_input(input, &self.decided) {
                 return Some(input);
             }
         }
-        self.skip_round(run).or_else(|| self.steer_block(run))
+        self.skip_round(run).or_else(|| self.next_block_input(run))
     }
 
-    fn steer_block(&self, run: &mut Run) -> Option<Input> {
+    fn next_block_input(&self, run: &mut Run) -> Option<Input> {
         // Messages may come before the duty begins. A round could not be left then, and the held block would be prepared after all.
         if !run.is_permit_known {
             return None;
         }
         let round = run.round();
-        match run.block_watch.as_mut()?.steer(round) {
-            Steering::Feed(input) => return Some(input),
-            Steering::LookAgain(millis) if !run.looks_again => {
-                run.looks_again = true;
-                self.tell_after(millis, CommitteeEvent::LookAgain(run.id));
+        match run.block_watch.as_mut()?.next_action(round) {
+            WatchAction::Feed(input) => return Some(input),
+            WatchAction::RecheckBlock(millis) if !run.is_recheck_pending => {
+                run.is_recheck_pending = true;
+                self.tell_after(millis, CommitteeEvent::RecheckBlock(run.id));
             }
-            Steering::LookAgain(_) | Steering::Nothing => {}
+            WatchAction::RecheckBlock(_) | WatchAction::Nothing => {}
         }
         None
     }
@@ -217,7 +223,7 @@ impl Interpreter {
     /// The round of this duty, if its leader is silent.
     pub(crate) fn skippable(&self, run: &Run) -> Option<Skip> {
         let instance = run.awaiting_proposal()?;
-        let leaders = Leaders::with_silent(&self.context, self.committee, run.id.slot)?;
+        let leaders = SlotLeaders::with_silent(&self.context, self.committee, run.id.slot)?;
         leaders.skip(self.context.clock.rules(), run.id.role(), instance)
     }
 
@@ -246,17 +252,17 @@ impl Interpreter {
     }
 
     fn begin_consensus(&self, run: &Run) {
-        let (context, speaker, committee) = (Arc::clone(&self.context), run.speaker(), self.committee);
+        let (context, key, committee) = (Arc::clone(&self.context), run.consensus_key(), self.committee);
         self.answer_later(run.id, async move {
-            let may_speak = context.starts.may_speak(speaker).await;
-            if !may_speak && speaker.role == RunnerRole::Committee {
+            let may_participate = context.starts.may_participate(key).await;
+            if !may_participate && key.role == RunnerRole::Committee {
                 context.record_committee_duty_result(
-                    speaker.slot,
+                    key.slot,
                     committee,
                     End::Failed(FailureReason::SigningRefused),
                 );
             }
-            Some(Input::ConsensusPermitted(may_speak))
+            Some(Input::ConsensusPermitted(may_participate))
         });
     }
 
@@ -265,10 +271,11 @@ impl Interpreter {
     fn fetch_view(&self, run: &Run) {
         let (context, id, head_source, shares) =
             (Arc::clone(&self.context), run.id, run.head_source, run.attesting_shares());
-        let (mailbox, scope, is_late) = (self.mailbox.clone(), run.scope, Arc::clone(&run.is_view_late));
+        let (mailbox, scope, is_late) = (self.mailbox.clone(), run.scope, Arc::clone(&run.is_data_late));
         // Whoever stands in for a silent leader would propose an earlier head at once, where there is time to wait for the right one.
-        let leaders = Leaders::with_silent(&context, self.committee, id.slot);
-        let turn = leaders.and_then(|leaders| leaders.own_turn(context.clock.rules(), id.role()));
+        let leaders = SlotLeaders::with_silent(&context, self.committee, id.slot);
+        let turn =
+            leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
         let until_turn = turn.map_or(0, |millis| {
             context.clock.start_of(id.slot).saturating_add(millis).saturating_sub(unix_millis()).min(millis)
         });
@@ -276,7 +283,7 @@ impl Interpreter {
             let note = |said: &str| context.ledger.update_records(scope, |record| record.note_answer(said));
             let (began, asking) =
                 (Instant::now(), Box::pin(context.attestation_data.beacon_vote(id.slot, head_source, &note)));
-            let mut asking = std::pin::pin!(context.ask_beacon_nodes(scope, asking));
+            let mut asking = std::pin::pin!(context.time_beacon_request(scope, asking));
             let patience = context.clock.rules().network.slot_millis() / VIEW_PATIENCE;
             let answered = timeout(Duration::from_millis(patience.max(until_turn)), &mut asking).await;
             if answered.is_err()
@@ -302,7 +309,8 @@ impl Interpreter {
     fn fetch(&self, run: &Run, question: Fetch) {
         let (context, id, scope) = (Arc::clone(&self.context), run.id, run.scope);
         let (decided, is_decided) = (Arc::clone(&self.decided), Arc::clone(&run.is_decided));
-        let is_only_leader = run.block_watch.as_ref().map(|watch| watch.only_leader()).unwrap_or_default();
+        let is_only_leader =
+            run.block_watch.as_ref().map(|watch| watch.only_leader_flag()).unwrap_or_default();
         let mailbox = self.mailbox.clone();
         let own = run
             .signers
@@ -313,7 +321,7 @@ impl Interpreter {
             // Without it the first block is taken to have come with the second.
             let on_again = || {
                 if let Some(mailbox) = mailbox.upgrade() {
-                    let _ = mailbox.try_send(CommitteeEvent::AskingAgain(id));
+                    let _ = mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
                 }
             };
             let asking =
@@ -369,7 +377,7 @@ impl Interpreter {
 
     fn sign_vote(&self, run: &mut Run, request: SignRequest) {
         let (context, signers, slot) = (Arc::clone(&self.context), Arc::clone(&run.signers), run.id.slot);
-        let (committee, rank, mut place) = (self.committee, run.rank, run.places.signing.take());
+        let (committee, rank, mut place) = (self.committee, run.rank, run.reservations.signing.take());
         let scope = run.scope;
         run.is_signing = true;
         self.answer_later(run.id, async move {
@@ -384,7 +392,7 @@ impl Interpreter {
             // The others may complete the vote, but then they have no operator to spare.
             let mut withheld = signed.iter().filter_map(|one| one.signature.err());
             if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
-                && context.failure_counts(rank, slot)
+                && context.counts_as_node_failure(rank, slot)
             {
                 context.record_committee_duty_result(slot, committee, End::Failed(withheld.reason()));
             }
@@ -441,7 +449,7 @@ impl Interpreter {
     ///
     /// Lower ranks share no batch, as their owners can register shares that never recombine.
     fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
-        let is_riding = |task: &mut RecombineTask| run.riders.contains(&task.id.validator);
+        let is_riding = |task: &mut RecombineTask| run.lower_ranked.contains(&task.id.validator);
         let is_vote = run.id.role() == RunnerRole::Committee;
         let riding: Vec<_> = tasks.extract_if(.., |task| is_vote && is_riding(task)).collect();
         if riding.is_empty() || !tasks.is_empty() {
@@ -460,11 +468,12 @@ impl Interpreter {
         let (id, is_established) = (run.id, rank == Rank::Established);
         let (can_wait, priority) =
             (is_established && can_wait(id.role(), stage), rank.priority(Priority::of(id.role())));
-        let place = run.places.recombining.take_if(|_| is_established);
-        let is_shared = is_established && id.role() == RunnerRole::Committee && id.slot >= self.apart_until;
+        let place = run.reservations.recombining.take_if(|_| is_established);
+        let is_shared =
+            is_established && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
         for tasks in batches {
             let context = Arc::clone(&self.context);
-            let parts = Parts { committee: self.committee, keys: Arc::clone(&run.keys), tasks };
+            let parts = RecombineJob { committee: self.committee, keys: Arc::clone(&run.keys), tasks };
             if !is_shared {
                 self.answer_later(id, async move {
                     let results = context.recombiner.recombine(parts, can_wait, priority).await?;
@@ -477,7 +486,7 @@ impl Interpreter {
                 let answer = context.batches.recombining.ask(id.slot, (id.slot, parts), place).await;
                 if let Some(((results, place), mailbox)) = answer.zip(mailbox.upgrade()) {
                     let input = Input::Recombined { stage, results };
-                    let _ = mailbox.send(CommitteeEvent::WholeVotes { id, input, place }).await;
+                    let _ = mailbox.send(CommitteeEvent::AttestationsRecombined { id, input, place }).await;
                 }
             });
         }
@@ -567,7 +576,7 @@ fn by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
             Some(group) => group.push(task.clone()),
             None => groups.push(vec![task.clone()]),
         }
-        if groups.len() > FEW_ROOTS {
+        if groups.len() > MAX_SEPARATE_ROOTS {
             return vec![tasks];
         }
     }

@@ -21,9 +21,9 @@ use types::beacon::{AnyContribution, AttestationData};
 use types::{Address, CommitteeIndex, Root, RunnerRole, SignatureBytes, Slot, TreeHash, ValidatorIndex};
 
 use crate::clock::unix_millis;
-use crate::committee::attestations::data::Note;
+use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::attestations::decided::{DecidedAttestation, DecidedAttestations};
-use crate::committee::blocks::check::Claims;
+use crate::committee::blocks::check::BlockSummary;
 use crate::committee::blocks::record::note_offers;
 use crate::committee::blocks::request_times::BlockTimes;
 use crate::committee::blocks::round_times::RoundTimes;
@@ -58,7 +58,7 @@ pub(crate) async fn fetch(
     question: Fetch,
     decided: &DecidedAttestations,
     asking: Asking<'_>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Fetched> {
     match question {
         Fetch::Block { slot, randao_reveal } => {
@@ -77,7 +77,7 @@ pub(crate) async fn fetch(
                 let _ = timeout(last, decided.ended(slot)).await;
             }
             let asking = aggregates(context, slot, (&committees, &subcommittees), decided.of(slot), note);
-            context.ask_beacon_nodes(scope, Box::pin(asking)).await
+            context.time_beacon_request(scope, Box::pin(asking)).await
         }
     }
 }
@@ -88,13 +88,18 @@ async fn paying_block(
     (scope, own): (Scope, Option<&OwnValidator>),
     (slot, randao): (Slot, SignatureBytes),
     Asking { is_decided, is_only_leader, on_again }: Asking<'_>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Fetched> {
     let (rules, began) = (context.clock.rules(), context.millis_into(slot));
     let ask = || block(context, (scope, own.map(|own| own.fee_recipient)), (slot, randao), is_decided, note);
     let first = ask().await?;
-    let stranger =
-        |own| Some((own, Claims::of_fetched(&first)?.stranger(&context.recipients_of(own, slot))?));
+    let stranger = |own| {
+        Some((
+            own,
+            BlockSummary::of_fetched(&first)?
+                .unexpected_payee(&context.accepted_fee_recipients(own, slot))?,
+        ))
+    };
     let Some(((own, paid), validator)) = own.and_then(stranger).zip(scope.validator) else {
         return Some(first);
     };
@@ -137,7 +142,7 @@ pub(crate) async fn block(
     (scope, fee_recipient): (Scope, Option<Address>),
     (slot, randao): (Slot, SignatureBytes),
     is_decided: &AtomicBool,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Fetched> {
     let (clock, settings) = (&context.clock, &context.proposals);
     let (start, rules) = (clock.start_of(slot), clock.rules());
@@ -156,7 +161,7 @@ pub(crate) async fn block(
             last_resort: Duration::from_millis(times.last_resort(asked)),
             ..BlockRequest::new(slot, randao)
         };
-        match context.ask_beacon_nodes(scope, Box::pin(context.beacon.produce_block(&request))).await {
+        match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {
             Ok(ProducedBlock { proposal, payload, node, offers }) => {
                 tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
                 context.ledger.update_records(scope, |record| note_offers(record, &offers));
@@ -185,14 +190,15 @@ pub(crate) async fn block(
 pub(crate) async fn observe(
     context: &Context,
     scope: Scope,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Option<PayloadAttestationData>> {
     let (clock, slot) = (&context.clock, scope.slot);
     let due = clock.rules().network.payload_votes_due_millis();
     clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
     while unix_millis() < clock.start_of(slot.next()) {
         let ask = context.beacon.payload_attestation_data(slot);
-        match context.ask_beacon_nodes(scope, Box::pin(context.payload_data_requests.get(slot, ask))).await {
+        match context.time_beacon_request(scope, Box::pin(context.payload_data_requests.get(slot, ask))).await
+        {
             Ok(seen) => return Some(seen),
             Err(error) => {
                 note(&error.to_string());
@@ -209,7 +215,7 @@ pub(crate) async fn aggregates(
     slot: Slot,
     (committees, subcommittees): (&[CommitteeIndex], &[u64]),
     cast: Option<DecidedAttestation>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Fetched> {
     let decided = match cast {
         Some(DecidedAttestation { attestation: Some(data), head, .. }) => Some((data, head)),
@@ -236,7 +242,7 @@ async fn aggregates_of(
     (committees, subcommittees): (&[CommitteeIndex], &[u64]),
     (data, head): (&AttestationData, Root),
     since: Option<Instant>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<Fetched> {
     let aggregates =
         join_all(committees.iter().map(|committee| aggregate(context, data, *committee, since, note)));
@@ -257,7 +263,7 @@ async fn aggregate(
     data: &AttestationData,
     committee: CommitteeIndex,
     since: Option<Instant>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<(CommitteeIndex, Aggregate)> {
     let rules = context.clock.rules();
     let fork = rules.beacon.fork_at(rules.network.epoch_of(data.slot));
@@ -284,7 +290,7 @@ async fn contribution(
     (slot, head): (Slot, Root),
     subcommittee: u64,
     since: Option<Instant>,
-    note: &Note<'_>,
+    note: &ErrorRecorder<'_>,
 ) -> Option<AnyContribution> {
     let question = (slot, head, subcommittee);
     let ask = context.beacon.contribution(slot, subcommittee, head);

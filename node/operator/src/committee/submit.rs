@@ -19,7 +19,7 @@ use types::beacon::{
 };
 use types::{BeaconRole, ChainRules, Root, RunnerRole, Slot, ValidatorIndex};
 
-use crate::batching::slot_batcher::{Asked, Expected, SlotBatcher};
+use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::blocks::record::note_signed;
@@ -40,14 +40,14 @@ pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
 type Entry = (ValidatorIndex, BeaconRole);
 
 /// Gathers the requests of committees: each has all its attestations, or all its sync committee messages.
-pub(crate) type VoteRequests = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
-type VoteRequest = Asked<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
 /// Submits all votes or all sync committee messages, with those of other committees; the answer says for each what became of it.
 pub(crate) async fn submit_votes(
     context: &Arc<Context>,
     submission: duty::CommitteeSubmission,
-    place: Option<Expected>,
+    place: Option<Reservation>,
 ) -> Vec<Answer<Entry>> {
     let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
     let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
@@ -63,7 +63,7 @@ pub(crate) async fn submit_votes(
 }
 
 /// Starts one request for each kind of vote and each head: a beacon node may hold a request back until it knows the head.
-pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<VoteRequest>) {
+pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (number, request) in batch.into_iter().enumerate() {
         let Some(first) = request.0.first() else { continue };
@@ -82,13 +82,13 @@ pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, bat
     }
 }
 
-async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<VoteRequest>) {
+async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
     let result = send_votes(&beacon, &rules, &all).await;
     if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
         // No node said which vote is at fault, so each committee gets an answer of its own.
         let (beacon, rules) = (&beacon, &rules);
-        let alone = |(objects, asker): VoteRequest| async move {
+        let alone = |(objects, asker): SubmitRequest| async move {
             // The duty may be over.
             let _ = asker.send(send_votes(beacon, rules, &objects).await);
         };
@@ -450,7 +450,7 @@ mod tests {
 
     /// How a block ends whose publication is answered so, which the chain has at the look with number `known`, where there is time for
     /// `looks`; and how often it was looked.
-    async fn end_of(answer: Result<(), &'static str>, known: u32, looks: u32) -> (bool, u32) {
+    async fn round_end_millis(answer: Result<(), &'static str>, known: u32, looks: u32) -> (bool, u32) {
         let count = Cell::new(0);
         let knows = || {
             count.set(count.get() + 1);

@@ -11,28 +11,28 @@ use futures::future::join_all;
 use tokio::time::Instant;
 use types::{PublicKeyBytes, Root, RunnerRole, Slot};
 
-use crate::batching::slot_batcher::{Asked, Expected, Patience, SlotBatcher, in_order};
+use crate::batching::slot_batcher::{MaxWait, PendingRequest, Reservation, SlotBatcher, answer_in_order};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::deadlines;
-use crate::committee::signing::recombiner::{FEW_ROOTS, Parts, RecombineWorker};
-use crate::committee::signing::signer::{Signer, VoteJob};
-use crate::committee::submit::{VoteRequests, submit_together};
+use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
+use crate::committee::signing::signer::{AttestationJob, Signer};
+use crate::committee::submit::{SubmissionBatcher, submit_together};
 use crate::pool::Priority;
 
 /// How long votes wait for each other at each step.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BatchWaits {
-    pub signing: Patience,
-    pub recombining: Patience,
+    pub signing: MaxWait,
+    pub recombining: MaxWait,
     /// For committees that only have to open their mailbox.
-    pub submitting: Patience,
+    pub submitting: MaxWait,
 }
 
 impl BatchWaits {
     /// At 12 s: 40 ms for each committee that is missing, and 150, 250 and 50 ms at most. Peers wait for partial signatures, so those wait less.
     pub(crate) fn of(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
-        let at_most = |longest| Patience { for_each: part(300), longest: part(longest) };
+        let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
         Self { signing: at_most(80), recombining: at_most(48), submitting: at_most(240) }
     }
 }
@@ -40,18 +40,18 @@ impl BatchWaits {
 /// The steps at which a vote is still expected.
 #[derive(Default)]
 pub(crate) struct Places {
-    pub signing: Option<Expected>,
-    pub recombining: Option<Expected>,
+    pub signing: Option<Reservation>,
+    pub recombining: Option<Reservation>,
 }
 
 /// The shared steps.
 pub(crate) struct AttestationBatches {
     /// What shares have signed so far. Nobody is waited for here.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
-    pub signing: SlotBatcher<VoteJob, Vec<Signed>>,
+    pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
     /// With whole signatures comes a place among those who submit.
-    pub recombining: SlotBatcher<(Slot, Parts), (Vec<Recombined>, Expected)>,
-    pub submitting: VoteRequests,
+    pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
+    pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
 }
 
@@ -67,49 +67,51 @@ impl AttestationBatches {
         let reader = signer.clone();
         let watermarks = SlotBatcher::start(batch_waits.submitting, move |batch| {
             let reader = reader.clone();
-            in_order(batch, move |shares| async move { reader.watermarks(shares).await })
+            answer_in_order(batch, move |shares| async move { reader.watermarks(shares).await })
         });
         let signer = signer.clone();
         let signing = SlotBatcher::start(batch_waits.signing, move |batch| {
             let signer = signer.clone();
-            in_order(batch, move |jobs| async move { signer.sign_votes(jobs).await })
+            answer_in_order(batch, move |jobs| async move { signer.sign_votes(jobs).await })
         });
         let rules = Arc::clone(clock.rules());
         let submitting = SlotBatcher::start(batch_waits.submitting, move |batch| {
             submit_together(&beacon, &rules, batch);
             std::future::ready(())
         });
-        let submitters = submitting.guests().clone();
+        let submitters = submitting.reservations().clone();
         let recombining = SlotBatcher::start(batch_waits.recombining, move |batch| {
             let (worker, submitters) = (worker.clone(), submitters.clone());
             async move {
-                let recombine = async |all: Vec<(Slot, Parts)>| {
+                let recombine = async |all: Vec<(Slot, RecombineJob)>| {
                     let (slots, parts): (Vec<_>, _) = all.into_iter().unzip();
                     let results = worker.recombine(parts, Priority::First).await.unwrap_or_default();
-                    let until = Instant::now() + batch_waits.submitting.longest;
-                    let places = slots.into_iter().map(|slot| submitters.expect(slot, until));
+                    let until = Instant::now() + batch_waits.submitting.total;
+                    let places = slots.into_iter().map(|slot| submitters.reserve(slot, until));
                     results.into_iter().zip(places).collect()
                 };
-                join_all(by_root(batch).into_iter().map(|group| in_order(group, recombine))).await;
+                join_all(by_root(batch).into_iter().map(|group| answer_in_order(group, recombine))).await;
             }
         });
         Self { watermarks, signing, recombining, submitting, clock }
     }
 
     /// Announces a vote that begins. Nobody waits for it once half of the time from the slot's votes to its aggregates is over.
-    pub(crate) fn expect(&self, slot: Slot) -> Places {
+    pub(crate) fn reserve(&self, slot: Slot) -> Places {
         let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
         let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
         let until = Instant::now() + Duration::from_millis(last.saturating_sub(unix_millis()));
         Places {
-            signing: Some(self.signing.guests().expect(slot, until)),
-            recombining: Some(self.recombining.guests().expect(slot, until)),
+            signing: Some(self.signing.reservations().reserve(slot, until)),
+            recombining: Some(self.recombining.reservations().reserve(slot, until)),
         }
     }
 }
 
 /// Each of few roots is worked on by itself, so that attestations do not wait for sync committee messages. Many roots share one batch.
-fn by_root<A>(batch: Vec<Asked<(Slot, Parts), A>>) -> Vec<Vec<Asked<(Slot, Parts), A>>> {
+fn by_root<A>(
+    batch: Vec<PendingRequest<(Slot, RecombineJob), A>>,
+) -> Vec<Vec<PendingRequest<(Slot, RecombineJob), A>>> {
     let mut groups: Vec<Vec<_>> = Vec::new();
     let mut places: BTreeMap<Option<Root>, usize> = BTreeMap::new();
     for asked in batch {
@@ -120,5 +122,5 @@ fn by_root<A>(batch: Vec<Asked<(Slot, Parts), A>>) -> Vec<Vec<Asked<(Slot, Parts
             None => groups.push(vec![asked]),
         }
     }
-    if groups.len() > FEW_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
+    if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
 }

@@ -15,14 +15,14 @@ use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 
 /// How long to wait before a failed question is asked again: at first, and at most.
-const RETRY_AT_FIRST: Duration = Duration::from_millis(100);
-const RETRY_AT_MOST: Duration = Duration::from_secs(1);
+const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Slots for which a question is urgent. All slots of an epoch may wait here at once, so older ones ask only a node that is ready, and twice a slot.
 const URGENT_SLOTS: u64 = 2;
 
 /// Records the error of a beacon node in the duty's ledger entry.
-pub(crate) type Note<'a> = dyn Fn(&str) + Send + Sync + 'a;
+pub(crate) type ErrorRecorder<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
 /// The own view of the chain.
 #[derive(Clone)]
@@ -54,7 +54,7 @@ impl AttestationDataCache {
     }
 
     /// Whether a slot is over, and no beacon node has given its vote or a later one.
-    pub(crate) fn has_missed(&self, slot: Slot) -> bool {
+    pub(crate) fn has_missed_slot(&self, slot: Slot) -> bool {
         slot < self.clock.slot() && self.last.load().as_deref().is_none_or(|data| data.slot < slot)
     }
 
@@ -63,7 +63,7 @@ impl AttestationDataCache {
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
-        note: &Note<'_>,
+        note: &ErrorRecorder<'_>,
     ) -> Option<AnyBeaconVote> {
         self.data(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
     }
@@ -82,7 +82,7 @@ impl AttestationDataCache {
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
-        note: &Note<'_>,
+        note: &ErrorRecorder<'_>,
     ) -> Option<AttestationData> {
         let last = slot.saturating_add(self.clock.rules().network.slots_per_epoch());
         if unix_millis() >= self.clock.start_of(last) {
@@ -108,7 +108,7 @@ impl AttestationDataCache {
         head_source: Option<NodeId>,
         end: Slot,
     ) -> Result<AttestationData, String> {
-        let (mut backoff, mut least) = (Backoff::new(RETRY_AT_FIRST, RETRY_AT_MOST), Duration::ZERO);
+        let (mut backoff, mut least) = (Backoff::new(MIN_RETRY_DELAY, MAX_RETRY_DELAY), Duration::ZERO);
         let is_over = || unix_millis() >= self.clock.start_of(end);
         loop {
             let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
@@ -127,7 +127,7 @@ impl AttestationDataCache {
             if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
                 least = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
                 while !self.beacon.status().is_ready() && !is_over() {
-                    tokio::time::sleep(RETRY_AT_MOST).await;
+                    tokio::time::sleep(MAX_RETRY_DELAY).await;
                 }
             }
             if is_over() {

@@ -35,7 +35,7 @@ pub(crate) struct DecidedAttestation {
 pub(crate) struct DecidedAttestations {
     votes: Mutex<BTreeMap<Slot, DecidedAttestation>>,
     /// Slots whose votes are on their way to the beacon nodes, and since when.
-    under_way: watch::Sender<BTreeMap<Slot, Instant>>,
+    in_flight: watch::Sender<BTreeMap<Slot, Instant>>,
 }
 
 impl DecidedAttestations {
@@ -67,7 +67,7 @@ impl DecidedAttestations {
 
     /// The duty of this slot's votes begins.
     pub(crate) fn begin(&self, slot: Slot) {
-        self.under_way.send_modify(|slots| {
+        self.in_flight.send_modify(|slots| {
             slots.insert(slot, Instant::now());
             while slots.len() > SLOTS {
                 slots.pop_first();
@@ -80,18 +80,18 @@ impl DecidedAttestations {
         if let Some(cast) = self.lock().get_mut(&slot) {
             cast.ended.get_or_insert_with(Instant::now);
         }
-        self.under_way.send_if_modified(|slots| slots.remove(&slot).is_some());
+        self.in_flight.send_if_modified(|slots| slots.remove(&slot).is_some());
     }
 
     /// Waits until no votes of this slot are under way.
     pub(crate) async fn ended(&self, slot: Slot) {
         // It fails when the sender is gone, which is here.
-        let _ = self.under_way.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
+        let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
 
     /// Waits while the newest votes are under way, until `longest` after they began.
-    pub(crate) async fn give_way(&self, longest: Duration) {
-        let newest = self.under_way.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
+    pub(crate) async fn yield_to_attestations(&self, longest: Duration) {
+        let newest = self.in_flight.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
         if let Some((slot, age)) = newest
             && let Some(rest) = longest.checked_sub(age)
         {
@@ -130,18 +130,22 @@ mod tests {
         let (waited, ()) = tokio::join!(votes.ended(Slot(1)), async { votes.end(Slot(1)) });
         assert_eq!(waited, ());
         (1..100).for_each(|slot| votes.begin(Slot(slot)));
-        assert_eq!(votes.under_way.borrow().len(), SLOTS);
+        assert_eq!(votes.in_flight.borrow().len(), SLOTS);
     }
 
     #[tokio::test]
     async fn other_duties_give_way_to_votes_until_they_end_and_for_a_bounded_time() {
         let (votes, hour) = (DecidedAttestations::default(), Duration::from_secs(3_600));
-        assert_eq!(votes.give_way(hour).now_or_never(), Some(()), "nobody votes");
+        assert_eq!(votes.yield_to_attestations(hour).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));
-        assert_eq!(votes.give_way(hour).now_or_never(), None);
-        votes.give_way(Duration::from_millis(1)).await;
-        assert_eq!(votes.give_way(Duration::ZERO).now_or_never(), Some(()), "a stuck vote holds up nobody");
+        assert_eq!(votes.yield_to_attestations(hour).now_or_never(), None);
+        votes.yield_to_attestations(Duration::from_millis(1)).await;
+        assert_eq!(
+            votes.yield_to_attestations(Duration::ZERO).now_or_never(),
+            Some(()),
+            "a stuck vote holds up nobody"
+        );
         votes.begin(Slot(2));
-        tokio::join!(votes.give_way(hour), async { votes.end(Slot(2)) });
+        tokio::join!(votes.yield_to_attestations(hour), async { votes.end(Slot(2)) });
     }
 }

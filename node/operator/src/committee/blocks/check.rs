@@ -18,7 +18,7 @@ use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::Parent;
 
 /// Epochs for which a former fee recipient may still be paid: relays keep a registration until the next one.
-const FORMER_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
+const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
 /// What speaks against a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,13 +42,13 @@ impl Objection {
 
 /// What the check reads of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Claims {
+pub(crate) struct BlockSummary {
     pub parent: Root,
     /// Who gets the fees; `None` if the block does not tell.
     pub payee: Option<Address>,
 }
 
-impl Claims {
+impl BlockSummary {
     pub(crate) fn of(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
         // Before Gloas a blinded block may be a builder's, which names the builder and pays in a transaction. No builder burns its fees.
@@ -66,15 +66,15 @@ impl Claims {
     }
 
     /// The payee, if it is none of these. Nothing is known without any.
-    pub(crate) fn stranger(self, owed_to: &[Address]) -> Option<Address> {
+    pub(crate) fn unexpected_payee(self, owed_to: &[Address]) -> Option<Address> {
         self.payee.filter(|payee| !owed_to.is_empty() && !owed_to.contains(payee))
     }
 }
 
 impl Context {
     /// Whom a block of this validator may pay: the owner's fee recipient first, then those that other operators may use already, or still.
-    pub(crate) fn recipients_of(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
-        let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_EPOCHS);
+    pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
+        let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
         let former = self.guards.recipients.since(own.owner, slot.saturating_sub(window));
         let coming = self.freshness.coming_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
         let mut others: BTreeSet<_> = coming.map(|(_, recipient)| recipient).chain(former).collect();
@@ -83,8 +83,8 @@ impl Context {
     }
 
     /// The same for judging other operators: nobody, if they may have read blocks that this node has not.
-    pub(crate) fn owed_to(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
-        if self.freshness.is_abreast(slot) { self.recipients_of(own, slot) } else { Vec::new() }
+    pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
+        if self.freshness.is_abreast(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
 
     /// What speaks against the parent of a block of this slot, by the heads of the own beacon nodes.
@@ -128,14 +128,17 @@ mod tests {
         };
         let (full, owner) = (decode(FULL), [Address::repeat_byte(9)]);
         let named = full.fee_recipient();
-        assert_eq!(Claims::of(&full, None).stranger(&owner), Some(named));
-        assert_eq!(Claims::of(&full, None).stranger(&[owner[0], named]), None);
-        assert_eq!(Claims::of(&full, None).stranger(&[]), None);
-        assert_eq!(Claims::of(&full.to_blinded(), None).stranger(&owner), None);
+        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&owner), Some(named));
+        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&[owner[0], named]), None);
+        assert_eq!(BlockSummary::of(&full, None).unexpected_payee(&[]), None);
+        assert_eq!(BlockSummary::of(&full.to_blinded(), None).unexpected_payee(&owner), None);
 
         let (mut burnt, at) =
             (FULL.to_vec(), FULL.windows(20).position(|bytes| bytes == named.as_slice()).unwrap());
         burnt[at..at + 20].fill(0);
-        assert_eq!(Claims::of(&decode(&burnt).to_blinded(), None).stranger(&owner), Some(Address::ZERO));
+        assert_eq!(
+            BlockSummary::of(&decode(&burnt).to_blinded(), None).unexpected_payee(&owner),
+            Some(Address::ZERO)
+        );
     }
 }

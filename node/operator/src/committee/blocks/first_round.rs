@@ -89,8 +89,8 @@ pub struct FirstRound<'a> {
 impl FirstRound<'_> {
     /// What to do now.
     pub fn verdict(&self) -> Verdict {
-        match self.held.map_or(Verdict::Stay, |held| self.of_held(held)) {
-            Verdict::Stay if self.is_lost() || self.has_run_out() => Verdict::Leave,
+        match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held(held)) {
+            Verdict::Stay if self.is_round_lost() || self.is_round_expired() => Verdict::Leave,
             verdict @ (Verdict::Stay | Verdict::Release | Verdict::Leave) => verdict,
         }
     }
@@ -101,7 +101,7 @@ impl FirstRound<'_> {
         waits && self.now < self.times.due.max(self.times.round)
     }
 
-    fn of_held(&self, Held { objection, since }: Held) -> Verdict {
+    fn verdict_on_held(&self, Held { objection, since }: Held) -> Verdict {
         // A block on an old parent is lost anyway. Any other earns the consensus reward, which a late second round would forfeit.
         let is_worthless = objection == Objection::OldParent;
         let is_next_no_better = self.own == self.next_leader
@@ -116,7 +116,7 @@ impl FirstRound<'_> {
         }
         if self.own == self.leader {
             // Nothing tells whether the others are Go nodes, which follow no single operator and wait for their timers.
-            if !is_worthless && !self.times.leaves_go_nodes_time(since) {
+            if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
                 return Verdict::Release;
             }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
@@ -139,7 +139,7 @@ impl FirstRound<'_> {
     }
 
     /// Whether the round cannot decide any more, and the next one can.
-    fn is_lost(&self) -> bool {
+    fn is_round_lost(&self) -> bool {
         if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.is_next_ready() {
             return true;
         }
@@ -152,13 +152,13 @@ impl FirstRound<'_> {
     }
 
     /// Whether the round's time is over, and waiting longer would not help.
-    fn has_run_out(&self) -> bool {
+    fn is_round_expired(&self) -> bool {
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);
         // Without an operator to spare, the second round needs the leader too, so that it cannot begin before the leader has its block.
         let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
-        let settled = self.heard.proposed.map_or(0, |proposed| self.times.settled(proposed));
+        let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
             && (is_needed || !self.is_next_ready())
             && self.now < self.times.last_round_change().max(settled);

@@ -13,11 +13,11 @@ use types::rules::NetworkRules;
 use crate::committee::blocks::settings::{LOCAL, Proposals};
 
 /// The part of a slot that consensus, the signatures and the block's way to the attesters need: 1.5 s of 12 s.
-const SPREADING: u64 = 8;
+const PROPAGATION_SLOT_DIVISOR: u64 = 8;
 /// The part of a slot in which a beacon node builds a block without a builder: 0.5 s of 12 s.
-const BUILDING: u64 = 24;
+const BUILD_SLOT_DIVISOR: u64 = 24;
 /// The part of a proposer's round that is kept for consensus: 0.25 s of 1.5 s.
-const CONSENSUS: u64 = 6;
+const CONSENSUS_ROUND_DIVISOR: u64 = 6;
 
 /// The times of a proposal, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,13 +37,17 @@ pub(crate) struct BlockTimes {
 impl BlockTimes {
     /// Those of a slot of `fork`.
     pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
-        let deadline = rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / SPREADING);
-        let building = rules.slot_millis() / BUILDING;
+        let deadline =
+            rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
+        let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
         // An operator without a relay begins its round as soon as it has a block, and gives the leader up when that round ends.
         let round = rules.timeouts.proposer_ms;
-        let patience =
-            if settings.boost() == LOCAL { building / 2 } else { round.saturating_sub(round / CONSENSUS) };
+        let patience = if settings.boost() == LOCAL {
+            building / 2
+        } else {
+            round.saturating_sub(round / CONSENSUS_ROUND_DIVISOR)
+        };
         let last_resort = deadline.saturating_add(building);
         Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience, last_resort, round }
     }
@@ -73,7 +77,7 @@ mod tests {
             |settings| [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| times(fork, &settings).delay);
         let longest = Proposals { delay_millis: 2_000, ..Proposals::default() };
         assert_eq!(delays(longest.clone()), [2_000, 1_000]);
-        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
+        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..total }), [2_000, 0]);
         assert_eq!(delays(Proposals { delay_millis: 300, ..Proposals::default() }), [300, 300]);
     }
 

@@ -1,7 +1,7 @@
 //! Stands between a proposal's inputs and its machine. It notes who says what, holds back a wrong block of the first round, carries out
 //! the verdicts of [`FirstRound`], and names the leaders of wrong blocks in the ledger.
 //!
-//! **Bound**: one held block, and [`MOST_PROPOSALS`] proposals, for each running proposal.
+//! **Bound**: one held block, and [`MAX_PROPOSALS`] proposals, for each running proposal.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,33 +13,33 @@ use types::consensus_data::ProposerConsensusData;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::blocks::check::{Claims, Objection};
+use crate::committee::blocks::check::{BlockSummary, Objection};
 use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
 use crate::committee::blocks::round_times::RoundTimes;
-use crate::committee::consensus::silent_leaders::Leaders;
+use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::committee::context::Context;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 
 /// Two rounds, and gossip passes on two versions of a message.
-const MOST_PROPOSALS: usize = 4;
+const MAX_PROPOSALS: usize = 4;
 
 /// How often in a slot a round is looked at again while its time matters: every 0.1 s of 12 s.
-const LOOKS: u64 = 120;
+const RECHECKS_PER_SLOT: u64 = 120;
 
 /// A block that a leader has proposed.
-struct Proposed {
+struct ProposedBlock {
     leader: OperatorId,
     value: Value,
-    claims: Claims,
+    claims: BlockSummary,
     objection: Option<Objection>,
 }
 
 /// What the machine is to be told.
-pub(crate) enum Steering {
+pub(crate) enum WatchAction {
     Nothing,
     /// Nothing now, but something may follow from the time: look again after so many milliseconds.
-    LookAgain(u64),
+    RecheckBlock(u64),
     Feed(Input),
 }
 
@@ -60,7 +60,7 @@ pub(crate) struct BlockWatch {
     /// The parent of the own block, unless that is stale.
     own_parent: Option<Root>,
     held: Option<(Held, Input)>,
-    proposed: Vec<Proposed>,
+    proposed: Vec<ProposedBlock>,
     is_overdue: bool,
     /// The first round was left or decided.
     is_over: bool,
@@ -97,16 +97,16 @@ impl BlockWatch {
     }
 
     /// For the task that asks for the own block: set while nobody else could propose one.
-    pub(crate) fn only_leader(&self) -> Arc<AtomicBool> {
+    pub(crate) fn only_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
 
     /// Notes an input, and gives it back unless it is held.
-    pub(crate) fn screen(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
+    pub(crate) fn filter_input(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.hear(message)
         } else if let Input::Fetched(Some(fetched)) = &input {
-            Claims::of_fetched(fetched).and_then(|claims| self.judge_own(claims, votes))
+            BlockSummary::of_fetched(fetched).and_then(|claims| self.check_our_block(claims, votes))
         } else {
             None
         };
@@ -125,30 +125,30 @@ impl BlockWatch {
     }
 
     /// The first round's timer has run out. True if the watch decides what follows from that.
-    pub(crate) const fn take_timeout(&mut self) -> bool {
+    pub(crate) const fn intercept_timeout(&mut self) -> bool {
         self.is_overdue = true;
         !self.is_over
     }
 
     /// What follows from all that was heard. `round` is that of consensus, once it has begun.
-    pub(crate) fn steer(&mut self, round: Option<Round>) -> Steering {
+    pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
         self.is_over |= round > Some(Round::FIRST);
         // Consensus refuses a proposal of a round that it has left, and takes the own block for the next.
-        if self.is_over || self.is_vouched_for() {
+        if self.is_over || self.shares_our_parent() {
             return self.release();
         }
         if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
-            return Steering::Nothing;
+            return WatchAction::Nothing;
         }
         let (context, slot) = (&self.context, self.scope.slot);
         let rules = context.clock.rules();
-        let leaders = Leaders::with_silent(context, self.scope.committee, slot);
+        let leaders = SlotLeaders::with_silent(context, self.scope.committee, slot);
         let first = FirstRound {
             members: &self.committee.members,
             own: context.identity.id,
             leader: self.leader(Round::FIRST),
             next_leader: self.leader(Round::FIRST.next()),
-            silent: leaders.as_ref().map_or(&[], Leaders::silent),
+            silent: leaders.as_ref().map_or(&[], SlotLeaders::silent),
             heard: &self.heard,
             own_block: self.own_block,
             held: self.held.as_ref().map(|(held, _)| *held),
@@ -162,16 +162,16 @@ impl BlockWatch {
         };
         match first.verdict() {
             Verdict::Stay if first.depends_on_time() => {
-                Steering::LookAgain(rules.network.slot_millis() / LOOKS)
+                WatchAction::RecheckBlock(rules.network.slot_millis() / RECHECKS_PER_SLOT)
             }
-            Verdict::Stay => Steering::Nothing,
+            Verdict::Stay => WatchAction::Nothing,
             Verdict::Release => self.release(),
             Verdict::Leave => {
                 if let Some(Held { objection, .. }) = first.held {
                     tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
                 }
                 self.is_over = true;
-                Steering::Feed(Input::SkipFirstRound)
+                WatchAction::Feed(Input::SkipFirstRound)
             }
         }
     }
@@ -185,13 +185,13 @@ impl BlockWatch {
         let (ledger, proposed) = (&self.context.ledger, std::mem::take(&mut self.proposed));
         if let Some(decided) = decided {
             let proposed_by = proposed.iter().find(|one| one.value == *decided).map(|one| one.leader);
-            let owed_to = self.context.owed_to(&self.validator, self.scope.slot);
+            let owed_to = self.context.enforceable_fee_recipients(&self.validator, self.scope.slot);
             ledger.update_records(self.scope, |record| {
                 let block = record.block.get_or_insert_default();
                 (block.proposed_by, block.owed_to) = (proposed_by, owed_to.clone());
             });
         }
-        for Proposed { leader, value, claims, objection } in proposed {
+        for ProposedBlock { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
             // Head events can mislead, so the own beacon node must have chosen another parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
@@ -228,7 +228,7 @@ impl BlockWatch {
                 if is_new {
                     self.heard.proposed = Some(self.now());
                 }
-                let objection = self.judge_proposed(self.leader(round), &message.full_data);
+                let objection = self.check_proposed_block(self.leader(round), &message.full_data);
                 return objection.filter(|_| is_new && self.leader(round) != self.context.identity.id);
             }
             QbftMessageType::Prepare if is_first => self.heard.prepared.extend(signers),
@@ -236,7 +236,7 @@ impl BlockWatch {
                 self.heard.committed.extend(signers);
                 // A decision carries its block, whose proposal may have been lost.
                 if self.thresholds().has_quorum(message.operator_ids.len()) {
-                    self.judge_proposed(self.leader(round), &message.full_data);
+                    self.check_proposed_block(self.leader(round), &message.full_data);
                 }
             }
             QbftMessageType::RoundChange if !is_first => self.heard.left.extend(signers),
@@ -250,7 +250,7 @@ impl BlockWatch {
     }
 
     /// A block that the second leader proposes again stays the first one's.
-    fn judge_proposed(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
+    fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
         if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
             return known.objection;
         }
@@ -259,26 +259,30 @@ impl BlockWatch {
             .ok()?
             .block(context.clock.rules().network.preset)
             .ok()?;
-        let claims = Claims::of(&block, None);
-        let payee = claims.stranger(&context.owed_to(&self.validator, slot)).map(|_| Objection::Payee);
+        let claims = BlockSummary::of(&block, None);
+        let payee = claims
+            .unexpected_payee(&context.enforceable_fee_recipients(&self.validator, slot))
+            .map(|_| Objection::Payee);
         let objection = match context.parent_objection(claims.parent, slot) {
             Some(Objection::OldParent) => Some(Objection::OldParent),
             parent => payee.or(parent),
         };
-        if self.proposed.len() < MOST_PROPOSALS {
-            self.proposed.push(Proposed { leader, value: value.clone(), claims, objection });
+        if self.proposed.len() < MAX_PROPOSALS {
+            self.proposed.push(ProposedBlock { leader, value: value.clone(), claims, objection });
         }
         objection
     }
 
     /// Notes the own block; what speaks against it if this operator is to propose it in the first round.
-    fn judge_own(&mut self, claims: Claims, votes: &DecidedAttestations) -> Option<Objection> {
+    fn check_our_block(&mut self, claims: BlockSummary, votes: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
         let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
             tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");
             Some(Objection::OldParent)
         } else {
-            claims.stranger(&context.recipients_of(&self.validator, slot)).map(|_| Objection::Payee)
+            claims
+                .unexpected_payee(&context.accepted_fee_recipients(&self.validator, slot))
+                .map(|_| Objection::Payee)
         };
         self.own_block = match objection {
             None => OwnBlock::Sound,
@@ -290,16 +294,16 @@ impl BlockWatch {
     }
 
     /// Whether the held proposal is objected to for a parent that the own beacon node has chosen too: that knows more than its head events tell.
-    fn is_vouched_for(&self) -> bool {
-        let is_of_parent = |one: &Proposed| {
+    fn shares_our_parent(&self) -> bool {
+        let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)
                 && self.own_parent == Some(one.claims.parent)
         };
         matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
     }
 
-    fn release(&mut self) -> Steering {
-        self.held.take().map_or(Steering::Nothing, |(_, input)| Steering::Feed(input))
+    fn release(&mut self) -> WatchAction {
+        self.held.take().map_or(WatchAction::Nothing, |(_, input)| WatchAction::Feed(input))
     }
 
     fn leader(&self, round: Round) -> OperatorId {

@@ -13,14 +13,14 @@ use crate::committee::duties::deadlines::cut_off;
 use crate::state::directory::Committee;
 
 /// The part of a quick round by which two operators' clocks may differ: 1 s of 2 s.
-const CLOCK_MARGIN: u64 = 2;
+const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
 /// In a committee of this size, those who draw the others into a round leave one operator to be drawn.
-const SMALLEST: usize = 4;
+const MIN_COMMITTEE_SIZE: usize = 4;
 
 /// Whether a vote that was decided so long after the start of its slot cannot have waited for the end of its first round.
-pub(crate) fn is_before_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
-    let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN);
+pub(crate) fn is_before_first_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
+    let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
     matches!(rules.round_end(slot, RunnerRole::Committee, Round::FIRST), Some(RoundEnd::SinceSlotStart(end)) if latest < end)
 }
 
@@ -34,7 +34,7 @@ pub(crate) struct Skip {
 }
 
 /// The leaders of one slot in a committee that has silent operators.
-pub(crate) struct Leaders {
+pub(crate) struct SlotLeaders {
     committee: Arc<Committee>,
     fork: SsvFork,
     slot: Slot,
@@ -44,7 +44,7 @@ pub(crate) struct Leaders {
     others_skip: bool,
 }
 
-impl Leaders {
+impl SlotLeaders {
     /// `None` if every round is waited for.
     pub(crate) fn with_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
@@ -71,20 +71,20 @@ impl Leaders {
             return None;
         }
         if round == Round::FIRST {
-            let is_ready = role != RunnerRole::Proposer || self.has_block_ready(instance);
+            let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
             return is_ready.then_some(Skip { round, leader, from: None });
         }
         // Peers ignore a round that is more than one ahead of their clock, and nothing is sent twice.
-        let begins = self.end_of(rules, role, Round(round.get().saturating_sub(1)))?;
-        let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN);
+        let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
+        let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
         Some(Skip { round, leader, from: Some(from) })
     }
 
     /// If this operator leads the first round that is not skipped: when that would have begun, in milliseconds after the start of the slot.
-    pub(crate) fn own_turn(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
+    pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.of(*round))).last()?;
-        self.end_of(rules, role, last).filter(|_| self.of(last.next()) == self.own)
+        self.round_end_millis(rules, role, last).filter(|_| self.of(last.next()) == self.own)
     }
 
     /// The operators that have long been silent.
@@ -94,8 +94,8 @@ impl Leaders {
 
     /// The second round of a block is its last, and the other clients time it from their entry: two of them that begin far apart would miss
     /// each other. So it is asked for only where at most one must be drawn there, and when its leader has its block, which that shows by asking first.
-    fn has_block_ready(&self, instance: &Instance) -> bool {
-        if self.committee.members.len() > SMALLEST || !self.others_skip {
+    fn is_next_leader_ready(&self, instance: &Instance) -> bool {
+        if self.committee.members.len() > MIN_COMMITTEE_SIZE || !self.others_skip {
             return false;
         }
         let second = Round::FIRST.next();
@@ -106,7 +106,7 @@ impl Leaders {
         instance.state().round_changes.of_round(second).iter().any(|asked| asked.signers() == [leader])
     }
 
-    fn end_of(&self, rules: &ChainRules, role: RunnerRole, round: Round) -> Option<u64> {
+    fn round_end_millis(&self, rules: &ChainRules, role: RunnerRole, round: Round) -> Option<u64> {
         match rules.round_end(self.slot, role, round)? {
             RoundEnd::SinceSlotStart(millis) => Some(millis),
             RoundEnd::SinceRoundEntry(_) => None,

@@ -20,14 +20,14 @@ const BATCH: usize = 256;
 
 /// Who would speak in which consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Speaker {
+pub(crate) struct ConsensusKey {
     /// The committee, or for the duties of one validator the [`voice`] of that validator in it.
     pub voice: CommitteeId,
     pub role: RunnerRole,
     pub slot: Slot,
 }
 
-impl Speaker {
+impl ConsensusKey {
     /// Who speaks in the consensus of this duty. The validators of a committee speak for themselves in the duties of one validator:
     /// several of them may aggregate in one slot.
     pub(crate) fn of(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
@@ -54,21 +54,21 @@ pub(crate) async fn record_starts_ahead(
 ) {
     let speaking =
         duties.into_iter().filter(|(_, duty)| duty.runner.has_consensus() && duty.id().slot == slot);
-    let (speakers, duties): (Vec<_>, Vec<_>) = speaking
+    let (keys, duties): (Vec<_>, Vec<_>) = speaking
         .map(|(committee, duty)| {
-            let speaker = Speaker::of(slot, committee, &duty.id().message_id);
-            ((speaker.voice, speaker.role), duty)
+            let key = ConsensusKey::of(slot, committee, &duty.id().message_id);
+            ((key.voice, key.role), duty)
         })
         .unzip();
-    if speakers.is_empty() && used_reach.is_none() {
+    if keys.is_empty() && used_reach.is_none() {
         return;
     }
-    for (duty, answer) in duties.into_iter().zip(signer.begin_consensus(speakers, slot, used_reach).await) {
+    for (duty, answer) in duties.into_iter().zip(signer.begin_consensus(keys, slot, used_reach).await) {
         duty.is_start_recorded = answer == Consensus::Started;
     }
 }
 
-type Request = (Speaker, oneshot::Sender<bool>);
+type Request = (ConsensusKey, oneshot::Sender<bool>);
 
 /// A handle to the task that writes.
 #[derive(Clone)]
@@ -83,9 +83,9 @@ impl ConsensusStarts {
     }
 
     /// Writes down that this node speaks. False if it may have spoken before, or if nothing could be written: then it must not.
-    pub(crate) async fn may_speak(&self, speaker: Speaker) -> bool {
+    pub(crate) async fn may_participate(&self, key: ConsensusKey) -> bool {
         let (answer, answered) = oneshot::channel();
-        self.0.send((speaker, answer)).await.is_ok() && answered.await.unwrap_or(false)
+        self.0.send((key, answer)).await.is_ok() && answered.await.unwrap_or(false)
     }
 }
 
@@ -97,12 +97,12 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
             by_slot.entry(request.0.slot).or_default().push(request);
         }
         for (slot, requests) in by_slot {
-            let speakers = requests.iter().map(|(speaker, _)| (speaker.voice, speaker.role)).collect();
-            let answers = signer.begin_consensus(speakers, slot, None).await;
-            for (place, (speaker, answer)) in requests.into_iter().enumerate() {
+            let keys = requests.iter().map(|(key, _)| (key.voice, key.role)).collect();
+            let answers = signer.begin_consensus(keys, slot, None).await;
+            for (place, (key, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
                 if let Some(Consensus::AlreadyStarted { last }) = begun {
-                    tracing::info!(%slot, role = ?speaker.role, %last, "not sending consensus messages in this slot: this node may have sent some before it restarted");
+                    tracing::info!(%slot, role = ?key.role, %last, "not sending consensus messages in this slot: this node may have sent some before it restarted");
                 }
                 // The duty may be over.
                 let _ = answer.send(begun == Some(Consensus::Started));
@@ -121,11 +121,11 @@ mod tests {
         let (committee, domain) = (CommitteeId([3; 32]), DomainType([0, 0, 4, 2]));
         let of = |role, key| {
             let id = MessageId::validator(domain, role, &PublicKeyBytes([key; 48]));
-            Speaker::of(Slot(9), committee, &id).voice
+            ConsensusKey::of(Slot(9), committee, &id).voice
         };
         assert_ne!(of(RunnerRole::Aggregator, 1), of(RunnerRole::Aggregator, 2));
         assert_ne!(of(RunnerRole::Proposer, 1), committee);
         let id = MessageId::committee(domain, RunnerRole::Committee, &committee);
-        assert_eq!(Speaker::of(Slot(9), committee, &id).voice, committee);
+        assert_eq!(ConsensusKey::of(Slot(9), committee, &id).voice, committee);
     }
 }

@@ -14,7 +14,7 @@ use types::{Round, RunnerRole, Slot};
 /// | exit | for ever | it is asked for once |
 /// | payload attestation | 0 | the next block holds it |
 /// | preferences | 0 | they are for the block of their slot |
-const fn useful_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
+const fn lifetime_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
     match role {
         RunnerRole::Committee
         | RunnerRole::Aggregator
@@ -31,7 +31,7 @@ const fn useful_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
 
 /// Whether a duty of `slot` has expired in slot `now`.
 pub(crate) fn is_over(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
-    useful_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
+    lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
 /// When the consensus of a role is due, in milliseconds after the start of the slot: its beacon data are there then. 0 for a role

@@ -6,11 +6,11 @@ use duty::Stage;
 use types::RunnerRole;
 
 /// The part of a slot that such a duty waits: 100 ms at 12 s. Selection proofs are begun seconds before they are needed.
-const PART: u64 = 120;
+const DELAY_SLOT_DIVISOR: u64 = 120;
 
 /// How long such a duty waits.
 pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
-    Duration::from_millis(slot_millis / PART)
+    Duration::from_millis(slot_millis / DELAY_SLOT_DIVISOR)
 }
 
 /// Whether nothing hangs on this stage of a duty for some hundred milliseconds: selection proofs of aggregators, and what is signed long ahead.

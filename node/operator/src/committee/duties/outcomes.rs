@@ -41,26 +41,28 @@ impl FailedDuties {
 
 impl Context {
     /// As [`Self::record_committee_duty_result`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
-    pub(crate) fn judge_run(&self, run: &Run, end: End) {
+    pub(crate) fn record_run_result(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
             && !self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)).is_own
         {
             self.guards.quorums.has_not_decided(committee, slot);
         }
-        if end == End::Submitted || (self.failure_counts(run.rank, run.id.slot) && !run.waits_for_riders()) {
+        if end == End::Submitted
+            || (self.counts_as_node_failure(run.rank, run.id.slot) && !run.waits_for_riders())
+        {
             self.record_committee_duty_result(slot, committee, end);
         }
     }
 
     /// Whether a failed vote of this rank says something of the node.
-    pub(crate) fn failure_counts(&self, rank: Rank, slot: Slot) -> bool {
+    pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.now().has_worked_after(lately)
     }
 
     /// Whether a warning about a committee goes into the log.
-    pub(crate) fn may_warn_of(&self, committee: CommitteeId) -> bool {
+    pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
         self.ranks.may_warn(self.ranks.now().of_committee(committee))
     }
 
@@ -80,7 +82,7 @@ impl Context {
             ) => return,
             // A vote that it would not have signed anyway must not hide that this node had no data for it.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
-                if self.attestation_data.has_missed(slot) && !self.freshness.age().is_too_old() =>
+                if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }
@@ -97,7 +99,7 @@ impl Context {
     /// Whose fault it is.
     fn failure(&self, reason: FailureReason, slot: Slot, vote: Option<DutyRecord>) -> Failure {
         let Some(vote) = vote else {
-            return Failure { slow: self.slow_party(reason, slot, None, false), ..Failure::own(reason) };
+            return Failure { slow: self.slow_dependency(reason, slot, None, false), ..Failure::own(reason) };
         };
         let DutyRecord { operators, leader, heard, micros, .. } = &vote;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
@@ -125,7 +127,7 @@ impl Context {
         // A node that waits for its processor or its signer reads messages late. Any other hears who is there, and without a quorum of
         // them no speed would have helped.
         let is_hopeless = !reason.is_own() && missing.len() > tolerated;
-        let slow = self.slow_party(reason, slot, Some(&vote), is_hopeless);
+        let slow = self.slow_dependency(reason, slot, Some(&vote), is_hopeless);
         let since_the_slot = Duration::from_micros(self.clock.micros_into(slot, unix_micros()));
         if reason.is_own() || slow.is_some() || (!is_hopeless && self.signer.is_slow(since_the_slot)) {
             return Failure { slow, ..Failure::own(reason) };
@@ -134,7 +136,7 @@ impl Context {
     }
 
     /// Who has kept the vote of this slot waiting so long that it explains the failure. Calls that have not ended count with their time so far.
-    pub(super) fn slow_party(
+    pub(super) fn slow_dependency(
         &self,
         reason: FailureReason,
         slot: Slot,

@@ -1,7 +1,7 @@
 //! Keeps the work of lower [ranks](crate::state::ranks) out of the moment in which established committees vote. Priorities alone would not: the
 //! disk, a remote signer and the network's thread know none.
 //!
-//! **Bound**: [`AT_ONCE`] jobs of each lower rank sign at a time, and as many messages of its votes. The others wait in their duties.
+//! **Bound**: [`MAX_CONCURRENT_JOBS`] jobs of each lower rank sign at a time, and as many messages of its votes. The others wait in their duties.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,11 +13,11 @@ use types::{CommitteeId, Slot};
 use crate::state::ranks::Rank;
 
 /// The part of a slot for which lower ranks give way: 1 s at 12 s. A vote that begins by the clock then has half of its first round left.
-const GIVING_WAY: u32 = 12;
-const AT_ONCE: usize = 2;
+const YIELD_SLOT_DIVISOR: u32 = 12;
+const MAX_CONCURRENT_JOBS: usize = 2;
 
 /// The established committees whose votes of a slot are under way.
-struct Voting {
+struct Attesting {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
     /// Votes that take longer wait for something else than the processor.
@@ -26,9 +26,9 @@ struct Voting {
 
 /// Who may go on, and when.
 pub(crate) struct Precedence {
-    voting: watch::Sender<Option<Voting>>,
-    for_votes: Places,
-    for_the_rest: Places,
+    attesting: watch::Sender<Option<Attesting>>,
+    for_attestations: Places,
+    for_other_duties: Places,
 }
 
 /// The jobs of lower ranks that may sign now.
@@ -39,62 +39,71 @@ struct Places {
 
 impl Places {
     fn new() -> Self {
-        Self { unproven: Semaphore::new(AT_ONCE), last: Semaphore::new(AT_ONCE) }
+        Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
     }
 }
 
 impl Default for Precedence {
     fn default() -> Self {
-        Self { voting: watch::Sender::new(None), for_votes: Places::new(), for_the_rest: Places::new() }
+        Self {
+            attesting: watch::Sender::new(None),
+            for_attestations: Places::new(),
+            for_other_duties: Places::new(),
+        }
     }
 }
 
 impl Precedence {
     /// The votes of these established committees begin.
     pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
-        let until = Instant::now() + Duration::from_millis(slot_millis) / GIVING_WAY;
-        self.voting.send_replace(Some(Voting { slot, committees, until }));
+        let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
+        self.attesting.send_replace(Some(Attesting { slot, committees, until }));
     }
 
     /// A committee's vote is submitted, or has failed.
     pub(crate) fn end(&self, slot: Slot, committee: CommitteeId) {
-        self.voting.send_if_modified(|voting| {
-            let voting = voting.as_mut().filter(|voting| voting.slot == slot);
-            voting.is_some_and(|voting| voting.committees.remove(&committee) && voting.committees.is_empty())
+        self.attesting.send_if_modified(|attesting| {
+            let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
+            attesting.is_some_and(|attesting| {
+                attesting.committees.remove(&committee) && attesting.committees.is_empty()
+            })
         });
     }
 
     /// Waits while established votes are under way.
-    pub(crate) async fn give_way(&self) {
-        let end = |voting: &Option<Voting>| {
-            voting.as_ref().filter(|voting| !voting.committees.is_empty()).map(|voting| voting.until)
+    pub(crate) async fn yield_to_attestations(&self) {
+        let end = |attesting: &Option<Attesting>| {
+            attesting
+                .as_ref()
+                .filter(|attesting| !attesting.committees.is_empty())
+                .map(|attesting| attesting.until)
         };
-        let until = end(&self.voting.borrow());
+        let until = end(&self.attesting.borrow());
         if let Some(until) = until {
-            let mut voting = self.voting.subscribe();
-            let _ = timeout_at(until, voting.wait_for(|voting| end(voting).is_none())).await;
+            let mut attesting = self.attesting.subscribe();
+            let _ = timeout_at(until, attesting.wait_for(|attesting| end(attesting).is_none())).await;
         }
     }
 
     /// Waits until a job of this rank may sign; it does so while it holds the answer. An established one never waits.
-    pub(crate) async fn turn(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
-        self.turn_at(&self.for_the_rest, rank).await
+    pub(crate) async fn acquire(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+        self.acquire_from(&self.for_other_duties, rank).await
     }
 
     /// The same for a message of a vote. Its round would be over before a remote signer is through with hundreds of selection proofs or exits,
     /// and its committee's task, which may have a block too, waits with it.
-    pub(crate) async fn turn_of_vote(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
-        self.turn_at(&self.for_votes, rank).await
+    pub(crate) async fn acquire_for_attestation(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
+        self.acquire_from(&self.for_attestations, rank).await
     }
 
-    async fn turn_at<'a>(&self, places: &'a Places, rank: Rank) -> Option<SemaphorePermit<'a>> {
+    async fn acquire_from<'a>(&self, places: &'a Places, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let places = match rank {
             Rank::Established => return None,
             Rank::Unproven => &places.unproven,
             Rank::Last => &places.last,
         };
         let place = places.acquire().await.ok();
-        self.give_way().await;
+        self.yield_to_attestations().await;
         place
     }
 }
@@ -115,8 +124,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn lower_ranks_go_on_with_the_last_established_vote() {
         let precedence = while_two_vote();
-        let mut waiting = Box::pin(precedence.turn(Rank::Unproven));
-        assert!(precedence.turn(Rank::Established).now_or_never().is_some());
+        let mut waiting = Box::pin(precedence.acquire(Rank::Unproven));
+        assert!(precedence.acquire(Rank::Established).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
             assert!(futures::poll!(&mut waiting).is_pending());
             precedence.end(Slot(slot), committee(number));
@@ -127,16 +136,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_vote_that_hangs_holds_them_for_a_second() {
         let (precedence, began) = (while_two_vote(), Instant::now());
-        precedence.turn(Rank::Last).await;
-        precedence.turn(Rank::Last).await;
+        precedence.acquire(Rank::Last).await;
+        precedence.acquire(Rank::Last).await;
         assert_eq!(began.elapsed(), Duration::from_secs(1));
     }
 
     #[tokio::test]
     async fn those_served_last_take_no_place_from_a_newcomer() {
         let precedence = Precedence::default();
-        let _signing = [precedence.turn(Rank::Last).await, precedence.turn(Rank::Last).await];
-        assert!(precedence.turn(Rank::Last).now_or_never().is_none());
-        assert!(precedence.turn(Rank::Unproven).now_or_never().is_some());
+        let _signing = [precedence.acquire(Rank::Last).await, precedence.acquire(Rank::Last).await];
+        assert!(precedence.acquire(Rank::Last).now_or_never().is_none());
+        assert!(precedence.acquire(Rank::Unproven).now_or_never().is_some());
     }
 }

@@ -17,7 +17,7 @@ use types::{
 use crate::clock::{SlotClock, unix_micros};
 use crate::committee::attestations::batches::Places;
 use crate::committee::blocks::watch::BlockWatch;
-use crate::committee::consensus::starts::Speaker;
+use crate::committee::consensus::starts::ConsensusKey;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::GasPoll;
 use crate::ledger::Ledger;
@@ -53,7 +53,7 @@ pub(crate) struct Assignment {
     /// The best of its validators' ranks.
     pub rank: Rank,
     /// Its validators of a lower rank than that. They share its consensus and its messages, and nothing else.
-    pub riders: BTreeSet<ValidatorIndex>,
+    pub lower_ranked: BTreeSet<ValidatorIndex>,
 }
 
 impl Assignment {
@@ -62,8 +62,8 @@ impl Assignment {
         keys: Arc<CommitteeKeys>,
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     ) -> Self {
-        let (rank, riders) = (Rank::Established, BTreeSet::new());
-        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None, rank, riders }
+        let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
+        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None, rank, lower_ranked }
     }
 
     /// Takes its rank from its validators, and keeps it until it ends.
@@ -72,8 +72,8 @@ impl Assignment {
         let rank_of =
             |signer: &vault::Signer| order.of_validator(directory, &signer.validator).for_role(role);
         let best = self.signers.values().map(rank_of).min().unwrap_or_default();
-        let riders = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
-        (self.rank, self.riders) = (best, riders.map(|(index, _)| *index).collect());
+        let lower_ranked = self.signers.iter().filter(|(_, signer)| rank_of(signer) > best);
+        (self.rank, self.lower_ranked) = (best, lower_ranked.map(|(index, _)| *index).collect());
     }
 
     /// The name of the duty.
@@ -99,7 +99,7 @@ pub(crate) struct Run {
     /// As in its [`Assignment`].
     pub rank: Rank,
     /// As in its [`Assignment`].
-    pub riders: BTreeSet<ValidatorIndex>,
+    pub lower_ranked: BTreeSet<ValidatorIndex>,
     /// Where the votes of other committees wait for this one.
     pub places: Places,
     /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
@@ -108,14 +108,14 @@ pub(crate) struct Run {
     pub skipped: Round,
     /// Of a proposal.
     pub block_watch: Option<Box<BlockWatch>>,
-    /// A [`crate::committee::CommitteeEvent::LookAgain`] is on its way.
-    pub looks_again: bool,
+    /// A [`crate::committee::CommitteeEvent::RecheckBlock`] is on its way.
+    pub is_recheck_pending: bool,
     /// Its machine has been told whether it may speak, and so can take part in consensus.
     pub is_permit_known: bool,
     /// Its consensus has decided. Shared with the task that asks for its block.
     pub is_decided: Arc<AtomicBool>,
     /// The beacon nodes kept its vote waiting until after its slot. Shared with the task that asks them.
-    pub is_view_late: Arc<AtomicBool>,
+    pub is_data_late: Arc<AtomicBool>,
     has_view: bool,
     machine: DutyRunner,
     timer: Option<AbortHandle>,
@@ -126,7 +126,8 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, assignment: Assignment) -> Self {
         let id = assignment.id();
-        let Assignment { machine, keys, signers, is_start_recorded, gas_poll, rank, riders } = assignment;
+        let Assignment { machine, keys, signers, is_start_recorded, gas_poll, rank, lower_ranked } =
+            assignment;
         let role = id.role();
         let one = machine.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
@@ -140,15 +141,15 @@ impl Run {
             is_start_recorded,
             gas_poll,
             rank,
-            riders,
+            lower_ranked,
             places: Places::default(),
             is_signing: false,
             skipped: Round::NONE,
             block_watch: None,
-            looks_again: false,
+            is_recheck_pending: false,
             is_permit_known: false,
             is_decided: Arc::default(),
-            is_view_late: Arc::default(),
+            is_data_late: Arc::default(),
             has_view: false,
             machine,
             timer: None,
@@ -157,8 +158,8 @@ impl Run {
     }
 
     /// Who speaks in the consensus of this duty.
-    pub(crate) fn speaker(&self) -> Speaker {
-        Speaker::of(self.id.slot, self.scope.committee, &self.id.message_id)
+    pub(crate) fn consensus_key(&self) -> ConsensusKey {
+        ConsensusKey::of(self.id.slot, self.scope.committee, &self.id.message_id)
     }
 
     /// Its consensus, while that waits for the proposal of a round.
@@ -228,7 +229,7 @@ impl Run {
     }
 
     /// Whether this is a vote, and the first of its validators to end in this way.
-    pub(crate) fn is_first_word(&mut self, end: End) -> bool {
+    pub(crate) fn take_first_result(&mut self, end: End) -> bool {
         // One owner's brake says nothing of the node, and must not hide how the other owners' validators fare.
         if end == End::Failed(FailureReason::SlashingBrake) {
             return false;
@@ -237,19 +238,19 @@ impl Run {
         matches!(self.runner, DutyRunner::Committee(_)) && !std::mem::replace(told, true)
     }
 
-    /// Whether this is a vote that was submitted, and may still fail for its riders.
+    /// Whether this is a vote that was submitted, and may still fail for its lower_ranked.
     pub(crate) fn waits_for_riders(&self) -> bool {
-        self.told.0 && !self.riders.is_empty()
+        self.told.0 && !self.lower_ranked.is_empty()
     }
 
     /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first, and is told also if it
     /// shows only later: a vote that waited for a decision may be decided on a value that this node refuses.
-    pub(crate) fn late_vote(&mut self) -> Option<FailureReason> {
+    pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(machine) = &self.runner else { return None };
         let obstacles = machine.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
         let reason = obstacles.map(|reason| self.first_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
-        (self.is_first_word(End::Failed(reason)) || is_first_own).then_some(reason)
+        (self.take_first_result(End::Failed(reason)) || is_first_own).then_some(reason)
     }
 
     /// The machine has no clock. Data that come an outage later are refused, as the shares have signed on, or find the rounds over: what
@@ -258,7 +259,7 @@ impl Run {
         use FailureReason::{
             DecidedValueRefused, NoAttestationData, NoProposal, NotDecided, OwnValueRefused,
         };
-        let lacked_data = if self.is_view_late.load(Ordering::Relaxed) {
+        let lacked_data = if self.is_data_late.load(Ordering::Relaxed) {
             matches!(reason, OwnValueRefused | DecidedValueRefused | NoProposal | NotDecided)
         } else {
             reason == OwnValueRefused && !self.has_view && matches!(self.runner, DutyRunner::Committee(_))
@@ -276,7 +277,7 @@ impl Run {
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         // Without the own signatures this vote needs more of the others', so nobody waits for it.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
-            self.places = Places::default();
+            self.reservations = Places::default();
         }
         if let (Some(poll), Input::Message(message)) = (&mut self.gas_poll, &input) {
             poll.hear(message);

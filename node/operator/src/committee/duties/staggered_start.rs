@@ -1,4 +1,4 @@
-//! Duties that follow from an event begin in portions. An owner may have thousands of validators, and a new fee recipient or an exit of all of them is
+//! Duties that follow from an event begin in batches. An owner may have thousands of validators, and a new fee recipient or an exit of all of them is
 //! thousands of duties in one slot: begun at once, their messages would fill the queues of this node and its peers, and be lost.
 
 use std::time::Duration;
@@ -9,30 +9,30 @@ use crate::committee::duties::run::RunId;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 
 /// Duties that begin together.
-const PORTION: usize = 64;
+const BATCH_SIZE: usize = 64;
 /// Portions that a slot has time for: those of the largest committee begin within half of it.
-const PORTIONS: u64 = 96;
+const BATCHES_PER_SLOT: u64 = 96;
 
 /// Whether a duty follows from an event of the contract, and not from the beacon chain.
-pub(crate) const fn follows_an_event(id: &RunId) -> bool {
+pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
     matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit)
 }
 
-/// Begins duties: those of the beacon chain and the first portion of the others at once, the rest without holding up the caller.
+/// Begins duties: those of the beacon chain and the first batch of the others at once, the rest without holding up the caller.
 pub(crate) async fn begin(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
-    let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(follows_an_event);
-    let (first, rest) = following.split_at(following.len().min(PORTION));
+    let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
+    let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));
     at_once.extend(first);
     mailbox.send(CommitteeEvent::Begin(at_once, Start::CLOCK)).await;
     if rest.is_empty() {
         return;
     }
-    let portions: Vec<_> = rest.chunks(PORTION).map(<[RunId]>::to_vec).collect();
-    let (mailbox, pause) = (mailbox.clone(), Duration::from_millis(slot_millis / PORTIONS));
+    let batches: Vec<_> = rest.chunks(BATCH_SIZE).map(<[RunId]>::to_vec).collect();
+    let (mailbox, pause) = (mailbox.clone(), Duration::from_millis(slot_millis / BATCHES_PER_SLOT));
     tokio::spawn(async move {
-        for portion in portions {
+        for batch in batches {
             tokio::time::sleep(pause).await;
-            mailbox.send(CommitteeEvent::Begin(portion, Start::CLOCK)).await;
+            mailbox.send(CommitteeEvent::Begin(batch, Start::CLOCK)).await;
         }
     });
 }
@@ -62,16 +62,16 @@ mod tests {
             (0..COUNT).map(|number| id(RunnerRole::ValidatorRegistration, number)).collect();
         let block = id(RunnerRole::Proposer, 0);
         duties.push(block);
-        begin(&mailbox, duties.clone(), PORTIONS).await;
+        begin(&mailbox, duties.clone(), BATCHES_PER_SLOT).await;
         drop(mailbox);
-        let (mut begun, mut portions) = (Vec::new(), 0);
+        let (mut begun, mut batches) = (Vec::new(), 0);
         while let Some(CommitteeEvent::Begin(ids, _)) = events.recv().await {
-            assert!(ids.len() <= PORTION + 1, "{}", ids.len());
+            assert!(ids.len() <= BATCH_SIZE + 1, "{}", ids.len());
             assert!(!begun.is_empty() || ids.contains(&block));
             begun.extend(ids);
-            portions += 1;
+            batches += 1;
         }
-        assert!(portions <= PORTIONS / 2, "{portions} take more than half of a slot");
+        assert!(batches <= BATCHES_PER_SLOT / 2, "{batches} take more than half of a slot");
         begun.sort();
         duties.sort();
         assert_eq!(begun, duties);

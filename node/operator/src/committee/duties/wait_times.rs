@@ -12,7 +12,7 @@ use crate::safety::slowness::micros;
 
 impl Context {
     /// Times a request to the beacon nodes for the duty's data. What the duty waits for by plan must be over.
-    pub(crate) async fn ask_beacon_nodes<T>(&self, scope: Scope, request: impl Future<Output = T>) -> T {
+    pub(crate) async fn time_beacon_request<T>(&self, scope: Scope, request: impl Future<Output = T>) -> T {
         let (began, asked) = (Instant::now(), self.clock.micros_into(scope.slot, unix_micros()));
         self.ledger.update_records(scope, |record| record.micros.asked = record.micros.asked.or(Some(asked)));
         let answer = request.await;

@@ -16,7 +16,7 @@ use crate::committee::{Committee, CommitteeEvent};
 
 /// What a duty that waits for a gas limit is told.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum GasNews {
+pub(crate) enum GasLimitEvent {
     /// Enough others sign this one.
     Found(u64),
     /// The wait is over.
@@ -51,7 +51,7 @@ impl Committee {
         let (mailbox, patience) = (self.gas.mailbox.clone(), self.gas_patience(id));
         let timer = tokio::spawn(async move {
             tokio::time::sleep(patience).await;
-            tell(&mailbox, id, GasNews::Waited).await;
+            tell(&mailbox, id, GasLimitEvent::WaitExpired).await;
         });
         if let Some(run) = self.runs.get_mut(&id) {
             run.set_timer(timer.abort_handle());
@@ -86,20 +86,20 @@ impl Committee {
             let rank = context.ranks.now().of_committee(self.id);
             tokio::spawn(async move {
                 if let Some(gas_limit) = search.find(&context, draft, root, rank).await {
-                    tell(&mailbox, id, GasNews::Found(gas_limit)).await;
+                    tell(&mailbox, id, GasLimitEvent::Found(gas_limit)).await;
                 }
             });
         }
     }
 
-    pub(super) async fn hear_gas_news(&mut self, id: RunId, news: GasNews) {
+    pub(super) async fn hear_gas_news(&mut self, id: RunId, news: GasLimitEvent) {
         match news {
-            GasNews::Waited => {
+            GasLimitEvent::WaitExpired => {
                 if self.poll(id).is_some_and(GasPoll::stop_waiting) {
                     self.sign_default_gas_limit(id).await;
                 }
             }
-            GasNews::Found(gas_limit) => {
+            GasLimitEvent::Found(gas_limit) => {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
                     tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
@@ -122,7 +122,7 @@ impl Committee {
 }
 
 /// The committee's task is gone when the node stops.
-async fn tell(mailbox: &WeakSender<CommitteeEvent>, id: RunId, news: GasNews) {
+async fn tell(mailbox: &WeakSender<CommitteeEvent>, id: RunId, news: GasLimitEvent) {
     if let Some(mailbox) = mailbox.upgrade() {
         let _ = mailbox.send(CommitteeEvent::GasLimit { id, news }).await;
     }

@@ -100,7 +100,7 @@ impl GasPoll {
 
     /// For an operator that has set a gas limit. Preferences carry the fee recipient, which is worth more than the setting: so it signs those of
     /// f + 1 others too. A registration can be signed only once, and needs no poll.
-    pub(crate) fn with_own_setting(self) -> Option<Self> {
+    pub(crate) fn with_configured_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_set: true, ..self })
     }
 

@@ -15,7 +15,7 @@ use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::Rank;
 
 /// The highest gas limit that is tried.
-const HIGHEST: u64 = 1_000_000_000;
+const MAX_GAS_LIMIT: u64 = 1_000_000_000;
 /// Its multiples are tried, the roundest first.
 const STEPS: [u64; 3] = [1_000_000, 100_000, 10_000];
 /// Values in one job: some milliseconds.
@@ -23,10 +23,10 @@ const JOB: u64 = 1_000;
 
 /// The searches of one committee.
 #[derive(Clone, Default)]
-pub(crate) struct GasSearch(Arc<Mutex<Past>>);
+pub(crate) struct GasSearch(Arc<Mutex<SearchHistory>>);
 
 #[derive(Default)]
-struct Past {
+struct SearchHistory {
     found: Option<u64>,
     /// When the last long search was in vain.
     failed: Option<Slot>,
@@ -44,7 +44,7 @@ impl GasSearch {
         let rests =
             past.failed.is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
         if found.is_none() && !rests {
-            found = among_round_numbers(context, rank.priority(Priority::Later), fits).await;
+            found = search_round_numbers(context, rank.priority(Priority::Later), fits).await;
             past.failed = found.is_none().then_some(now);
         }
         past.found = found.or(past.found);
@@ -52,13 +52,13 @@ impl GasSearch {
     }
 }
 
-async fn among_round_numbers(
+async fn search_round_numbers(
     context: &Context,
     priority: Priority,
     fits: impl Fn(&u64) -> bool + Copy + Send + 'static,
 ) -> Option<u64> {
     for step in STEPS {
-        for job in 0..HIGHEST / step / JOB {
+        for job in 0..MAX_GAS_LIMIT / step / JOB {
             let work = move || (1..=JOB).map(|place| (job * JOB + place) * step).find(fits);
             if let Some(found) = context.pool.run_at(priority, work).await.ok()? {
                 return Some(found);

@@ -88,9 +88,9 @@ impl Broadcaster {
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
         let precedence = &self.context.precedence;
         let _turn = if priority == Priority::First {
-            precedence.turn_of_vote(rank).await
+            precedence.acquire_for_attestation(rank).await
         } else {
-            precedence.turn(rank).await
+            precedence.acquire(rank).await
         };
         let priority = rank.priority(priority);
         let identity = self.context.identity.clone();
@@ -142,7 +142,7 @@ impl Broadcaster {
                 true
             }
             Err(error) => {
-                if self.context.may_warn_of(committee) {
+                if self.context.may_warn_about(committee) {
                     tracing::warn!(%slot, %committee, %error, "message not published");
                 }
                 false

@@ -4,8 +4,8 @@
 //! follow from events of the contract, which operators may see one after the other: their messages wait whatever is prepared.
 //!
 //! **Bounds**: each operator has a [`QUOTA`]; what comes beyond it is for the caller to count. For messages of registrations and exits it has
-//! [`FOLLOWING`] beside it, one for each validator that a committee can have; there its oldest leaves, since other operators may register validators
-//! that this one does not. Messages leave with their slot's epoch. The names of the last [`REMEMBERED`] registrations and exits that ended are
+//! [`EVENT_QUOTA`] beside it, one for each validator that a committee can have; there its oldest leaves, since other operators may register validators
+//! that this one does not. Messages leave with their slot's epoch. The names of the last [`MAX_ENDED_DUTIES`] registrations and exits that ended are
 //! remembered, because late messages of them would take places.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -14,20 +14,20 @@ use duty::{Quota, Quotas};
 use types::{SignedSsvMessage, Slot};
 
 use crate::committee::duties::run::RunId;
-use crate::committee::duties::staggered_start::follows_an_event;
+use crate::committee::duties::staggered_start::is_contract_triggered;
 
 /// What is held of one operator: the first messages of a slot, which come before its duties are prepared, have one bundle of the largest size
 /// (5,048 signatures are 727 kB) or small ones for single validators.
 pub(crate) const QUOTA: Quota = Quota { messages: 64, bytes: 1 << 20 };
 /// The validators of the largest committee, as in the protocol's list of its aggregators.
-pub(crate) const MOST_VALIDATORS: usize = 3_000;
+pub(crate) const MAX_VALIDATORS: usize = 3_000;
 /// What is held of one operator's registrations and exits: one signature each. All validators of an owner may have one at once.
-const FOLLOWING: Quota = Quota { messages: MOST_VALIDATORS, bytes: MOST_VALIDATORS << 10 };
+const EVENT_QUOTA: Quota = Quota { messages: MAX_VALIDATORS, bytes: MAX_VALIDATORS << 10 };
 /// Ended registrations and exits remembered.
-const REMEMBERED: usize = 2 * MOST_VALIDATORS;
+const MAX_ENDED_DUTIES: usize = 2 * MAX_VALIDATORS;
 
 /// The messages of one committee's duties to come.
-pub(crate) struct Early {
+pub(crate) struct EarlyMessages {
     messages: Held,
     /// Those of registrations and exits.
     following: Held,
@@ -74,21 +74,21 @@ impl Held {
     }
 }
 
-impl Default for Early {
+impl Default for EarlyMessages {
     fn default() -> Self {
         Self {
             messages: Held::of(QUOTA),
-            following: Held::of(FOLLOWING),
+            following: Held::of(EVENT_QUOTA),
             prepared: None,
             ended: BTreeSet::new(),
         }
     }
 }
 
-impl Early {
+impl EarlyMessages {
     /// Holds a message of a duty that is not there. False if this one or an older one was dropped for lack of room; a message that helps nobody needs none.
     pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
-        let helps_nobody = if follows_an_event(&id) {
+        let helps_nobody = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
             // A clock that has jumped ahead may come back before the slots between are prepared.
@@ -98,7 +98,7 @@ impl Early {
         if helps_nobody {
             return true;
         }
-        if !follows_an_event(&id) {
+        if !is_contract_triggered(&id) {
             return self.messages.keep(id, message);
         }
         if !self.following.keep(id, message.clone()) {
@@ -125,11 +125,11 @@ impl Early {
 
     /// A duty ended.
     pub(crate) fn ended(&mut self, id: RunId) {
-        if !follows_an_event(&id) {
+        if !is_contract_triggered(&id) {
             return;
         }
         self.ended.insert(id);
-        if self.ended.len() > REMEMBERED {
+        if self.ended.len() > MAX_ENDED_DUTIES {
             self.ended.pop_first();
         }
     }
@@ -177,13 +177,13 @@ mod tests {
         }
     }
 
-    fn keep(early: &mut Early, id: RunId) {
+    fn keep(early: &mut EarlyMessages, id: RunId) {
         assert!(early.keep(id, message(id), Slot(9)));
     }
 
     #[test]
     fn a_duty_gets_its_messages_and_those_of_no_duty_leave() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         let (ours, other) = (id(10, RunnerRole::Proposer, 1), id(10, RunnerRole::Proposer, 2));
         let later = id(11, RunnerRole::Proposer, 1);
         [ours, other, later, ours].into_iter().for_each(|id| keep(&mut early, id));
@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn messages_are_held_after_a_clock_that_was_ahead_is_corrected() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         early.take(Slot(900), |_| false);
         let duty = id(10, RunnerRole::Proposer, 1);
         keep(&mut early, duty);
@@ -208,7 +208,7 @@ mod tests {
 
     #[test]
     fn what_follows_from_an_event_waits_for_it_until_it_is_over() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         let exit = id(7, RunnerRole::VoluntaryExit, 1);
         early.take(Slot(9), |_| false);
         keep(&mut early, exit);
@@ -224,19 +224,19 @@ mod tests {
 
     #[test]
     fn registrations_that_are_not_ours_keep_nobody_else_out() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         let others = id(9, RunnerRole::ValidatorRegistration, 0);
         assert!(early.keep(others, message_of(2, others, 1), Slot(9)));
-        let newest = FOLLOWING.messages + 9;
+        let newest = EVENT_QUOTA.messages + 9;
         for number in 0..=newest {
             let id = id(9, RunnerRole::ValidatorRegistration, number);
             assert_eq!(
                 early.keep(id, message(id), Slot(9)),
-                number < FOLLOWING.messages,
+                number < EVENT_QUOTA.messages,
                 "a drop is told of"
             );
         }
-        assert_eq!(early.len(), FOLLOWING.messages + 1);
+        assert_eq!(early.len(), EVENT_QUOTA.messages + 1);
         let duty = id(10, RunnerRole::Proposer, 1);
         assert!((0..QUOTA.messages).all(|_| early.keep(duty, message(duty), Slot(9))));
         assert!(!early.keep(duty, message(duty), Slot(9)));
@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn large_messages_of_one_operator_keep_nobody_else_out() {
-        let mut early = Early::default();
+        let mut early = EarlyMessages::default();
         let duty = id(10, RunnerRole::AggregatorCommittee, 1);
         let bundle = 700_000;
         assert!(early.keep(duty, message_of(1, duty, bundle), Slot(9)));

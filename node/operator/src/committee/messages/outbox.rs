@@ -1,7 +1,7 @@
 //! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, so that a vote never waits for
 //! them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
 //!
-//! **Bound**: [`WAITING`] messages wait in each of four queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
+//! **Bound**: [`QUEUE_CAPACITY`] messages wait in each of four queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
 //! of its duty says.
 
 use std::collections::VecDeque;
@@ -16,17 +16,17 @@ use crate::committee::context::Context;
 use crate::committee::duties::deadlines::is_over;
 use crate::committee::duties::run::RunId;
 use crate::committee::messages::broadcast::{Broadcaster, JOB, Outgoing, Sent};
-use crate::committee::messages::early::MOST_VALIDATORS;
+use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::drops::DropReason;
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
 /// A registration or an exit of each validator of the largest committee, and room for its aggregators.
-pub(crate) const WAITING: usize = 2 * MOST_VALIDATORS;
+pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
 /// Selection proofs and registrations that are published together. They wake this node's threads and those of its peers once, not once each.
 const BURST: usize = 64;
 /// The part of a slot for which these messages give way to a vote that has begun: 1.5 s at 12 s, less than one of their rounds.
-const GIVING_WAY: u64 = 8;
+const YIELD_SLOT_DIVISOR: u64 = 8;
 
 /// The waiting messages of one committee.
 pub(crate) struct Outbox {
@@ -57,7 +57,7 @@ impl Outbox {
             (false, false) => lower_prompt,
             (false, true) => lower_patient,
         };
-        if queue.len() >= WAITING
+        if queue.len() >= QUEUE_CAPACITY
             && let Some(oldest) = queue.pop_front()
         {
             oldest.note_unsent(&self.context.ledger);
@@ -92,7 +92,7 @@ impl Outbox {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
             // Each message is work for the peers too, who vote at the same moment. Until then it stays where it can still be dropped.
             let slot_millis = self.context.clock.rules().network.slot_millis();
-            self.decided.give_way(Duration::from_millis(slot_millis / GIVING_WAY)).await;
+            self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
             self.sending = (!burst.is_empty())
                 .then(|| tokio::spawn(async move { broadcaster.broadcast(burst, Priority::Later).await }));

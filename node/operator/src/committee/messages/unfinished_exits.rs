@@ -2,7 +2,7 @@
 //! partition or a restart would otherwise be missing for ever.
 //!
 //! Other clients penalise a repetition while they remember the first message, and every message of the exit that we send or relay renews that
-//! memory. So ours is repeated only after a silence of [`FORGOTTEN`], or when it is [`OVERDUE`].
+//! memory. So ours is repeated only after a silence of [`PEER_MEMORY`], or when it is [`OVERDUE`].
 //!
 //! **Bound**: one message for each exit duty that runs.
 
@@ -16,7 +16,7 @@ use types::RunnerRole;
 use crate::committee::duties::run::RunId;
 
 /// 100 slots of 12 s. The Go node remembers 34, Anchor 64.
-const FORGOTTEN: Duration = Duration::from_mins(20);
+const PEER_MEMORY: Duration = Duration::from_mins(20);
 /// When we end the silence ourselves. By then it has been long enough for the other members too, and they follow.
 const PAUSE: Duration = Duration::from_mins(21);
 /// One peer that replays a message can prevent every silence. So long after our own last message, the exit is worth a penalty.
@@ -48,7 +48,7 @@ impl UnfinishedExits {
     pub(crate) fn heard(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
-            exit.is_prompted |= exit.last + FORGOTTEN <= now;
+            exit.is_prompted |= exit.last + PEER_MEMORY <= now;
             exit.last = now;
         }
     }

@@ -12,10 +12,10 @@ use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
 
 /// Roots that are worked on one by one; with more of them the shared batch saves more than the order gains.
-pub(crate) const FEW_ROOTS: usize = 2;
+pub(crate) const MAX_SEPARATE_ROOTS: usize = 2;
 
 /// Signatures of one duty to be put together.
-pub(crate) struct Parts {
+pub(crate) struct RecombineJob {
     pub committee: CommitteeId,
     pub keys: Arc<CommitteeKeys>,
     pub tasks: Vec<RecombineTask>,
@@ -24,7 +24,7 @@ pub(crate) struct Parts {
 /// Recombines and verifies, at once or together with what else comes soon: many signatures of one root are verified for little more than one.
 pub(crate) struct Recombiner {
     worker: RecombineWorker,
-    gathered: Batcher<Parts, Vec<Recombined>>,
+    gathered: Batcher<RecombineJob, Vec<Recombined>>,
 }
 
 impl Recombiner {
@@ -41,7 +41,7 @@ impl Recombiner {
     /// The whole signatures of one duty; `None` while the node stops.
     pub(crate) async fn recombine(
         &self,
-        parts: Parts,
+        parts: RecombineJob,
         can_wait: bool,
         priority: Priority,
     ) -> Option<Vec<Recombined>> {
@@ -57,7 +57,7 @@ impl Recombiner {
 #[derive(Clone)]
 pub(crate) struct RecombineWorker {
     pool: CryptoPool,
-    coefficients: Arc<Coefficients>,
+    coefficients: Arc<CoefficientCaches>,
     /// How many signatures each batch had.
     #[cfg(test)]
     pub batches: Arc<Mutex<Vec<usize>>>,
@@ -76,16 +76,16 @@ impl RecombineWorker {
     /// The signatures of each duty, in their order; `None` while the node stops.
     pub(crate) async fn recombine(
         &self,
-        all: Vec<Parts>,
+        all: Vec<RecombineJob>,
         priority: Priority,
     ) -> Option<Vec<Vec<Recombined>>> {
         let worker = self.clone();
-        self.pool.run_at(priority, move || worker.with_own_verdicts(&all)).await.ok()
+        self.pool.run_at(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
     }
 
     /// A batch stops looking for the good parts of an operator with many bad ones. That must not cost another committee its quorum, so a
     /// committee in which something fails is judged again by itself.
-    fn with_own_verdicts(&self, all: &[Parts]) -> Vec<Vec<Recombined>> {
+    fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
         let mut results = self.batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
         let failed: BTreeSet<_> = failed.map(|(parts, _)| parts.committee).collect();
@@ -102,7 +102,7 @@ impl RecombineWorker {
         results
     }
 
-    fn batch(&self, all: &[&Parts]) -> Vec<Vec<Recombined>> {
+    fn batch(&self, all: &[&RecombineJob]) -> Vec<Vec<Recombined>> {
         let tasks: Vec<_> =
             all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
         #[cfg(test)]
@@ -121,12 +121,12 @@ pub(crate) fn has_failure(results: &[Recombined]) -> bool {
 
 /// Caches of Lagrange coefficients, lent to whoever recombines, so that no lock is held over mathematics.
 ///
-/// **Bound**: [`Self::KEPT`] caches are kept; each is bounded itself.
+/// **Bound**: [`Self::CAPACITY`] caches are kept; each is bounded itself.
 #[derive(Default)]
-struct Coefficients(Mutex<Vec<CoefficientCache>>);
+struct CoefficientCaches(Mutex<Vec<CoefficientCache>>);
 
-impl Coefficients {
-    const KEPT: usize = 8;
+impl CoefficientCaches {
+    const CAPACITY: usize = 8;
 
     fn take(&self) -> CoefficientCache {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).pop().unwrap_or_default()
@@ -134,7 +134,7 @@ impl Coefficients {
 
     fn give_back(&self, cache: CoefficientCache) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if kept.len() < Self::KEPT {
+        if kept.len() < Self::CAPACITY {
             kept.push(cache);
         }
     }

@@ -61,7 +61,7 @@ impl ShareWatermarks {
 /// What a duty wants signed, with the shares it may use.
 pub(crate) type SignJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareRequest);
 /// What a decided vote wants signed, with the shares it may use.
-pub(crate) type VoteJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, SignRequest);
+pub(crate) type AttestationJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, SignRequest);
 /// A partial signature, or why there is none.
 pub(crate) type Answer = Result<SignatureBytes, Withheld>;
 
@@ -162,14 +162,14 @@ impl Signer {
     /// then nobody must speak. With `used_reach` that write also records the slot, as [`Self::record_slot`] does.
     pub(crate) async fn begin_consensus(
         &self,
-        speakers: Vec<(CommitteeId, RunnerRole)>,
+        keys: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
         used_reach: Option<u64>,
     ) -> Vec<Consensus> {
         let (vault, reach, _wait) = (Arc::clone(&self.vault), self.reach(), self.waits.begin());
         let write = move || match used_reach {
-            Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &speakers, reach),
-            None => vault.begin_consensus_within(&speakers, slot, reach),
+            Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &keys, reach),
+            None => vault.begin_consensus_within(&keys, slot, reach),
         };
         match tokio::task::spawn_blocking(write).await {
             Ok(Ok(answers)) => answers,
@@ -296,9 +296,9 @@ impl Signer {
     }
 
     /// Makes the partial signatures of decided votes, in their order: attestations by permit, all in one transaction of the history.
-    pub(crate) async fn sign_votes(&self, jobs: Vec<VoteJob>) -> Vec<Vec<Signed>> {
+    pub(crate) async fn sign_votes(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
         let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().votes, self.waits.begin());
-        let sort = |(signers, request): VoteJob| {
+        let sort = |(signers, request): AttestationJob| {
             let (request, withheld) = self.withhold_votes(request, &signers);
             ((signers, request), withheld)
         };
@@ -417,7 +417,7 @@ impl Signer {
 type Voter = (usize, ValidatorIndex);
 
 /// Each answer comes with the number of its job.
-fn sign_votes(vault: &Vault, now: Slot, jobs: &[VoteJob]) -> Vec<(usize, Signed)> {
+fn sign_votes(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, Signed)> {
     let (mut attesters, mut votes) = (Vec::new(), Vec::new());
     let mut by_block: BTreeMap<(Slot, Root), (Vec<Voter>, Vec<vault::Signer>)> = BTreeMap::new();
     for (job, (signers, request)) in jobs.iter().enumerate() {

@@ -94,7 +94,7 @@ async fn a_beacon_node_that_does_not_answer_is_slow_and_one_that_refuses_is_not(
     tokio::time::sleep(TOO_LONG).await;
     let vote = journal::DutyRecord { beacon_answer: None, ..record(&world) };
     let named =
-        |vote| world.context.slow_party(FailureReason::NoAttestationData, world.slot, Some(vote), false);
+        |vote| world.context.slow_dependency(FailureReason::NoAttestationData, world.slot, Some(vote), false);
     assert_eq!(named(&vote).map(|slow| slow.party), Some(Party::BeaconNode));
     let refused =
         journal::DutyRecord { beacon_answer: Some("connection refused".to_owned()), ..record(&world) };
@@ -143,7 +143,7 @@ async fn data_that_are_refused_because_they_came_after_an_outage_are_the_outages
         // The share has attested in the next epoch meanwhile.
         let vote = world.vote();
         let watermark = duty::Watermark { source: vote.target.epoch, target: vote.target.epoch.next() };
-        world.committee.runs[&id].is_view_late.store(is_late, Ordering::Relaxed);
+        world.committee.runs[&id].is_data_late.store(is_late, Ordering::Relaxed);
         let input =
             Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(vote, vec![watermark])));
         world.committee.open(CommitteeEvent::Answer { id, input }).await;

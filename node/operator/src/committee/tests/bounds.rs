@@ -34,7 +34,7 @@ fn dropped(world: &World, reason: &str) -> u64 {
 async fn a_flood_of_messages_leaves_room_for_duties_and_answers() {
     let world = World::new().await;
     let offered = |message: SignedSsvMessage| {
-        (0..MAILBOX).filter(|_| world.mailbox.offer(world.id(), message.clone())).count()
+        (0..MAILBOX_CAPACITY).filter(|_| world.mailbox.offer(world.id(), message.clone())).count()
     };
     for operator in MEMBERS.map(OperatorId) {
         assert_eq!(offered(read(world.prepare_of(operator))), QUOTA.messages, "its quota");

@@ -9,7 +9,7 @@ use types::{Address, BeaconFork, DataVersion, PresetName};
 use super::registered::own_validator;
 use super::*;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::blocks::watch::Steering;
+use crate::committee::blocks::watch::WatchAction;
 use crate::ledger::scope::Scope;
 use crate::state::recent_heads::RecentHead;
 
@@ -88,7 +88,7 @@ impl Scene {
         let event =
             self.world.signed(self.world.id(), MsgType::Consensus, word.as_ssz_bytes(), [from], value);
         let CommitteeEvent::Message { message, .. } = event else { panic!() };
-        self.watch.screen(Input::Message(message), &self.votes).is_some()
+        self.watch.filter_input(Input::Message(message), &self.votes).is_some()
     }
 
     fn hear_proposal(&mut self, round: u64, parent: Root, paid: Address) -> bool {
@@ -98,13 +98,13 @@ impl Scene {
     /// Whether the own block is passed on to consensus.
     fn fetch(&mut self, parent: Root, paid: Address) -> bool {
         let fetched = Fetched::Block(Box::new(self.block(parent, paid)));
-        self.watch.screen(Input::Fetched(Some(fetched)), &self.votes).is_some()
+        self.watch.filter_input(Input::Fetched(Some(fetched)), &self.votes).is_some()
     }
 
-    fn steer(&mut self) -> Option<Input> {
-        match self.watch.steer(Some(Round::FIRST)) {
-            Steering::Feed(input) => Some(input),
-            Steering::Nothing | Steering::LookAgain(_) => None,
+    fn next_action(&mut self) -> Option<Input> {
+        match self.watch.next_action(Some(Round::FIRST)) {
+            WatchAction::Feed(input) => Some(input),
+            WatchAction::Nothing | WatchAction::RecheckBlock(_) => None,
         }
     }
 
@@ -121,8 +121,8 @@ impl Scene {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_on_an_old_parent_is_refused_and_its_leader_is_named() {
     let mut scene = Scene::leading(2).await;
-    assert!(!scene.hear_proposal(1, BEFORE_HEAD, OWNERS) && scene.steer().is_none());
-    assert!(scene.fetch(HEAD, OWNERS) && matches!(scene.steer(), Some(Input::SkipFirstRound)));
+    assert!(!scene.hear_proposal(1, BEFORE_HEAD, OWNERS) && scene.next_action().is_none());
+    assert!(scene.fetch(HEAD, OWNERS) && matches!(scene.next_action(), Some(Input::SkipFirstRound)));
     assert!(scene.hear_proposal(2, HEAD, OWNERS));
     let block = scene.decide(HEAD, OWNERS);
     assert_eq!((block.proposed_by, block.owed_to), (Some(scene.world.own), vec![OWNERS]));
@@ -134,7 +134,7 @@ async fn a_block_on_an_old_parent_is_refused_and_its_leader_is_named() {
 async fn a_parent_that_the_own_beacon_node_builds_on_too_is_no_fault() {
     let mut scene = Scene::leading(2).await;
     assert!(!scene.hear_proposal(1, BEFORE_HEAD, OWNERS) && scene.fetch(BEFORE_HEAD, OWNERS));
-    assert!(matches!(scene.steer(), Some(Input::Message(_))));
+    assert!(matches!(scene.next_action(), Some(Input::Message(_))));
     assert_eq!(scene.decide(BEFORE_HEAD, OWNERS).faults, []);
 }
 
@@ -144,7 +144,9 @@ async fn a_block_that_pays_a_stranger_stays_the_fault_of_the_first_leader() {
     let mut scene = Scene::leading(2).await;
     assert!(scene.fetch(HEAD, OWNERS) && !scene.hear_proposal(1, HEAD, STRANGER));
     assert!(scene.hear(scene.leader(3), QbftMessageType::RoundChange, 2, Vec::new()));
-    assert!(matches!(scene.steer(), Some(Input::SkipFirstRound)) && scene.hear_proposal(2, HEAD, STRANGER));
+    assert!(
+        matches!(scene.next_action(), Some(Input::SkipFirstRound)) && scene.hear_proposal(2, HEAD, STRANGER)
+    );
     let block = scene.decide(HEAD, STRANGER);
     assert_eq!(block.proposed_by, Some(scene.leader(1)));
     assert_eq!(block.faults, [scene.fault(Flaw::FeeRecipient, true, STRANGER)]);
@@ -184,7 +186,7 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_keeps_its_own_block_back_if_that_pays_a_stranger() {
     let mut scene = Scene::leading(1).await;
-    assert!(!scene.fetch(HEAD, STRANGER) && scene.steer().is_none());
+    assert!(!scene.fetch(HEAD, STRANGER) && scene.next_action().is_none());
     assert!(scene.hear(scene.leader(2), QbftMessageType::RoundChange, 2, Vec::new()));
-    assert!(matches!(scene.steer(), Some(Input::SkipFirstRound)));
+    assert!(matches!(scene.next_action(), Some(Input::SkipFirstRound)));
 }

@@ -222,7 +222,7 @@ impl World {
         let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.
         let long = Duration::from_secs(3_600);
-        let patience = crate::batching::slot_batcher::Patience { for_each: long, longest: long };
+        let patience = crate::batching::slot_batcher::MaxWait { per_missing: long, total: long };
         let batch_waits = BatchWaits { signing: patience, recombining: patience, submitting: patience };
         let context = Arc::new(Context {
             batches: AttestationBatches::start(
@@ -266,7 +266,7 @@ impl World {
             freshness,
             runtime: tokio::runtime::Handle::current(),
         });
-        let (sender, inbox) = mpsc::channel(MAILBOX);
+        let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
         let mailbox = Mailbox::new(sender);
         let committee = Committee::new(id(), Arc::clone(&context), &mailbox);
         Self {
@@ -435,16 +435,15 @@ impl World {
         loop {
             let letter = self.inbox.recv().await.unwrap();
             let answer = match &letter {
-                CommitteeEvent::Answer { input, .. } | CommitteeEvent::WholeVotes { input, .. } => {
-                    Some(input.clone())
-                }
+                CommitteeEvent::Answer { input, .. }
+                | CommitteeEvent::AttestationsRecombined { input, .. } => Some(input.clone()),
                 CommitteeEvent::Prepare { .. }
                 | CommitteeEvent::Begin(..)
                 | CommitteeEvent::Message { .. }
                 | CommitteeEvent::Timeout { .. }
                 | CommitteeEvent::MaySkip { .. }
-                | CommitteeEvent::LookAgain(_)
-                | CommitteeEvent::AskingAgain(_)
+                | CommitteeEvent::RecheckBlock(_)
+                | CommitteeEvent::BlockRequestedAgain(_)
                 | CommitteeEvent::GasLimit { .. }
                 | CommitteeEvent::Tick { .. }
                 | CommitteeEvent::Done(_)
@@ -527,7 +526,7 @@ impl Committee {
 
     async fn empty_outbox(&mut self) {
         while let Some(sent) = self.interpreter.outbox.send().await {
-            self.hear_own(sent).await;
+            self.receive_sent(sent).await;
         }
     }
 }

@@ -8,7 +8,7 @@ use types::{Address, Decode, RsaSignature};
 
 use super::registered::begin_signing;
 use super::*;
-use crate::committee::messages::outbox::WAITING;
+use crate::committee::messages::outbox::QUEUE_CAPACITY;
 use crate::safety::identity::{MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::Plan;
 
@@ -184,7 +184,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
         let outgoing = Outgoing::of(&world.committee.runs[&id], message.clone(), false);
         world.committee.interpreter.outbox.push(outgoing);
     };
-    (1..WAITING).for_each(|_| push(&mut world));
+    (1..QUEUE_CAPACITY).for_each(|_| push(&mut world));
     assert!(warnings(&world).is_empty());
     push(&mut world);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);

@@ -87,11 +87,8 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
     world.broken.store(false, Ordering::SeqCst);
     world.vault.recover().unwrap();
     assert_eq!((world.vault.failure(), world.vault.stopped().len(), world.vault.ready()), (None, 0, 1));
-    let speakers = [(id(), RunnerRole::Committee)];
-    assert_eq!(
-        world.vault.begin_consensus(&speakers, world.slot.next()).unwrap(),
-        [vault::Consensus::Started]
-    );
+    let keys = [(id(), RunnerRole::Committee)];
+    assert_eq!(world.vault.begin_consensus(&keys, world.slot.next()).unwrap(), [vault::Consensus::Started]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -50,7 +50,7 @@ async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothin
     let mut duty = host.assignment(&world);
     let keys =
         [&host, &rider].map(|voter| (voter.index, Arc::new(voter.keys.get(voter.index).unwrap().clone())));
-    (duty.keys, duty.riders) = (Arc::new(keys.into_iter().collect()), [rider.index].into());
+    (duty.keys, duty.lower_ranked) = (Arc::new(keys.into_iter().collect()), [rider.index].into());
     let task = |voter: &Voter, signed| {
         let parts =
             voter.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
@@ -61,16 +61,16 @@ async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothin
     let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
     interpreter.carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }).await;
     for _ in 0..2 {
-        let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::WholeVotes { input, .. }) =
+        let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::AttestationsRecombined { input, .. }) =
             world.inbox.recv().await.unwrap()
         else {
             panic!("it is an answer")
         };
         assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
-        interpreter.note_failures(world.slot, &input, &run.riders);
+        interpreter.note_bad_signatures(world.slot, &input, &run.lower_ranked);
     }
     interpreter.carry_out(&mut run, Effect::BeginConsensus).await;
-    assert!(run.places.recombining.is_some(), "it still shares its verification");
+    assert!(run.reservations.recombining.is_some(), "it still shares its verification");
 }
 
 /// The operators of the stranger's committee.
@@ -228,7 +228,9 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
         joined.voted(3, [is_working, false]).await;
         let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
         duty.rank = Rank::Unproven;
-        world.context.judge_run(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
+        world
+            .context
+            .record_run_result(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
         assert_eq!(world.context.guards.results.at(world.slot, 8).judged, u64::from(!is_working));
     }
 }
@@ -251,7 +253,7 @@ async fn a_strangers_vote_begins_when_the_established_one_is_through() {
     duty_cache.put_attesters(context.clock.rules().network.epoch_of(slot), BTreeSet::new(), duties);
     let mut schedule = schedule(&joined.world, duty_cache);
     let mut inboxes = [id(), joined.theirs].map(|committee| {
-        let (sender, inbox) = mpsc::channel(MAILBOX);
+        let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
         schedule.routes.put(committee, Mailbox::new(sender));
         inbox
     });
@@ -273,7 +275,7 @@ async fn a_newcomers_vote_does_not_queue_behind_other_duties() {
     let joined = Joined::new().await;
     let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
     let precedence = &world.context.precedence;
-    let _signing = [precedence.turn(Rank::Unproven).await, precedence.turn(Rank::Unproven).await];
+    let _signing = [precedence.acquire(Rank::Unproven).await, precedence.acquire(Rank::Unproven).await];
     duty.rank = Rank::Unproven;
     let run = Run::new(joined.theirs, duty);
     let said = world.said_in(run.id, QbftMessageType::Prepare, [world.own], Vec::new());

@@ -12,7 +12,7 @@ use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureT
 use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
 use super::*;
 use crate::committee::consensus::starts::record_starts_ahead;
-use crate::committee::signing::recombiner::Parts;
+use crate::committee::signing::recombiner::RecombineJob;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
 use crate::state::ranks::Rank;
@@ -117,18 +117,18 @@ impl Slate {
         let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
         record_starts_ahead(&context.signer, slot, Some(0), named.collect()).await;
         // However late in the slot it is, the votes wait for each other.
-        let _early = [context.batches.signing.guests(), context.batches.recombining.guests()]
-            .map(|guests| guests.expect(slot, far()));
+        let _early = [context.batches.signing.reservations(), context.batches.recombining.reservations()]
+            .map(|guests| guests.reserve(slot, far()));
         let mut mailboxes = Vec::new();
         for (voter, duty) in voters.iter().zip(duties) {
-            let (sender, inbox) = mpsc::channel(MAILBOX);
+            let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
             let mailbox = Mailbox::new(sender);
             let mut committee = Committee::new(voter.committee, Arc::clone(context), &mailbox);
             if Some(voter.index) == apart {
                 let failed = SignatureId { validator: voter.index, root: Root::ZERO };
                 let results = vec![duty::Recombined { id: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
-                committee.interpreter.note_failures(slot.saturating_sub(1), &input, &[].into());
+                committee.interpreter.note_bad_signatures(slot.saturating_sub(1), &input, &[].into());
             }
             let view = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
                 world.vote(),
@@ -291,7 +291,7 @@ async fn attestations_that_met_a_syncing_node_are_submitted_again() {
 async fn the_own_signature_is_published_even_if_the_others_have_completed_the_vote() {
     let mut slate = Slate::begun(1, None, None).await;
     let mut witness = Witness::of(&mut slate.world).await;
-    let late = slate.world.context.batches.signing.guests().expect(slate.world.slot, far());
+    let late = slate.world.context.batches.signing.reservations().expect(slate.world.slot, far());
     slate.decide(3, None).await;
     assert_eq!(slate.not_submitted(1).await, []);
     assert_eq!(slate.work(), (1, 1, 1), "nothing is signed yet");
@@ -313,7 +313,7 @@ async fn an_operator_that_lies_in_many_committees_still_counts_where_it_does_not
         };
         let slot = SignatureId { validator: voter.index, root };
         let tasks = vec![RecombineTask { id: slot, parts: voter.shares.iter().take(3).map(part).collect() }];
-        Parts { committee: voter.committee, keys: voter.keys, tasks }
+        RecombineJob { committee: voter.committee, keys: voter.keys, tasks }
     };
     let mut results = world.worker.recombine((0..COUNT).map(parts).collect(), Priority::First).await.unwrap();
     assert!(results.pop().unwrap()[0].result.is_ok());
