@@ -122,7 +122,7 @@ pub fn signer_asked(message: &Message, chain: &ChainRules) {
     match message {
         Message::Sync(_, head) => sync_requested(message.signing_root(chain), *head),
         Message::Object(_, object) => object_requested(message.signing_root(chain), object),
-        Message::Vote(_) | Message::Block(_) => {}
+        Message::Attestation(_) | Message::Block(_) => {}
     }
 }
 

@@ -12,7 +12,7 @@ use crate::rules;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
     /// An attestation.
-    Vote(AttestationData),
+    Attestation(AttestationData),
     /// A block.
     Block(BeaconBlockHeader),
     /// A sync committee message: the slot and its head block.
@@ -35,7 +35,7 @@ impl Message {
     #[must_use]
     pub const fn slot(&self) -> Slot {
         match self {
-            Self::Vote(data) => data.slot,
+            Self::Attestation(data) => data.slot,
             Self::Block(header) => header.slot,
             Self::Sync(slot, _) | Self::Object(slot, _) => *slot,
         }
@@ -46,7 +46,7 @@ impl Message {
     pub fn signing_root(&self, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot());
         let (root, kind, epoch) = match self {
-            Self::Vote(data) => (data.tree_hash_root(), BeaconDomainType::Attester, data.target.epoch),
+            Self::Attestation(data) => (data.tree_hash_root(), BeaconDomainType::Attester, data.target.epoch),
             Self::Block(header) => (header.tree_hash_root(), BeaconDomainType::Proposer, epoch),
             Self::Sync(_, block) => (*block, BeaconDomainType::SyncCommittee, epoch),
             Self::Object(slot, object) => return object.signing_root(*slot, chain),
@@ -58,7 +58,7 @@ impl Message {
     #[must_use]
     pub fn raise(&self, watermarks: Watermarks) -> Watermarks {
         match self {
-            Self::Vote(data) => Watermarks {
+            Self::Attestation(data) => Watermarks {
                 source: watermarks.source.max(data.source.epoch),
                 target: watermarks.target.max(data.target.epoch),
                 ..watermarks
@@ -71,7 +71,7 @@ impl Message {
     /// Whether a share with these watermarks may sign it as something new.
     pub(crate) fn is_above(&self, watermarks: &Watermarks) -> bool {
         match self {
-            Self::Vote(data) => {
+            Self::Attestation(data) => {
                 rules::attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()
             }
             Self::Block(header) => rules::block(watermarks, header.slot, false).is_ok(),

@@ -173,7 +173,7 @@ impl Session {
         let (mut votes, mut blocks) = (Vec::new(), Vec::new());
         for &Request { signer, ref message } in requests {
             match message {
-                Message::Vote(data) => votes.push(AttestationRequest { signer, data: *data }),
+                Message::Attestation(data) => votes.push(AttestationRequest { signer, data: *data }),
                 Message::Block(header) => blocks.push(BlockRequest { signer, header: *header }),
                 Message::Sync(..) | Message::Object(..) => {}
             }
@@ -184,7 +184,7 @@ impl Session {
             |permit: Option<Result<Permit, Refused>>| Ok(permit.ok_or(Refused::NoRecord)??.root());
         let job = |&Request { signer, ref message }: &Request| {
             let root = match message {
-                Message::Vote(_) => permitted(votes.next()),
+                Message::Attestation(_) => permitted(votes.next()),
                 Message::Block(_) => permitted(blocks.next()),
                 Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain())),
             };

@@ -125,7 +125,7 @@ impl Vault {
             }
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_source(&request.signer.share, source)?;
-            let root = roots.of(&Message::Vote(*data));
+            let root = roots.of(&Message::Attestation(*data));
             Ok(Checked { signer: request.signer, what: Vote { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
@@ -135,8 +135,9 @@ impl Vault {
                 Ok((verdict, asked.what.root))
             })
         };
-        let typed =
-            requests.iter().map(|one| Request { signer: one.signer, message: Message::Vote(one.data) });
+        let typed = requests
+            .iter()
+            .map(|one| Request { signer: one.signer, message: Message::Attestation(one.data) });
         self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
     }
 

@@ -58,7 +58,7 @@ fn is_signed(signed: &SignedMessage, keys: &Keys, chain: &ChainRules) -> Option<
     let signers: Vec<_> = signers.collect::<Option<_>>()?;
     let sum = PublicKey::combine(signers.iter().map(|key| (key, Scalar::ONE))).ok()?;
     let message = match signed.message {
-        Slashable::Attestation(data) => Message::Vote(data),
+        Slashable::Attestation(data) => Message::Attestation(data),
         Slashable::Block(header) => Message::Block(header),
     };
     Some(bls::verify(&sum, message.signing_root(chain), &signature))

@@ -117,7 +117,7 @@ impl World {
         SignedMessage {
             signers: signers.iter().copied().map(ValidatorIndex).collect(),
             message: Slashable::Attestation(data),
-            signature: bls::sign(&secret(by), Message::Vote(data).signing_root(&self.rules)),
+            signature: bls::sign(&secret(by), Message::Attestation(data).signing_root(&self.rules)),
         }
     }
 

@@ -140,7 +140,7 @@ impl Interpreter {
             Effect::Sign(request) => self.sign(run, request),
             Effect::Recombine { stage, tasks } => self.recombine(run, stage, tasks),
             Effect::SubmitCommitteeDuty(submission) => {
-                self.context.guards.watch.saw_votes(&submission);
+                self.context.guards.watch.saw_attestations(&submission);
                 self.submit_votes(id, submission);
             }
             Effect::Submit(submission) => {

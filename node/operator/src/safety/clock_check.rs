@@ -120,7 +120,7 @@ pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witnes
 /// The latest slots for which something slashable may be signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SigningHorizon {
-    pub votes: Slot,
+    pub attestations: Slot,
     pub blocks: Slot,
 }
 
@@ -135,12 +135,12 @@ impl SigningHorizon {
         // Blocks prove the time where it is the dates that are wrong.
         let chain = slot_at(now.saturating_sub(ahead)).max(witness.newest_block.unwrap_or_default());
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
-        Self { votes: own.min(end_of_epoch), blocks: own.min(chain.next()) }
+        Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
     }
 
     /// Whether a slot is so near that this node speaks in it. What it said of a later one, nobody would hear.
     pub(crate) fn includes(self, slot: Slot) -> bool {
-        slot <= self.votes.max(self.blocks)
+        slot <= self.attestations.max(self.blocks)
     }
 }
 

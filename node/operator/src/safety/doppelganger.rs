@@ -232,7 +232,7 @@ impl Watch {
     }
 
     /// Whole signatures of votes; those of sync committees do not count.
-    pub(crate) fn saw_votes(&self, submission: &duty::CommitteeSubmission) {
+    pub(crate) fn saw_attestations(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
             self.saw_quorum(object.duty.validator_index);
         }

@@ -90,7 +90,7 @@ fn data(source: u64, target: u64, head: u8) -> AttestationData {
 }
 
 fn vote(source: u64, target: u64, head: u8) -> Message {
-    Message::Vote(data(source, target, head))
+    Message::Attestation(data(source, target, head))
 }
 
 fn block(slot: u64, body: u8) -> Message {
@@ -108,7 +108,7 @@ fn block(slot: u64, body: u8) -> Message {
 fn sign(vault: &Vault, message: Message) -> Result<Signed, Refused> {
     let (signer, now) = (share(1).signer(), Slot(u64::MAX));
     let mut signed = match message {
-        Message::Vote(data) => vault.sign_many(vec![
+        Message::Attestation(data) => vault.sign_many(vec![
             vault.permit_attestations(now, &[AttestationRequest { signer, data }]).remove(0)?,
         ]),
         Message::Block(header) => {

@@ -16,7 +16,7 @@ pub(crate) fn body(message: &Message, chain: &ChainRules) -> Result<Value, &'sta
     let versioned = |data| json!({ "version": version, "data": data });
     let aggregate = |data| ("AGGREGATE_AND_PROOF_V2", "aggregate_and_proof", versioned(data));
     let (kind, field, content) = match message {
-        Message::Vote(data) => ("ATTESTATION", "attestation", json!(data)),
+        Message::Attestation(data) => ("ATTESTATION", "attestation", json!(data)),
         Message::Block(_) if fork.fork < BeaconFork::Bellatrix => {
             return Err("web3signer cannot sign block headers before Bellatrix");
         }
@@ -79,6 +79,8 @@ const fn slot(message: &Message) -> Slot {
         Message::Object(_, Object::PayloadAttestation(data)) => data.slot,
         Message::Object(_, Object::Preferences(data)) => data.proposal_slot,
         Message::Object(_, Object::RequestAuth(data)) => data.slot,
-        Message::Vote(_) | Message::Block(_) | Message::Sync(..) | Message::Object(..) => message.slot(),
+        Message::Attestation(_) | Message::Block(_) | Message::Sync(..) | Message::Object(..) => {
+            message.slot()
+        }
     }
 }

@@ -41,7 +41,7 @@ enum Kind {
 impl SignRequest {
     pub(crate) fn of(request: &Request) -> Self {
         let (kind, object) = match &request.message {
-            Message::Vote(data) => (Kind::Vote, data.as_ssz_bytes()),
+            Message::Attestation(data) => (Kind::Vote, data.as_ssz_bytes()),
             Message::Block(header) => (Kind::Block, header.as_ssz_bytes()),
             Message::Sync(_, block) => (Kind::Sync, block.as_ssz_bytes()),
             Message::Object(_, object) => match object {
@@ -67,7 +67,7 @@ impl SignRequest {
         let bytes = self.object.as_slice();
         let object = |object| Message::Object(self.slot, object);
         let message = match self.kind {
-            Kind::Vote => Message::Vote(decode(bytes)?),
+            Kind::Vote => Message::Attestation(decode(bytes)?),
             Kind::Block => Message::Block(decode(bytes)?),
             Kind::Sync => Message::Sync(self.slot, decode(bytes)?),
             Kind::Randao => object(Object::Randao(decode(bytes)?)),

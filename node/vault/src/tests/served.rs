@@ -27,7 +27,7 @@ fn sign(session: &Session, signer: Signer, message: Message) -> Result<Signed, R
 }
 
 fn votes(session: &Session, number: u8, target: u64, block: u8) -> Result<Signed, Refused> {
-    sign(session, signer(number), Message::Vote(data(9, target, block)))
+    sign(session, signer(number), Message::Attestation(data(9, target, block)))
 }
 
 #[test]
@@ -37,7 +37,7 @@ fn a_new_share_gets_the_floor_of_now_and_a_known_one_keeps_its_watermarks() {
     load(&session, NOW, share(1));
     assert!(matches!(votes(&session, 1, 10, 1), Err(Refused::Slashable(_))));
     load(&session, Slot(11 * 32), share(1));
-    let root = Message::Vote(data(9, 11, 1)).signing_root(&chain(7));
+    let root = Message::Attestation(data(9, 11, 1)).signing_root(&chain(7));
     let signed = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
     assert_eq!(votes(&session, 1, 11, 1), Ok(signed));
 }

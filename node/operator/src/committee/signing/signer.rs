@@ -297,7 +297,7 @@ impl Signer {
 
     /// Makes the partial signatures of decided votes, in their order: attestations by permit, all in one transaction of the history.
     pub(crate) async fn sign_votes(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
-        let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().votes, self.waits.begin());
+        let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().attestations, self.waits.begin());
         let sort = |(signers, request): AttestationJob| {
             let (request, withheld) = self.withhold_votes(request, &signers);
             ((signers, request), withheld)

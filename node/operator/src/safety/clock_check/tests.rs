@@ -79,7 +79,7 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
         let witness = ChainWitness { newest_block: Some(Slot(head)), clocks, common_block: None };
         let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &witness);
-        (horizon.votes.get(), horizon.blocks.get())
+        (horizon.attestations.get(), horizon.blocks.get())
     };
     assert_eq!(horizon(900, 0), (1_024, 1_024), "a right clock needs no blocks");
     assert_eq!(horizon(1_023, 2), (1_023, 1_024));

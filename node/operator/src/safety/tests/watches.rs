@@ -62,7 +62,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
         let watch = watching();
-        watch.saw_votes(&CommitteeSubmission { slot: Slot(352), objects });
+        watch.saw_attestations(&CommitteeSubmission { slot: Slot(352), objects });
         assert_eq!(watch.is_safe(OWN), clears);
     }
 }
