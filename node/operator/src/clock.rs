@@ -69,7 +69,7 @@ impl SlotClock {
 
     /// Waits for a moment, in milliseconds since 1970. True when it is reached; false when the clock was set back meanwhile, so that
     /// whoever waits can look anew where in time it is.
-    pub(crate) async fn reach(&self, unix_millis: u64) -> bool {
+    pub(crate) async fn try_sleep_until(&self, unix_millis: u64) -> bool {
         let mut last = unix_micros();
         loop {
             let left = unix_millis.saturating_mul(1_000).saturating_sub(last);
@@ -105,7 +105,7 @@ impl SlotClock {
 
     /// Waits for a moment, in milliseconds since 1970.
     pub async fn sleep_until(&self, unix_millis: u64) {
-        while !self.reach(unix_millis).await {}
+        while !self.try_sleep_until(unix_millis).await {}
     }
 }
 

@@ -61,23 +61,23 @@ pub struct CryptoPool {
     pub(crate) duties: Arc<Threads>,
     pub(crate) relay: Arc<Threads>,
     /// By priority.
-    places: [Arc<Semaphore>; PRIORITIES],
+    permits: [Arc<Semaphore>; PRIORITIES],
 }
 
 type Job = Box<dyn FnOnce() + Send>;
 
 /// The jobs that wait for a thread, by priority.
 #[derive(Default)]
-struct Waiting([VecDeque<Job>; PRIORITIES]);
+struct JobQueues([VecDeque<Job>; PRIORITIES]);
 
-impl std::fmt::Debug for Waiting {
+impl std::fmt::Debug for JobQueues {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_list().entries(self.0.iter().map(VecDeque::len)).finish()
     }
 }
 
 // The lock is held for plain queue operations that do not panic half-way.
-fn lock(waiting: &Mutex<Waiting>) -> MutexGuard<'_, Waiting> {
+fn lock(waiting: &Mutex<JobQueues>) -> MutexGuard<'_, JobQueues> {
     waiting.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -87,17 +87,17 @@ fn lock(waiting: &Mutex<Waiting>) -> MutexGuard<'_, Waiting> {
 pub(crate) struct Threads {
     runtime: Option<Runtime>,
     count: usize,
-    waiting: Arc<Mutex<Waiting>>,
+    waiting: Arc<Mutex<JobQueues>>,
 }
 
 /// Idle threads stay.
-const FOR_EVER: Duration = Duration::from_secs(1 << 30);
+const IDLE_KEEP_ALIVE: Duration = Duration::from_secs(1 << 30);
 
 impl Threads {
     fn start(name: &str, count: usize) -> Result<Arc<Self>, PoolError> {
         let runtime = Builder::new_current_thread()
             .max_blocking_threads(count)
-            .thread_keep_alive(FOR_EVER)
+            .thread_keep_alive(IDLE_KEEP_ALIVE)
             .thread_name(name)
             .build()?;
         Ok(Arc::new(Self { runtime: Some(runtime), count, waiting: Arc::default() }))
@@ -149,7 +149,7 @@ impl CryptoPool {
         Ok(Self {
             duties: Threads::start("crypto", cores)?,
             relay: Threads::start("crypto-relay", (cores / 2).max(1))?,
-            places: std::array::from_fn(|_| Arc::new(Semaphore::new(Self::QUEUE))),
+            permits: std::array::from_fn(|_| Arc::new(Semaphore::new(Self::QUEUE))),
         })
     }
 
@@ -170,8 +170,8 @@ impl CryptoPool {
         priority: Priority,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, PoolClosed> {
-        let places = &self.places[priority as usize];
-        let place = Arc::clone(places).acquire_owned().await.map_err(|_| PoolClosed)?;
+        let permits = &self.permits[priority as usize];
+        let place = Arc::clone(permits).acquire_owned().await.map_err(|_| PoolClosed)?;
         let (answer, answered) = oneshot::channel();
         self.duties.spawn(priority, move || {
             let result = work();
@@ -222,7 +222,7 @@ mod tests {
         let pool = CryptoPool::start().unwrap();
         let name = pool.run(|| std::thread::current().name().map(str::to_owned)).await.unwrap();
         assert_eq!(name.as_deref(), Some("crypto"));
-        assert_eq!(pool.places[0].available_permits(), CryptoPool::QUEUE);
+        assert_eq!(pool.permits[0].available_permits(), CryptoPool::QUEUE);
     }
 
     #[tokio::test]
@@ -237,10 +237,10 @@ mod tests {
     async fn who_finds_the_pool_full_waits_for_a_place() {
         let pool = CryptoPool::start().unwrap();
         let all = u32::try_from(CryptoPool::QUEUE).unwrap();
-        let places = Arc::clone(&pool.places[0]).acquire_many_owned(all).await.unwrap();
+        let permits = Arc::clone(&pool.permits[0]).acquire_many_owned(all).await.unwrap();
         let mut waiting = Box::pin(pool.run(|| 7));
         assert!(futures::poll!(&mut waiting).is_pending());
-        drop(places);
+        drop(permits);
         assert_eq!(waiting.await, Ok(7));
     }
 }
