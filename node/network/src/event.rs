@@ -1,6 +1,6 @@
 //! What the network reports, and what it is told in return.
 
-use std::time::SystemTime;
+use std::time::{Instant, SystemTime};
 
 use bytes::Bytes;
 use libp2p::PeerId;
@@ -81,6 +81,7 @@ pub struct Receipt {
     pub(crate) size: usize,
     pub(crate) from: PeerId,
     pub(crate) topic: Topic,
+    pub(crate) arrived: Instant,
 }
 
 impl Receipt {
@@ -111,6 +112,6 @@ pub enum Urgency {
     High,
     /// After 50 to 70 ms, in which nearby peers decline a large message.
     Medium,
-    /// After half a second, in which all peers that get it elsewhere send their copy.
+    /// Half a second after it arrived, in which all peers that get it elsewhere send their copy.
     Low,
 }

@@ -6,7 +6,7 @@
 //!
 //! **Pace.** A peer that has sent us a message, or declined it, needs no copy. So what we only relay waits for as long as its [`Urgency`] allows.
 
-use std::collections::VecDeque;
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -28,15 +28,15 @@ use crate::traffic::count;
 
 /// How long messages of [`Urgency::Medium`] and [`Urgency::Low`] wait.
 pub(super) const HOLDS: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(500)];
-/// They may wait a fifth longer, to leave together.
-const SLACK: u32 = 5;
+/// How much longer each may wait, so that several leave in one write.
+const SLACKS: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(50)];
 /// A message of this size takes long enough to send that its IDONTWANT is worth a write of its own.
 const LARGE: usize = 16 * 1024;
 /// Peers that are noted for one message: twice the largest mesh.
 const MAX_BROUGHT: usize = 24;
 
-/// Accepted messages that are held, for each of [`HOLDS`], with the time when they may leave. Each is in the cache, so they are as bounded.
-pub(super) type Held = [VecDeque<(Instant, Key)>; 2];
+/// Accepted messages that are held, for each of [`HOLDS`], by the time when they may leave. Each is in the cache, so they are as bounded.
+pub(super) type Held = [BTreeMap<Instant, Vec<Key>>; 2];
 
 /// A message's author, its frame as it is relayed, and the data within that. An author proves nothing, so one that Go reads and
 /// libp2p would penalise is replaced by the forwarder.
@@ -71,10 +71,10 @@ impl Router {
                 && let (Some(author), (frame, _)) = framed(message, from)
                 && let Some(Naming::Withheld(urgency)) = self.cache.name(key, author, frame)
             {
-                self.pass_on(key, message.data.len(), urgency, now);
+                self.pass_on(key, message.data.len(), urgency, now, now);
             }
         } else if !self.seen.contains(key) {
-            self.hand_up(from, topic, key, message);
+            self.hand_up(from, topic, key, message, now);
         } else if self.seen.is_rejected(key) {
             let id = Id::of(message.data).on(topic);
             if !self.peers.get(from).is_some_and(|peer| peer.requests.was_asked(id)) {
@@ -84,7 +84,7 @@ impl Router {
     }
 
     /// Takes in a new message. One that finds no room does not count as seen, so another copy can still come.
-    fn hand_up(&mut self, from: &PeerId, topic: Topic, key: Key, message: &Message<'_>) {
+    fn hand_up(&mut self, from: &PeerId, topic: Topic, key: Key, message: &Message<'_>, now: Instant) {
         count(&mut self.messages_in);
         let size = message.data.len();
         let has_room = size <= MAX_PUBLISH_BYTES && self.cache.has_room(size);
@@ -97,7 +97,7 @@ impl Router {
             self.drops.count(DropReason::AuthorMissing);
         }
         let id = Id::of(message.data);
-        let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic };
+        let receipt = Receipt { id: id.to_bytes(), key, size, from: *from, topic, arrived: now };
         self.seen.insert(key);
         self.seen.insert(id.on(topic));
         self.cache.insert(key, id, topic, frame, Some((author, *from)));
@@ -161,7 +161,7 @@ impl Router {
                     peer.conduct.delivered_first(topic, mesh.first_deliveries_cap);
                 }
                 if is_named {
-                    return self.pass_on(key, receipt.size, urgency, now);
+                    return self.pass_on(key, receipt.size, urgency, receipt.arrived, now);
                 }
                 entry.naming = Naming::Withheld(urgency);
             }
@@ -178,28 +178,29 @@ impl Router {
     }
 
     /// Relays a valid message, now or after its hold, and has it announced.
-    fn pass_on(&mut self, key: Key, size: usize, urgency: Urgency, now: Instant) {
+    fn pass_on(&mut self, key: Key, size: usize, urgency: Urgency, arrived: Instant, now: Instant) {
         self.cache.accept(key);
         if size >= IDONTWANT_FROM {
             self.decline_copies(key);
         }
         match urgency {
             Urgency::Now | Urgency::High => self.forward(key, now),
-            Urgency::Medium => self.held[0].push_back((now + HOLDS[0], key)),
-            Urgency::Low => self.held[1].push_back((now + HOLDS[1], key)),
+            Urgency::Medium => self.held[0].entry(now + HOLDS[0]).or_default().push(key),
+            // These come in bursts and queue for validation. Copies arrive during that wait too, so it counts.
+            Urgency::Low => self.held[1].entry(arrived + HOLDS[1]).or_default().push(key),
         }
     }
 
     /// When [`Self::release`] is due; none if nothing is held.
     pub(crate) fn next_release(&self) -> Option<Instant> {
-        self.held.iter().zip(HOLDS).filter_map(|(held, hold)| Some(held.front()?.0 + hold / SLACK)).min()
+        self.held.iter().zip(SLACKS).filter_map(|(held, slack)| Some(*held.keys().next()? + slack)).min()
     }
 
     /// Passes on what has been held long enough.
     pub(crate) fn release(&mut self, now: Instant) {
         for class in 0..HOLDS.len() {
-            while let Some((_, key)) = self.held[class].pop_front_if(|(until, _)| *until <= now) {
-                self.forward(key, now);
+            while let Some(due) = self.held[class].first_entry().filter(|first| *first.key() <= now) {
+                due.remove().into_iter().for_each(|key| self.forward(key, now));
             }
         }
     }

@@ -177,6 +177,21 @@ fn an_unhurried_message_waits_for_copies_and_then_goes_to_all_the_others() {
 }
 
 #[test]
+fn the_wait_for_a_verdict_counts_towards_the_long_hold() {
+    let mut world = World::new();
+    let peers = world.mesh();
+    let early = world.brings(&peers[0], b"early").unwrap();
+    world.wait(HOLDS[1] / 2);
+    let late = world.brings(&peers[1], b"late").unwrap();
+    // Peers take turns in validation, so verdicts do not come in the order of arrival.
+    [late, early].iter().for_each(|receipt| world.judge(receipt, Verdict::Accept, Urgency::Low));
+    world.wait(HOLDS[1] / 2 + HOLDS[1] / 10);
+    assert_eq!(world.got(&peers[2]), [message(b"early")]);
+    world.wait(HOLDS[1] / 2);
+    assert_eq!(world.got(&peers[2]), [message(b"late")]);
+}
+
+#[test]
 fn all_who_bring_a_rejected_message_pay_and_nobody_for_an_ignored_one() {
     let mut world = World::new();
     let peers = world.mesh();
