@@ -95,7 +95,7 @@ pub const PROBES: &[Probe] = &[
     Probe {
         file: "operator/src/committee/messages/early.rs",
         after: "self.messages.push_back((id, message));",
-        call: "early_messages_wait(&id.message_id, self.messages.iter().map(|held| &held.1), QUOTA.messages, FOLLOWING.messages)",
+        call: "early_messages_wait(&id.message_id, self.messages.iter().map(|held| &held.1), QUOTA.messages, EVENT_QUOTA.messages)",
     },
     Probe {
         file: "operator/src/intake/queue.rs",
@@ -726,7 +726,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "stranger-in-a-bid-signed",
         rule: "blocks",
         file: "operator/src/committee/blocks/watch.rs",
-        sound: "claims.stranger(&context.owed_to(&self.validator, slot))",
+        sound: "claims.unexpected_payee(&context.enforceable_fee_recipients(&self.validator, slot))",
         broken: "None",
         is_masked: false,
     },
