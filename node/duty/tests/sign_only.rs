@@ -131,9 +131,9 @@ impl World {
                 inputs.push_back(Input::Recombined { stage, results });
             }
             Effect::Submit(Submission::Objects(objects)) => {
-                let slots = objects.iter().map(|object| object.id).collect();
+                let ids = objects.iter().map(|object| object.id).collect();
                 node.submitted.extend(objects);
-                inputs.push_back(Input::Submitted { ids: slots, result: self.beacon });
+                inputs.push_back(Input::Submitted { ids, result: self.beacon });
             }
             Effect::Ended(outcome) => node.ends.push(outcome.end),
             Effect::Disagrees { operator, .. } => node.disagreeing.push(operator),

@@ -148,11 +148,11 @@ impl<'a> World<'a> {
             }
             Effect::Submit(submission) => {
                 self.output.beacon_roots.extend(beacon::submission_roots(&submission));
-                let slots = match submission {
-                    Submission::Block { id: slot, .. } | Submission::Envelope { id: slot, .. } => vec![slot],
+                let ids = match submission {
+                    Submission::Block { id, .. } | Submission::Envelope { id, .. } => vec![id],
                     Submission::Objects(objects) => objects.into_iter().map(|object| object.id).collect(),
                 };
-                Some(Input::Submitted { ids: slots, result: Ok(()) })
+                Some(Input::Submitted { ids, result: Ok(()) })
             }
             Effect::Broadcast(unsigned) => {
                 self.publish(unsigned)?;

@@ -120,12 +120,12 @@ fn sign(request: &ShareRequest, own: Own, rng: &mut Rng) -> Done {
 }
 
 fn submit(submission: &Submission, rng: &mut Rng) -> Done {
-    let slots = match submission {
-        Submission::Block { id: slot, proposal, decided } => {
+    let ids = match submission {
+        Submission::Block { id, proposal, decided } => {
             assert_eq!(decided.block_root(), proposal.block_root());
             let signature = &proposal.as_ssz_bytes()[4..100];
-            assert!(signature == whole(slot.validator, slot.root).0, "submitted what is not signed");
-            vec![*slot]
+            assert!(signature == whole(id.validator, id.root).0, "submitted what is not signed");
+            vec![*id]
         }
         Submission::Envelope { .. } => panic!("no payload is built here"),
         Submission::Objects(objects) => {
@@ -136,7 +136,7 @@ fn submit(submission: &Submission, rng: &mut Rng) -> Done {
             objects.iter().map(|object| object.id).collect()
         }
     };
-    Done::Owed(Input::Submitted { ids: slots, result: beacon(rng) })
+    Done::Owed(Input::Submitted { ids, result: beacon(rng) })
 }
 
 pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {

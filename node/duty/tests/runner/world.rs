@@ -283,14 +283,14 @@ impl World {
                 node.timers.insert(round.get());
             }
             Effect::Submit(submission) => {
-                let slots = match &submission {
-                    Submission::Block { id: slot, .. } | Submission::Envelope { id: slot, .. } => vec![*slot],
+                let ids = match &submission {
+                    Submission::Block { id, .. } | Submission::Envelope { id, .. } => vec![*id],
                     Submission::Objects(objects) => objects.iter().map(|object| object.id).collect(),
                 };
                 node.objects.push(submission);
-                inputs.push_back(Input::Submitted { ids: slots, result: self.beacon });
+                inputs.push_back(Input::Submitted { ids, result: self.beacon });
             }
-            Effect::Disagrees { operator, id: slot } => node.disagreed.push((operator, slot.root)),
+            Effect::Disagrees { operator, id } => node.disagreed.push((operator, id.root)),
             Effect::Reached(_) => {}
             Effect::BadPartialSignature { operator, .. } => {
                 node.blamed.insert(operator);
@@ -369,12 +369,12 @@ impl World {
     pub fn check_submitted(&self, place: usize) {
         for submission in &self.nodes[place].objects {
             match submission {
-                Submission::Block { id: slot, proposal, .. } => {
-                    self.check(slot.validator, slot.root, &signature_of(proposal));
+                Submission::Block { id, proposal, .. } => {
+                    self.check(id.validator, id.root, &signature_of(proposal));
                 }
-                Submission::Envelope { id: slot, contents } => {
+                Submission::Envelope { id, contents } => {
                     let signature = contents.signed_execution_payload_envelope.signature;
-                    self.check(slot.validator, slot.root, &signature);
+                    self.check(id.validator, id.root, &signature);
                 }
                 Submission::Objects(objects) => {
                     for object in objects {
