@@ -50,7 +50,7 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn last_target(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
-        Ok(history::votes(&self.history, share)?.last().map(|vote| vote.target))
+        Ok(history::attestations(&self.history, share)?.last().map(|vote| vote.target))
     }
 
     /// Writes the watermarks of shares that are being armed, in one transaction, and returns them.

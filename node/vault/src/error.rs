@@ -3,7 +3,7 @@
 use store::StoreError;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
-use crate::rules::Breach;
+use crate::rules::RuleViolation;
 
 /// Why the vault does not sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -51,7 +51,7 @@ pub enum Refused {
     SignerRefused,
     /// Signing it could be slashed for.
     #[error("slashable: {0}")]
-    Slashable(#[from] Breach),
+    Slashable(#[from] RuleViolation),
 }
 
 /// The signing history cannot be used.

@@ -142,7 +142,7 @@ mod tests {
         if floor.certainty != Certainty::Known {
             open.open(share, floor);
         }
-        open.over(&share, floor.raise(None))
+        open.apply_to(&share, floor.raise(None))
     }
 
     #[test]

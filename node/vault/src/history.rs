@@ -4,7 +4,7 @@ use store::{HistoryDb, HistoryTable, Table as _, Transaction};
 use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot};
 
 use crate::error::HistoryError;
-use crate::rules::{self, Breach, Safe};
+use crate::rules::{self, RuleViolation, Safe};
 
 /// Votes are kept one by one for this many epochs below the newest; older ones are covered by the watermarks.
 pub(crate) const KEPT_EPOCHS: u64 = 256;
@@ -165,11 +165,11 @@ impl Tables<'_, '_> {
     }
 
     /// Checks a vote and records it. `None` when the share has no watermarks.
-    pub(crate) fn attestation(
+    pub(crate) fn check_and_record_attestation(
         &mut self,
         share: &PublicKeyBytes,
-        vote: Vote,
-    ) -> Result<Option<Result<Safe, Breach>>, HistoryError> {
+        vote: AttestationRecord,
+    ) -> Result<Option<Result<Safe, RuleViolation>>, HistoryError> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, vote.target.get(), &vote.root);
         let recorded = self.0.get(HistoryTable::Attestations, &key)?.is_some();
@@ -185,12 +185,12 @@ impl Tables<'_, '_> {
     }
 
     /// Checks a block and records it. `None` when the share has no watermarks.
-    pub(crate) fn block(
+    pub(crate) fn check_and_record_block(
         &mut self,
         share: &PublicKeyBytes,
         slot: Slot,
         root: &Root,
-    ) -> Result<Option<Result<Safe, Breach>>, HistoryError> {
+    ) -> Result<Option<Result<Safe, RuleViolation>>, HistoryError> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
         let key = record_key(share, slot.get(), root);
         let recorded = self.0.get(HistoryTable::Proposals, &key)?.is_some();
@@ -220,7 +220,7 @@ impl Tables<'_, '_> {
 
     /// Records that consensus begins at `slot`, unless it began at this slot or a later one before. Returns the slot that
     /// stands in the way. A record beyond `reach` was made by a wrong clock, and is replaced.
-    pub(crate) fn start(
+    pub(crate) fn record_consensus_start(
         &mut self,
         committee: &CommitteeId,
         role: RunnerRole,
@@ -319,7 +319,7 @@ pub(crate) fn chain_clock(db: &HistoryDb) -> Result<ChainClock, HistoryError> {
 
 /// The parts of a vote that the history knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Vote {
+pub(crate) struct AttestationRecord {
     pub source: Epoch,
     pub target: Epoch,
     pub root: Root,
@@ -335,12 +335,15 @@ pub(crate) fn bound_chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> 
 }
 
 /// The votes recorded for a share, oldest target first.
-pub(crate) fn votes(db: &HistoryDb, share: &PublicKeyBytes) -> Result<Vec<Vote>, HistoryError> {
+pub(crate) fn attestations(
+    db: &HistoryDb,
+    share: &PublicKeyBytes,
+) -> Result<Vec<AttestationRecord>, HistoryError> {
     let table = "attestations";
     let mut votes = Vec::new();
     db.visit(HistoryTable::Attestations, &share.0, |key, value| {
         let (target, root) = record_of(key, table)?;
-        votes.push(Vote { source: Epoch(read_u64(value, table)?), target: Epoch(target), root });
+        votes.push(AttestationRecord { source: Epoch(read_u64(value, table)?), target: Epoch(target), root });
         Ok::<(), HistoryError>(())
     })?;
     Ok(votes)

@@ -263,13 +263,13 @@ pub fn show(db: &HistoryDb) -> Result<Vec<ShareAccount>, HistoryError> {
 }
 
 fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareAccount, HistoryError> {
-    let votes = history::votes(db, &share)?;
-    let pair = |vote: &history::Vote| (vote.source, vote.target);
+    let votes = history::attestations(db, &share)?;
+    let pair = |vote: &history::AttestationRecord| (vote.source, vote.target);
     let later = |index: usize| votes.iter().skip(index.saturating_add(1));
-    let slashable = |(index, vote): (usize, &history::Vote)| {
+    let slashable = |(index, vote): (usize, &history::AttestationRecord)| {
         later(index).filter(|other| is_slashable_pair(pair(vote), pair(other))).count()
     };
-    let attestation = |vote: &history::Vote| SignedAttestation {
+    let attestation = |vote: &history::AttestationRecord| SignedAttestation {
         source_epoch: vote.source,
         target_epoch: vote.target,
         signing_root: Some(vote.root),

@@ -45,7 +45,7 @@ impl Vault {
             if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }
-            self.start_all(&mut Tables(transaction), committees, slot, starts_reach)
+            self.record_consensus_starts(&mut Tables(transaction), committees, slot, starts_reach)
         })
     }
 }

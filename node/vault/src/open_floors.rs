@@ -10,7 +10,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use crate::error::{HistoryError, Refused};
 use crate::floor::{Certainty, Floor};
 use crate::history::{Tables, Watermarks, WatermarksRow};
-use crate::rules::Breach;
+use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
 /// By share key. Entries are made and raised inside transactions of the history, which puts them in order with the rows.
@@ -52,14 +52,14 @@ impl OpenFloors {
     pub(crate) fn check_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
-                Err(Breach::SourceBelow { source_epoch: source, highest: floor.source }.into())
+                Err(RuleViolation::SourceBelow { source_epoch: source, highest: floor.source }.into())
             }
             Some(_) | None => Ok(()),
         }
     }
 
     /// The stored watermarks of a share with its open floor.
-    pub(crate) fn over(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
+    pub(crate) fn apply_to(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
             ..watermarks

@@ -73,7 +73,7 @@ impl Vault {
 
     /// Has `record` grant permits for votes or blocks, and the remote signer, if there is one, sign them. `are_valid` says that all requests passed
     /// the checks that need no history.
-    pub(crate) fn permit_and_ask(
+    pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
         are_valid: bool,

@@ -17,7 +17,7 @@ pub enum Safe {
 
 /// Why something must not be signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Breach {
+pub enum RuleViolation {
     /// The vote contradicts itself.
     #[error("source epoch {source_epoch} is after target epoch {target}")]
     SourceAfterTarget {
@@ -61,18 +61,18 @@ pub fn attestation(
     source: Epoch,
     target: Epoch,
     recorded: bool,
-) -> Result<Safe, Breach> {
+) -> Result<Safe, RuleViolation> {
     if source > target {
-        return Err(Breach::SourceAfterTarget { source_epoch: source, target });
+        return Err(RuleViolation::SourceAfterTarget { source_epoch: source, target });
     }
     if recorded {
         return Ok(Safe::SameData);
     }
     if source < watermarks.source {
-        return Err(Breach::SourceBelow { source_epoch: source, highest: watermarks.source });
+        return Err(RuleViolation::SourceBelow { source_epoch: source, highest: watermarks.source });
     }
     if target <= watermarks.target {
-        return Err(Breach::TargetNotAbove { target, highest: watermarks.target });
+        return Err(RuleViolation::TargetNotAbove { target, highest: watermarks.target });
     }
     Ok(Safe::New)
 }
@@ -81,12 +81,12 @@ pub fn attestation(
 ///
 /// # Errors
 /// The rule that forbids it. Slot 0 is always refused.
-pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, Breach> {
+pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, RuleViolation> {
     if recorded {
         return Ok(Safe::SameData);
     }
     if slot <= watermarks.slot {
-        return Err(Breach::SlotNotAbove { slot, highest: watermarks.slot });
+        return Err(RuleViolation::SlotNotAbove { slot, highest: watermarks.slot });
     }
     Ok(Safe::New)
 }
@@ -110,11 +110,17 @@ mod tests {
     fn a_vote_needs_its_source_at_and_its_target_above_the_watermarks() {
         let judge = |source, target| attestation(&watermarks(5, 10), Epoch(source), Epoch(target), false);
         assert_eq!(judge(5, 11), Ok(Safe::New));
-        assert_eq!(judge(4, 11), Err(Breach::SourceBelow { source_epoch: Epoch(4), highest: Epoch(5) }));
-        assert_eq!(judge(5, 10), Err(Breach::TargetNotAbove { target: Epoch(10), highest: Epoch(10) }));
+        assert_eq!(
+            judge(4, 11),
+            Err(RuleViolation::SourceBelow { source_epoch: Epoch(4), highest: Epoch(5) })
+        );
+        assert_eq!(
+            judge(5, 10),
+            Err(RuleViolation::TargetNotAbove { target: Epoch(10), highest: Epoch(10) })
+        );
         assert_eq!(
             judge(12, 11),
-            Err(Breach::SourceAfterTarget { source_epoch: Epoch(12), target: Epoch(11) })
+            Err(RuleViolation::SourceAfterTarget { source_epoch: Epoch(12), target: Epoch(11) })
         );
     }
 
@@ -128,7 +134,7 @@ mod tests {
         assert_eq!(block(&watermarks(0, 0), Slot(101), false), Ok(Safe::New));
         assert_eq!(
             block(&watermarks(0, 0), Slot(100), false),
-            Err(Breach::SlotNotAbove { slot: Slot(100), highest: Slot(100) })
+            Err(RuleViolation::SlotNotAbove { slot: Slot(100), highest: Slot(100) })
         );
         assert_eq!(block(&watermarks(0, 0), Slot(100), true), Ok(Safe::SameData));
         assert!(block(&Watermarks::default(), Slot(0), false).is_err());

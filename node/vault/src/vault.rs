@@ -14,14 +14,15 @@ use crate::brake::Brakes;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
-    self, ChainClock, Tables, Vote, Watermarks, WatermarksRow, started_key, started_slot, stored_slot,
+    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, started_key, started_slot,
+    stored_slot,
 };
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
 use crate::permit::{AttestationRequest, BlockRequest, Permit, Signer};
 use crate::remote::Remote;
 use crate::request::{Message, Request, SigningRoots};
-use crate::rules::{Breach, Safe};
+use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, Job, Signed};
 use crate::stopwatch::{Awaited, Stopwatch};
 
@@ -126,19 +127,19 @@ impl Vault {
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_source(&request.signer.share, source)?;
             let root = roots.of(&Message::Attestation(*data));
-            Ok(Checked { signer: request.signer, what: Vote { source, target, root } })
+            Ok(Checked { signer: request.signer, what: AttestationRecord { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
             self.permit(&checked, |tables, asked| {
-                let verdict = tables.attestation(&asked.signer.share, asked.what)?;
+                let verdict = tables.check_and_record_attestation(&asked.signer.share, asked.what)?;
                 Ok((verdict, asked.what.root))
             })
         };
         let typed = requests
             .iter()
             .map(|one| Request { signer: one.signer, message: Message::Attestation(one.data) });
-        self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
+        self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// As [`Vault::permit_attestations`], for blocks.
@@ -155,13 +156,13 @@ impl Vault {
         let record = || {
             self.permit(&checked, |tables, asked| {
                 let root = Message::Block(asked.what).signing_root(&self.chain);
-                let verdict = tables.block(&asked.signer.share, asked.what.slot, &root)?;
+                let verdict = tables.check_and_record_block(&asked.signer.share, asked.what.slot, &root)?;
                 Ok((verdict, root))
             })
         };
         let typed =
             requests.iter().map(|one| Request { signer: one.signer, message: Message::Block(one.header) });
-        self.permit_and_ask(typed, checked.iter().all(Result::is_ok), record)
+        self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
     /// Signs what was permitted, in the order of the permits. A share
@@ -244,11 +245,13 @@ impl Vault {
         reach: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
         let _timing = self.timing(Awaited::History);
-        self.history.transact(|transaction| self.start_all(&mut Tables(transaction), committees, slot, reach))
+        self.history.transact(|transaction| {
+            self.record_consensus_starts(&mut Tables(transaction), committees, slot, reach)
+        })
     }
 
     /// Records the starts in this transaction, and in the shared history if there is one.
-    pub(crate) fn start_all(
+    pub(crate) fn record_consensus_starts(
         &self,
         tables: &mut Tables<'_, '_>,
         committees: &[(CommitteeId, RunnerRole)],
@@ -256,7 +259,7 @@ impl Vault {
         reach: Slot,
     ) -> Result<Vec<Consensus>, HistoryError> {
         let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
-            let last = tables.start(committee, *role, slot, reach)?;
+            let last = tables.record_consensus_start(committee, *role, slot, reach)?;
             Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
         };
         let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
@@ -309,7 +312,7 @@ impl Vault {
     /// # Errors
     /// A failure of the history.
     pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
-        let with_floors = |share, row: WatermarksRow| self.keys.floors.over(share, row.watermarks);
+        let with_floors = |share, row: WatermarksRow| self.keys.floors.apply_to(share, row.watermarks);
         if shares.len() < MANY_SHARES {
             return shares
                 .iter()
@@ -364,7 +367,7 @@ impl Vault {
         check: impl Fn(
             &mut Tables<'_, '_>,
             &Checked<W>,
-        ) -> Result<(Option<Result<Safe, Breach>>, Root), HistoryError>,
+        ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
         // Even an empty transaction would wait for the one that is being written.
         if checked.is_empty() {
@@ -380,7 +383,7 @@ impl Vault {
                     Ok(match verdict {
                         None => Err(Refused::NoRecord),
                         Some(Ok(Safe::New | Safe::SameData)) => Ok((asked.signer, root)),
-                        Some(Err(breach)) => Err(Refused::Slashable(breach)),
+                        Some(Err(violation)) => Err(Refused::Slashable(violation)),
                     })
                 }
             };

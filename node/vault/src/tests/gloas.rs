@@ -22,7 +22,7 @@ use types::{
 };
 
 use super::{LATE, armed, chain_with, floor, secret, share, signer, vote};
-use crate::rules::Breach;
+use crate::rules::RuleViolation;
 use crate::{Arming, AttestationRequest, Object, ObjectRequest, Refused, Signed, Vault};
 
 /// The first slot of Gloas.
@@ -157,11 +157,12 @@ fn votes_that_differ_in_the_payload_status_alone_are_slashable() {
             ..request
         }
     };
-    let breach = Refused::Slashable(Breach::TargetNotAbove { target: Epoch(11), highest: Epoch(11) });
+    let violation =
+        Refused::Slashable(RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) });
     let answers = vault.permit_attestations(LATE, &[with(0), with(1)]);
     assert!(answers[0].is_ok());
-    assert_eq!(*answers[1].as_ref().unwrap_err(), breach, "in one batch");
+    assert_eq!(*answers[1].as_ref().unwrap_err(), violation, "in one batch");
     let later = vault.permit_attestations(LATE, &[with(1), with(0)]);
-    assert_eq!(*later[0].as_ref().unwrap_err(), breach, "after it was recorded");
+    assert_eq!(*later[0].as_ref().unwrap_err(), violation, "after it was recorded");
     assert!(later[1].is_ok(), "the same vote again is none more");
 }

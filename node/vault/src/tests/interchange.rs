@@ -78,7 +78,11 @@ fn run(vector: &Vector) {
         for attempt in &step.blocks {
             let answer = db
                 .transact(|transaction| {
-                    Tables(transaction).block(&attempt.pubkey, attempt.slot, &attempt.signing_root)
+                    Tables(transaction).check_and_record_block(
+                        &attempt.pubkey,
+                        attempt.slot,
+                        &attempt.signing_root,
+                    )
                 })
                 .unwrap();
             assert_eq!(
@@ -90,9 +94,12 @@ fn run(vector: &Vector) {
         }
         for attempt in &step.attestations {
             let (source, target) = (attempt.source_epoch, attempt.target_epoch);
-            let vote = Vote { source, target, root: attempt.signing_root };
-            let answer =
-                db.transact(|transaction| Tables(transaction).attestation(&attempt.pubkey, vote)).unwrap();
+            let vote = AttestationRecord { source, target, root: attempt.signing_root };
+            let answer = db
+                .transact(|transaction| {
+                    Tables(transaction).check_and_record_attestation(&attempt.pubkey, vote)
+                })
+                .unwrap();
             let granted = answer.unwrap() == Ok(Safe::New);
             assert_eq!(granted, attempt.should_succeed, "{place} vote {source} -> {target}");
         }

@@ -4,7 +4,7 @@ use types::beacon::BeaconBlockHeader;
 use types::{Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
 use super::{LATE, armed, data, open, signer, vote};
-use crate::rules::Breach;
+use crate::rules::RuleViolation;
 use crate::{Arming, AttestationRequest, BlockRequest, Permit, Refused, interchange};
 
 fn refusal(answer: &Result<Permit, Refused>) -> Refused {
@@ -33,7 +33,7 @@ fn one_refusal_does_not_cost_the_others_their_permit() {
     let requests = [vote(1, 9, 11, 1), vote(2, 8, 11, 1), unknown, vote(3, 9, 11, 1)];
     let permits = vault.permit_attestations(LATE, &requests);
     assert!(permits[0].is_ok() && permits[3].is_ok());
-    let below = Breach::SourceBelow { source_epoch: Epoch(8), highest: Epoch(9) };
+    let below = RuleViolation::SourceBelow { source_epoch: Epoch(8), highest: Epoch(9) };
     assert_eq!(refusal(&permits[1]), Refused::Slashable(below));
     assert_eq!(refusal(&permits[2]), Refused::NotArmed);
 }
@@ -48,8 +48,8 @@ fn the_same_vote_is_permitted_again_without_a_write_another_is_not() {
     assert_eq!(first.root(), again.root());
     assert_eq!(vault.history_version().generation, generation);
     let double = vault.permit_attestations(LATE, &[vote(1, 9, 11, 2)]);
-    let breach = Breach::TargetNotAbove { target: Epoch(11), highest: Epoch(11) };
-    assert_eq!(refusal(&double[0]), Refused::Slashable(breach));
+    let violation = RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) };
+    assert_eq!(refusal(&double[0]), Refused::Slashable(violation));
 }
 
 #[test]
