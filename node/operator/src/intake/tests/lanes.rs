@@ -15,7 +15,7 @@ use crate::pool::CryptoPool;
 use crate::state::ranks::Rank;
 
 /// Only a broken gate makes a test wait this long.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn id(is_own: bool) -> MessageId {
     let committee = CommitteeId::of(&[OperatorId(u64::from(is_own))]);
@@ -103,7 +103,7 @@ impl Flooded {
     }
 
     async fn next(&mut self) -> Outcome {
-        timeout(PATIENCE, self.outcomes.recv()).await.expect("a thread is free").unwrap()
+        timeout(TIMEOUT, self.outcomes.recv()).await.expect("a thread is free").unwrap()
     }
 }
 
@@ -117,7 +117,7 @@ async fn an_own_duty_is_next_however_much_else_waits() {
 #[tokio::test]
 async fn a_flood_about_others_takes_no_thread_from_signing() {
     let flooded = Flooded::by(false);
-    assert_eq!(timeout(PATIENCE, flooded.pool.run(|| 7)).await, Ok(Ok(7)));
+    assert_eq!(timeout(TIMEOUT, flooded.pool.run(|| 7)).await, Ok(Ok(7)));
 }
 
 #[tokio::test]
