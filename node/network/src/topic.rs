@@ -8,19 +8,20 @@ use std::collections::HashMap;
 pub use types::Topic;
 use types::{SsvFork, SubnetId};
 
+use crate::gossip::FastMap;
 use crate::subnets;
 
 /// Every topic of the network with its wire name, for all forks that its rules know.
 #[derive(Debug, Clone)]
 pub(crate) struct TopicNames {
     by_topic: HashMap<Topic, String>,
-    by_name: HashMap<Vec<u8>, Topic>,
+    by_name: FastMap<Vec<u8>, Topic>,
 }
 
 impl TopicNames {
     /// Builds the map with `name(fork, subnet)`.
     pub(crate) fn new(forks: &[SsvFork], name: impl Fn(SsvFork, SubnetId) -> String) -> Self {
-        let mut names = Self { by_topic: HashMap::new(), by_name: HashMap::new() };
+        let mut names = Self { by_topic: HashMap::new(), by_name: FastMap::default() };
         for fork in forks {
             for subnet in subnets::all() {
                 let topic = Topic { fork: *fork, subnet };

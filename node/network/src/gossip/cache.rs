@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use libp2p::PeerId;
 
+use super::FastMap;
 use super::message_id::{Id, Key};
 use super::params::{HISTORY_GOSSIP, HISTORY_LENGTH};
 use super::wire::Frame;
@@ -58,7 +59,7 @@ struct Window {
 
 #[derive(Default)]
 pub(super) struct Cache {
-    entries: HashMap<Key, Entry>,
+    entries: FastMap<Key, Entry>,
     /// A request names no topic.
     accepted: HashMap<Id, Key>,
     present: Window,

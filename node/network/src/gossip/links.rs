@@ -4,13 +4,13 @@
 //! to the dead one. No node dials a peer that it is connected to, so a new connection means that the dialer has given up the older
 //! ones, unless both sides dialled at the same moment.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use libp2p::PeerId;
 use libp2p::swarm::ConnectionId;
 
+use super::FastMap;
 use crate::peers::table::Direction;
 
 /// Two that dial each other have both connections within this time: longer than a dial may take.
@@ -53,7 +53,7 @@ struct Links {
 
 /// The connections of all peers that the router knows of; as many as the limit on connections lets in.
 #[derive(Debug, Default)]
-pub(super) struct LinkTable(HashMap<PeerId, Links>);
+pub(super) struct LinkTable(FastMap<PeerId, Links>);
 
 impl LinkTable {
     /// Takes out the connections that a new one of the peer replaces.

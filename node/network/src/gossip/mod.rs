@@ -19,3 +19,7 @@ mod seen;
 mod streams;
 pub(crate) mod unsent;
 pub(crate) mod wire;
+
+/// A map whose randomly seeded hasher is several times as fast as SipHash, and weaker. Only for tables that a
+/// peer cannot fill with keys of its choice: those of connected peers, of our topics, or by a secret hash.
+pub(crate) type FastMap<K, V> = std::collections::HashMap<K, V, lru::DefaultHasher>;

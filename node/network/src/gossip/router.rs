@@ -31,6 +31,7 @@ use self::backoffs::Backoffs;
 use self::caution::Caution;
 use self::mesh::Mesh;
 use self::messages::Held;
+use super::FastMap;
 use super::admission::Admission;
 use super::assembly::Unfinished;
 use super::cache::Cache;
@@ -111,7 +112,7 @@ pub(crate) struct Router {
     pub(super) links: LinkTable,
     pub(crate) pongs: Pongs,
     pub(super) unfinished: Unfinished,
-    peers: HashMap<PeerId, Peer>,
+    peers: FastMap<PeerId, Peer>,
     departed: LruCache<PeerId, Conduct>,
     /// Subscriptions that changed and are not reported yet.
     changed: BTreeSet<(PeerId, Topic)>,
@@ -153,7 +154,7 @@ impl Router {
             links: LinkTable::default(),
             pongs: Pongs::default(),
             unfinished: Unfinished::default(),
-            peers: HashMap::new(),
+            peers: FastMap::default(),
             departed: LruCache::new(MAX_DEPARTED),
             changed: BTreeSet::new(),
             has_changes: Arc::default(),
