@@ -30,13 +30,13 @@ pub(crate) struct AttestationDataCache {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
-    /// By slot, and by the slot in which asking ends; a failure in words.
-    asking: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
+    /// By slot, and by the slot in which requests ends; a failure in words.
+    requests: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
 }
 
 impl AttestationDataCache {
     pub(crate) fn new(beacon: BeaconNodes, clock: Arc<SlotClock>) -> Self {
-        Self { beacon, clock, last: Arc::default(), asking: Arc::default() }
+        Self { beacon, clock, last: Arc::default(), requests: Arc::default() }
     }
 
     /// What can be said of a slot's vote before the beacon node said it: that of the last slot, if it was of the same epoch.
@@ -59,13 +59,13 @@ impl AttestationDataCache {
     }
 
     /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
-    pub(crate) async fn vote(
+    pub(crate) async fn beacon_vote(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
         note: &ErrorRecorder<'_>,
     ) -> Option<AnyBeaconVote> {
-        self.data(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
+        self.get(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
     }
 
     /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
@@ -78,7 +78,7 @@ impl AttestationDataCache {
 
     /// The attestation data of this slot, the same for all who ask. What stood in the way when the slot ended is noted: later the nodes
     /// may only say that it is over.
-    pub(crate) async fn data(
+    pub(crate) async fn get(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
@@ -88,32 +88,32 @@ impl AttestationDataCache {
         if unix_millis() >= self.clock.start_of(last) {
             return None;
         }
-        let in_time = self.ask(slot, head_source, slot.next());
-        let why = match self.asking.get((slot, slot.next()), in_time).await {
+        let in_time = self.request_until(slot, head_source, slot.next());
+        let why = match self.requests.get((slot, slot.next()), in_time).await {
             Ok(data) => return Some(data),
             Err(why) => why,
         };
         note(&why);
         let late = async {
-            let answer = self.ask(slot, head_source, last).await;
+            let answer = self.request_until(slot, head_source, last).await;
             answer.inspect_err(|_| tracing::warn!(%slot, why, "no beacon node returned attestation data"))
         };
-        self.asking.get((slot, last), late).await.ok()
+        self.requests.get((slot, last), late).await.ok()
     }
 
     /// Asks until the slot `end` begins. The committee index is asked for as 0 in every fork: what is voted for does not depend on it.
-    async fn ask(
+    async fn request_until(
         &self,
         slot: Slot,
         head_source: Option<NodeId>,
         end: Slot,
     ) -> Result<AttestationData, String> {
-        let (mut backoff, mut least) = (Backoff::new(MIN_RETRY_DELAY, MAX_RETRY_DELAY), Duration::ZERO);
+        let (mut backoff, mut min_delay) = (Backoff::new(MIN_RETRY_DELAY, MAX_RETRY_DELAY), Duration::ZERO);
         let is_over = || unix_millis() >= self.clock.start_of(end);
         loop {
             let error = match self.beacon.attestation_data(slot, CommitteeIndex(0), head_source).await {
                 Ok(answer) => {
-                    self.keep(answer.data);
+                    self.remember(answer.data);
                     return Ok(answer.data);
                 }
                 Err(error) => error,
@@ -123,9 +123,9 @@ impl AttestationDataCache {
             if is_over() || (error.is_final() && self.clock.slot() > slot) {
                 return Err(error.to_string());
             }
-            tokio::time::sleep(backoff.failed().max(least)).await;
+            tokio::time::sleep(backoff.failed().max(min_delay)).await;
             if self.clock.slot() >= slot.saturating_add(URGENT_SLOTS) {
-                least = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
+                min_delay = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
                 while !self.beacon.status().is_ready() && !is_over() {
                     tokio::time::sleep(MAX_RETRY_DELAY).await;
                 }
@@ -136,7 +136,7 @@ impl AttestationDataCache {
         }
     }
 
-    fn keep(&self, data: AttestationData) {
+    fn remember(&self, data: AttestationData) {
         if self
             .last
             .load()
@@ -163,10 +163,12 @@ mod tests {
         let settings = Settings::new(vec![node.url.clone()], Duration::from_secs(120));
         let beacon = BeaconNodes::connect(&settings, Expectations::default()).await.unwrap().0;
         let clock = Arc::new(SlotClock::new(crate::committee::tests::chain()));
-        let (past, views) = (clock.slot().saturating_sub(1), AttestationDataCache::new(beacon, clock));
+        let (past, attestation_data) =
+            (clock.slot().saturating_sub(1), AttestationDataCache::new(beacon, clock));
         let noted = std::sync::Mutex::new(Vec::new());
         let note = |said: &str| noted.lock().unwrap().push(said.contains("not the current slot"));
-        let answers = futures::future::join_all((0..20).map(|_| views.data(past, None, &note))).await;
+        let answers =
+            futures::future::join_all((0..20).map(|_| attestation_data.get(past, None, &note))).await;
         assert_eq!((answers, noted.into_inner().unwrap()), (vec![None; 20], vec![true; 20]));
         assert_eq!(node.seen(PATH_DATA).len(), 2);
     }
@@ -178,17 +180,20 @@ mod tests {
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let clock = Arc::new(SlotClock::new(Arc::new(crate::schedule::plan::tests::chain())));
         let attestation_data = AttestationDataCache::new(beacon, clock);
-        assert_eq!(views.earlier_beacon_vote(Slot(65)), None);
+        assert_eq!(attestation_data.earlier_beacon_vote(Slot(65)), None);
         let data = |slot, byte| AttestationData {
             slot: Slot(slot),
             beacon_block_root: Root::repeat_byte(byte),
             ..AttestationData::default()
         };
-        views.keep(data(64, 1));
-        views.keep(data(63, 2));
-        assert_eq!(views.earlier_beacon_vote(Slot(65)).unwrap().beacon.block_root, Root::repeat_byte(1));
-        assert!(views.earlier_beacon_vote(Slot(95)).is_some());
-        assert_eq!(views.earlier_beacon_vote(Slot(96)), None, "the next epoch");
-        assert_eq!(views.earlier_beacon_vote(Slot(64)), None, "its own slot has an answer");
+        attestation_data.remember(data(64, 1));
+        attestation_data.remember(data(63, 2));
+        assert_eq!(
+            attestation_data.earlier_beacon_vote(Slot(65)).unwrap().beacon.block_root,
+            Root::repeat_byte(1)
+        );
+        assert!(attestation_data.earlier_beacon_vote(Slot(95)).is_some());
+        assert_eq!(attestation_data.earlier_beacon_vote(Slot(96)), None, "the next epoch");
+        assert_eq!(attestation_data.earlier_beacon_vote(Slot(64)), None, "its own slot has an answer");
     }
 }
