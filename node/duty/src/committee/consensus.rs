@@ -10,10 +10,10 @@ use types::{
     BeaconRole, MsgType, RefusalCode, Root, Round, RunnerRole, SignedSsvMessage, TreeHash, ValidatorDuty,
 };
 
+use super::attestation_data::LocalAttestationData;
+use super::beacon_vote::AnyBeaconVote;
+use super::beacon_vote_check::BeaconVoteCheck;
 use super::request::{SignRequest, SigningObject, SigningTask};
-use super::view::LocalAttestationData;
-use super::vote::AnyBeaconVote;
-use super::vote_check::BeaconVoteCheck;
 use super::{CommitteeRunner, Decision};
 use crate::collector::SignatureId;
 use crate::consensus::{self, ConsensusStep, Decided};

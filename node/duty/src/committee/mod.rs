@@ -29,6 +29,9 @@
 //!   so the other validators keep their quorum.
 //! * Attestations and sync committee messages are submitted independently of each other's success.
 
+mod attestation_data;
+mod beacon_vote;
+mod beacon_vote_check;
 mod consensus;
 mod outcome;
 mod post;
@@ -36,9 +39,6 @@ mod request;
 #[cfg(feature = "restore")]
 mod restore;
 mod setup;
-mod view;
-mod vote;
-mod vote_check;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -55,13 +55,13 @@ use crate::signature_exchange::{SignatureExchange, quorum_of};
 use crate::step::{Effect, Input, Stage, Step, entry_key};
 use crate::waiting::Waiting;
 
+pub use attestation_data::{LocalAttestationData, Watermark};
+pub use beacon_vote::AnyBeaconVote;
+pub use beacon_vote_check::BeaconVoteCheck;
 pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, SigningObject, SigningTask};
 #[cfg(feature = "restore")]
 pub use restore::Progress;
 pub use setup::{AttestationIndex, Setup};
-pub use view::{LocalAttestationData, Watermark};
-pub use vote::AnyBeaconVote;
-pub use vote_check::BeaconVoteCheck;
 
 /// What stands between an entry of the duty and its outcome.
 #[derive(Debug, Clone, Copy, Default)]

@@ -6,9 +6,9 @@ use qbft::Controller;
 use types::{CommitteeDuty, OperatorId, SignatureBytes};
 
 use super::CommitteeRunner;
+use super::attestation_data::LocalAttestationData;
+use super::beacon_vote_check::BeaconVoteCheck;
 use super::setup::Setup;
-use super::view::LocalAttestationData;
-use super::vote_check::BeaconVoteCheck;
 use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;

@@ -6,7 +6,7 @@ use qbft::{Committee, Config, INSTANCE_CAPACITY, Leader, VerifySigner};
 use types::signing::BeaconDomain;
 use types::{CommitteeId, CommitteeIndex, DomainType, MessageId, Round, RunnerRole, SsvFork, ValidatorDuty};
 
-use super::vote::AnyBeaconVote;
+use super::beacon_vote::AnyBeaconVote;
 use crate::recombine::CommitteeKeys;
 
 /// Which index an attestation's data carries.

@@ -2,7 +2,7 @@
 
 use types::{Epoch, Root};
 
-use super::vote::AnyBeaconVote;
+use super::beacon_vote::AnyBeaconVote;
 
 /// What the own beacon node says, and what the own signing history allows, at the start of the duty.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -12,8 +12,8 @@
 use qbft::{ValueCheck, ValueRefusal};
 use types::{CommitteeIndex, RefusalCode, Root};
 
-use super::view::{LocalAttestationData, Watermark};
-use super::vote::AnyBeaconVote;
+use super::attestation_data::{LocalAttestationData, Watermark};
+use super::beacon_vote::AnyBeaconVote;
 use crate::refusal::{refuse, unnumbered};
 
 impl LocalAttestationData {
