@@ -3,7 +3,7 @@
 use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes};
 
-use super::{LATE, armed, chain, floor, open, share, signer, vote};
+use super::{LATE, armed, attestation, chain, floor, open, share, signer};
 use crate::{ArmError, ArmShare, Arming, HistoryError, Refused, Vault, Watermarks};
 
 fn watermarks(vault: &Vault, number: u8) -> Watermarks {
@@ -15,7 +15,7 @@ fn an_unarmed_share_signs_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     assert_eq!(
-        vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)])[0].as_ref().unwrap_err(),
+        vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].as_ref().unwrap_err(),
         &Refused::NotArmed
     );
     let sync = vault.sign_sync_messages(LATE, types::Root::ZERO, &[signer(1)]);
@@ -28,7 +28,7 @@ fn a_fresh_share_signs_above_its_floor_only() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert_eq!(vault.ready(), 1);
-    let answers = [vote(1, 8, 11, 1), vote(1, 9, 10, 1), vote(1, 9, 11, 1)]
+    let answers = [attestation(1, 8, 11, 1), attestation(1, 9, 10, 1), attestation(1, 9, 11, 1)]
         .map(|request| vault.permit_attestations(LATE, &[request])[0].is_ok());
     assert_eq!(answers, [false, false, true]);
 }
@@ -37,14 +37,17 @@ fn a_fresh_share_signs_above_its_floor_only() {
 fn a_restart_keeps_the_watermarks_and_needs_the_secret_again() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 12, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)])[0].is_ok());
     let before = watermarks(&vault, 1);
     drop(vault);
     let vault = open(folder.path());
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 13, 1)])[0].is_err(), "the secret is not on disk");
+    assert!(
+        vault.permit_attestations(LATE, &[attestation(1, 9, 13, 1)])[0].is_err(),
+        "the secret is not on disk"
+    );
     vault.arm(vec![share(1)], floor(40, 41), Arming::Resume).unwrap();
     assert_eq!(watermarks(&vault, 1), before, "a restart costs no duty");
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 13, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 13, 1)])[0].is_ok());
 }
 
 #[test]
@@ -72,11 +75,11 @@ fn arming_anew_raises_each_watermark_and_lowers_none() {
 fn a_disarmed_share_keeps_its_watermarks_and_is_raised_when_it_returns() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 15, 20, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 15, 20, 1)])[0].is_ok());
     vault.disarm(&[signer(1)]).unwrap();
     assert_eq!(vault.ready(), 0);
     assert_eq!(
-        vault.permit_attestations(LATE, &[vote(1, 15, 21, 1)])[0].as_ref().unwrap_err(),
+        vault.permit_attestations(LATE, &[attestation(1, 15, 21, 1)])[0].as_ref().unwrap_err(),
         &Refused::NotArmed
     );
     assert_eq!((watermarks(&vault, 1).source, watermarks(&vault, 1).target), (Epoch(15), Epoch(20)));
@@ -94,15 +97,18 @@ fn a_share_serves_every_validator_it_was_armed_for() {
     let other_signer = other.signer();
     vault.arm(vec![other], floor(9, 10), Arming::Resume).unwrap();
     let of_other = |vault: &Vault, target| {
-        let request = crate::AttestationRequest { signer: other_signer, ..vote(1, 9, target, 1) };
+        let request = crate::AttestationRequest { signer: other_signer, ..attestation(1, 9, target, 1) };
         vault.permit_attestations(LATE, &[request]).remove(0).is_ok()
     };
     assert!(of_other(&vault, 11));
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 2)])[0].is_err(), "one share has one history");
+    assert!(
+        vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)])[0].is_err(),
+        "one share has one history"
+    );
     vault.disarm(&[signer(1)]).unwrap();
     assert!(of_other(&vault, 12), "the other validator still needs it");
     assert_eq!(
-        vault.permit_attestations(LATE, &[vote(1, 9, 13, 1)])[0].as_ref().unwrap_err(),
+        vault.permit_attestations(LATE, &[attestation(1, 9, 13, 1)])[0].as_ref().unwrap_err(),
         &Refused::NotArmed
     );
 }

@@ -6,7 +6,7 @@ use super::*;
 use crate::{HistoryBackup, HistoryError, PendingExit, interchange};
 
 fn signs(vault: &Vault, source: u64, target: u64) -> bool {
-    vault.permit_attestations(LATE, &[vote(1, source, target, 1)])[0].is_ok()
+    vault.permit_attestations(LATE, &[attestation(1, source, target, 1)])[0].is_ok()
 }
 
 #[test]
@@ -23,7 +23,7 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
     let new = open(here.path());
     assert_eq!(HistoryBackup::of(new.history()).unwrap(), backup);
     new.arm(vec![share(1)], floor(19, 20), Arming::Resume).unwrap();
-    assert!(!signs(&new, 19, 20) && !signs(&new, 18, 21), "a double and a surrounding vote");
+    assert!(!signs(&new, 19, 20) && !signs(&new, 18, 21), "a double and a surrounding attestation");
 
     // That start found the old node at work, which then went on for ten epochs.
     drop(new);

@@ -21,7 +21,7 @@ use types::{
     Address, ByteList, Checkpoint, CommitteeIndex, Epoch, Root, SignatureBytes, Slot, ValidatorIndex,
 };
 
-use super::{LATE, armed, chain_with, floor, secret, share, signer, vote};
+use super::{LATE, armed, attestation, chain_with, floor, secret, share, signer};
 use crate::rules::RuleViolation;
 use crate::{Arming, AttestationRequest, Object, ObjectRequest, Refused, Signed, Vault};
 
@@ -135,7 +135,7 @@ fn what_names_its_slot_is_signed_under_the_fork_of_that_slot() {
 
 /// Nobody is slashed for them, so they leave no record and need no permit.
 #[test]
-fn two_different_votes_on_one_payload_are_no_offence() {
+fn two_different_attestations_on_one_payload_are_no_offence() {
     let folder = tempfile::tempdir().unwrap();
     let vault = gloas_vault(folder.path());
     let generation = vault.history_version().generation;
@@ -145,13 +145,13 @@ fn two_different_votes_on_one_payload_are_no_offence() {
     assert_eq!(vault.history_version().generation, generation);
 }
 
-/// From Gloas on the index says whether the payload is there: another index is another vote, and two votes for a target are slashable.
+/// From Gloas on the index says whether the payload is there: another index is another attestation, and two attestations for a target are slashable.
 #[test]
-fn votes_that_differ_in_the_payload_status_alone_are_slashable() {
+fn attestations_that_differ_in_the_payload_status_alone_are_slashable() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     let with = |index| {
-        let request = vote(1, 9, 11, 1);
+        let request = attestation(1, 9, 11, 1);
         AttestationRequest {
             data: AttestationData { index: CommitteeIndex(index), ..request.data },
             ..request
@@ -164,5 +164,5 @@ fn votes_that_differ_in_the_payload_status_alone_are_slashable() {
     assert_eq!(*answers[1].as_ref().unwrap_err(), violation, "in one batch");
     let later = vault.permit_attestations(LATE, &[with(1), with(0)]);
     assert_eq!(*later[0].as_ref().unwrap_err(), violation, "after it was recorded");
-    assert!(later[1].is_ok(), "the same vote again is none more");
+    assert!(later[1].is_ok(), "the same attestation again is none more");
 }

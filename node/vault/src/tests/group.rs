@@ -44,13 +44,13 @@ fn are_armed<const N: usize>(vault: &Vault, numbers: [u8; N]) -> [bool; N] {
 }
 
 #[test]
-fn the_next_machine_repeats_no_vote_and_no_consensus_of_the_last() {
+fn the_next_machine_repeats_no_attestation_and_no_consensus_of_the_last() {
     let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let ((active, shared), (spare, _)) = (member(first.path()), member(second.path()));
     for vault in [&active, &spare] {
         vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
     }
-    assert!(grants(&active, vote(1, 10, 11, 1)));
+    assert!(grants(&active, attestation(1, 10, 11, 1)));
     active.begin_consensus(&[ONE], Slot(352)).unwrap();
     let position = group::position(active.history()).unwrap().unwrap();
     assert_eq!(position, Position { sequence: 11, ..FOUNDED });
@@ -59,8 +59,8 @@ fn the_next_machine_repeats_no_vote_and_no_consensus_of_the_last() {
     assert_eq!(group::last_consensus(&rows), Some(Slot(352)));
     assert_eq!(group::rows(active.history()).unwrap(), rows);
     group::merge(spare.history(), CHAIN, position, &rows).unwrap();
-    assert!(!grants(&spare, vote(1, 10, 11, 2)) && !grants(&spare, vote(1, 9, 12, 1)));
-    assert!(grants(&spare, vote(1, 10, 12, 1)));
+    assert!(!grants(&spare, attestation(1, 10, 11, 2)) && !grants(&spare, attestation(1, 9, 12, 1)));
+    assert!(grants(&spare, attestation(1, 10, 12, 1)));
     let answers = spare.begin_consensus(&[ONE, TWO], Slot(352)).unwrap();
     assert_eq!(answers, [Consensus::AlreadyStarted { last: Slot(352) }, Consensus::Started]);
 }
@@ -71,14 +71,14 @@ fn what_the_fence_refuses_is_not_recorded_and_stops_no_share() {
     let (vault, shared) = member(folder.path());
     vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
     let (before, rows) = (vault.history_version(), shared.0.lock().unwrap().take());
-    let answer = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0);
+    let answer = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0);
     assert_eq!(answer.unwrap_err(), Refused::Fenced);
     let error = vault.begin_consensus(&[ONE], Slot(352)).unwrap_err();
     assert!(matches!(error, HistoryError::Fenced) && error.may_pass() && !error.operator_must_decide());
     assert_eq!(vault.history_version(), before);
 
     *shared.0.lock().unwrap() = rows;
-    assert!(grants(&vault, vote(1, 9, 11, 2)));
+    assert!(grants(&vault, attestation(1, 9, 11, 2)));
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn a_source_floor_that_the_last_machine_had_open_holds_at_the_next() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 4);
     // Shares 2 and 3 are at that floor and above it, 4 is disarmed here, and 5 waits for the time.
-    assert!(grants(&vault, vote(2, 119, 120, 1)) && grants(&vault, vote(3, 120, 121, 1)));
+    assert!(grants(&vault, attestation(2, 119, 120, 1)) && grants(&vault, attestation(3, 120, 121, 1)));
     vault.disarm(&[signer(4)]).unwrap();
     vault.arm(vec![share(5)], Floor::waiting(&chain(7).network, None), Arming::Anew).unwrap();
     let rows = [1, 2, 3, 4, 5].map(|number| row(number, false, 0, 120));
@@ -132,14 +132,14 @@ fn a_source_floor_that_the_last_machine_had_open_holds_at_the_next() {
 
     assert_eq!(are_armed(&vault, [1, 2, 3]), [false, true, true], "a restart gives share 1 a new floor");
     assert_eq!([Certainty::OpenSource, Certainty::OpenTime].map(|kind| vault.open_floors(kind)), [1, 1]);
-    assert!(!grants(&vault, vote(1, 118, 121, 1)) && grants(&vault, vote(1, 119, 121, 1)));
+    assert!(!grants(&vault, attestation(1, 118, 121, 1)) && grants(&vault, attestation(1, 119, 121, 1)));
 }
 
 #[test]
 fn a_stopped_node_keeps_armed_only_the_shares_that_have_the_floors_of_its_group() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 5);
-    assert!(grants(&vault, vote(2, 119, 120, 1)));
+    assert!(grants(&vault, attestation(2, 119, 120, 1)));
     let rows = [row(1, false, 0, 120), row(2, false, 0, 120), row(3, true, 9, 120), row(4, true, 9, 121)];
     group::merge(vault.history(), CHAIN, FOUNDED, &rows).unwrap();
     group::disarm_uncovered(vault.history(), &rows, None).unwrap();

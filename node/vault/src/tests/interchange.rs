@@ -1,6 +1,6 @@
 //! EIP-3076: the conformance suite (github.com/eth-clients/slashing-protection-interchange-tests), and our own documents.
 //!
-//! The history keeps watermarks and its own latest votes, so it must answer as a "minimal" store does: `should_succeed`.
+//! The history keeps watermarks and its own latest attestations, so it must answer as a "minimal" store does: `should_succeed`.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use store::HistoryDb;
 use test_support::vectors;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
-use super::{LATE, armed, vote};
+use super::{LATE, armed, attestation};
 use crate::HistoryError;
 use crate::history::{Tables, Vote};
 use crate::interchange::{self, ImportError, Interchange};
@@ -94,14 +94,14 @@ fn run(vector: &Vector) {
         }
         for attempt in &step.attestations {
             let (source, target) = (attempt.source_epoch, attempt.target_epoch);
-            let vote = AttestationRecord { source, target, root: attempt.signing_root };
+            let attestation = AttestationRecord { source, target, root: attempt.signing_root };
             let answer = db
                 .transact(|transaction| {
-                    Tables(transaction).check_and_record_attestation(&attempt.pubkey, vote)
+                    Tables(transaction).check_and_record_attestation(&attempt.pubkey, attestation)
                 })
                 .unwrap();
             let granted = answer.unwrap() == Ok(Safe::New);
-            assert_eq!(granted, attempt.should_succeed, "{place} vote {source} -> {target}");
+            assert_eq!(granted, attempt.should_succeed, "{place} attestation {source} -> {target}");
         }
     }
 }
@@ -123,7 +123,7 @@ fn the_reference_vectors_pass() {
 fn an_exported_history_protects_another_one_as_well() {
     let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let vault = armed(from.path(), 2);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 12, 20, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 12, 20, 1)])[0].is_ok());
     let text = serde_json::to_string(&interchange::export(vault.history()).unwrap()).unwrap();
 
     let db = bound(to.path(), Root::repeat_byte(7));
@@ -157,11 +157,11 @@ fn documents_that_do_not_fit_are_refused_whole() {
 }
 
 #[test]
-fn the_account_finds_a_planted_second_vote() {
+fn the_account_finds_a_planted_second_attestation() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     for target in 11..15 {
-        assert!(vault.permit_attestations(LATE, &[vote(1, 9, target, 1)])[0].is_ok());
+        assert!(vault.permit_attestations(LATE, &[attestation(1, 9, target, 1)])[0].is_ok());
     }
     let account = interchange::show(vault.history()).unwrap().remove(0);
     assert_eq!((account.attestations.len(), account.slashable_pairs), (4, 0));
@@ -201,7 +201,10 @@ fn a_document_of_the_future_is_refused_whole() {
     // As far as the watermarks of a share that was armed a moment ago.
     interchange::import(vault.history(), &with(Epoch(21), Slot(22 * 32 - 1)), now).unwrap();
     assert!(
-        vault.permit_attestations(LATE, &[vote(1, 12, 22, 1), vote(2, 12, 22, 1)]).iter().all(Result::is_ok)
+        vault
+            .permit_attestations(LATE, &[attestation(1, 12, 22, 1), attestation(2, 12, 22, 1)])
+            .iter()
+            .all(Result::is_ok)
     );
 }
 

@@ -82,7 +82,7 @@ fn data(source: u64, target: u64, block: u8) -> AttestationData {
     }
 }
 
-fn vote(number: u8, source: u64, target: u64, block: u8) -> AttestationRequest {
+fn attestation(number: u8, source: u64, target: u64, block: u8) -> AttestationRequest {
     AttestationRequest { signer: signer(number), data: data(source, target, block) }
 }
 

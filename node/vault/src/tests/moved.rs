@@ -3,12 +3,12 @@
 use types::rules::NetworkRules;
 use types::{Epoch, Slot};
 
-use super::{LATE, armed, open, share, signer, vote};
+use super::{LATE, armed, attestation, open, share, signer};
 use crate::rules::is_slashable_pair;
 use crate::{ArmShare, Arming, Floor, Object, ObjectRequest, PendingExit, Refused, Vault};
 
-fn votes(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
-    vault.permit_attestations(LATE, &[vote(number, source, target, number)]).remove(0).is_ok()
+fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
+    vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
 }
 
 /// The old and the new share of one validator, each armed as the registry does it: at a new split of the key both are, for a moment.
@@ -24,29 +24,29 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     vault.arm(vec![new], floor, Arming::Anew).unwrap();
     let request = |source, target| crate::AttestationRequest {
         signer: crate::Signer { validator: signer(1).validator, share: signer(2).share },
-        ..vote(2, source, target, 2)
+        ..attestation(2, source, target, 2)
     };
     let may = |source, target| vault.permit_attestations(LATE, &[request(source, target)]).remove(0).is_ok();
-    assert!(votes(&vault, 1, 20, 21), "the old one until it is let go");
+    assert!(attests(&vault, 1, 20, 21), "the old one until it is let go");
     assert!(!may(20, 21));
     assert!(may(20, 22));
     drop(vault);
     // A restart neither shortens the wait nor begins it anew.
     let vault = open(folder.path());
     vault.arm(vec![share(2)], Floor::now(Epoch(50), Slot(1_600), None), Arming::Resume).unwrap();
-    assert!(!votes(&vault, 2, 20, 21) && votes(&vault, 2, 20, 23));
+    assert!(!attests(&vault, 2, 20, 21) && attests(&vault, 2, 20, 23));
 }
 
-/// The first slot of an epoch: the head is of the last one, and its state does not know yet what votes of this epoch name as source.
+/// The first slot of an epoch: the head is of the last one, and its state does not know yet what attestations of this epoch name as source.
 #[test]
-fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_vote_of_it() {
+fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_attestation_of_it() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     let network = NetworkRules::builtin("mainnet").unwrap();
     let floor = Floor::assigned(&network, Epoch(10), Slot(320), Some(Epoch(8)));
     vault.arm(vec![share(1)], floor, Arming::Anew).unwrap();
     assert!(is_slashable_pair((Epoch(9), Epoch(10)), (Epoch(8), Epoch(11))));
-    assert!(!votes(&vault, 1, 8, 11));
+    assert!(!attests(&vault, 1, 8, 11));
 }
 
 #[test]
@@ -85,7 +85,7 @@ fn only_shares_that_the_history_has_as_armed_need_no_floor() {
     assert!(vault.are_armed(&shares(&[1])).unwrap() && !vault.are_armed(&shares(&[1, 2])).unwrap());
 }
 
-/// A vote does not name its validator: what a share signs for another one is a partial signature of the one it was made for as well.
+/// A attestation does not name its validator: what a share signs for another one is a partial signature of the one it was made for as well.
 #[test]
 fn a_share_belongs_to_its_first_validator_for_ever() {
     let folder = tempfile::tempdir().unwrap();

@@ -28,7 +28,7 @@ fn request(number: u8, slot: Slot, object: Object) -> ObjectRequest {
     ObjectRequest { signer: signer(number), slot, object }
 }
 
-fn vote(slot: Slot) -> AttestationData {
+fn attestation(slot: Slot) -> AttestationData {
     let epoch = slot.get() / 32;
     AttestationData {
         slot,
@@ -42,7 +42,7 @@ fn vote(slot: Slot) -> AttestationData {
 fn aggregate() -> Object {
     let aggregate = Attestation {
         aggregation_bits: BitList::with_capacity(0).unwrap(),
-        data: vote(SLOT),
+        data: attestation(SLOT),
         signature: SIGNATURE,
     };
     Object::Aggregate(Box::new(AggregateAndProof {
@@ -55,7 +55,7 @@ fn aggregate() -> Object {
 fn aggregate_electra() -> Object {
     let aggregate = AttestationElectra {
         aggregation_bits: BitList::with_capacity(0).unwrap(),
-        data: vote(LATER),
+        data: attestation(LATER),
         signature: SIGNATURE,
         committee_bits: BitVector::new(),
     };

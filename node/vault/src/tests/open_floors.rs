@@ -2,7 +2,7 @@
 
 use types::{Epoch, Root, Slot};
 
-use super::{LATE, chain, open, share, signer, vote};
+use super::{LATE, attestation, chain, open, share, signer};
 use crate::{Arming, Certainty, Floor, Refused, Vault, interchange};
 
 /// Epoch 120 of a chain that justified epoch 10 last, which nobody has told.
@@ -11,7 +11,7 @@ fn unknown() -> Floor {
 }
 
 fn permits(vault: &Vault, source: u64, target: u64) -> bool {
-    vault.permit_attestations(LATE, &[vote(1, source, target, 1)])[0].is_ok()
+    vault.permit_attestations(LATE, &[attestation(1, source, target, 1)])[0].is_ok()
 }
 
 fn stored_source(vault: &Vault) -> Epoch {
@@ -37,7 +37,7 @@ fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
 }
 
 #[test]
-fn a_vote_under_the_plain_rule_closes_the_floor() {
+fn a_attestation_under_the_plain_rule_closes_the_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
@@ -130,7 +130,7 @@ fn a_share_that_was_disarmed_is_not_armed_by_a_late_answer() {
 }
 
 #[test]
-fn a_takeover_without_the_justified_epoch_surrounds_no_vote_made_elsewhere() {
+fn a_takeover_without_the_justified_epoch_surrounds_no_attestation_made_elsewhere() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::armed(folder.path(), 1);
     vault.raise_all(unknown()).unwrap();

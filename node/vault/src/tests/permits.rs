@@ -3,7 +3,7 @@
 use types::beacon::BeaconBlockHeader;
 use types::{Epoch, PublicKeyBytes, Root, Slot, ValidatorIndex};
 
-use super::{LATE, armed, data, open, signer, vote};
+use super::{LATE, armed, attestation, data, open, signer};
 use crate::rules::RuleViolation;
 use crate::{Arming, AttestationRequest, BlockRequest, Permit, Refused, interchange};
 
@@ -16,7 +16,7 @@ fn a_committee_is_recorded_in_one_commit() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 20);
     let before = vault.history_version().generation;
-    let requests: Vec<_> = (1..=20).map(|number| vote(number, 9, 11, 1)).collect();
+    let requests: Vec<_> = (1..=20).map(|number| attestation(number, 9, 11, 1)).collect();
     let permits = vault.permit_attestations(LATE, &requests);
     assert!(permits.iter().all(Result::is_ok));
     assert_eq!(vault.history_version().generation.0, before.0 + 1);
@@ -30,7 +30,7 @@ fn one_refusal_does_not_cost_the_others_their_permit() {
         signer: crate::Signer { validator: PublicKeyBytes([1; 48]), share: PublicKeyBytes([2; 48]) },
         data: data(9, 11, 1),
     };
-    let requests = [vote(1, 9, 11, 1), vote(2, 8, 11, 1), unknown, vote(3, 9, 11, 1)];
+    let requests = [attestation(1, 9, 11, 1), attestation(2, 8, 11, 1), unknown, attestation(3, 9, 11, 1)];
     let permits = vault.permit_attestations(LATE, &requests);
     assert!(permits[0].is_ok() && permits[3].is_ok());
     let below = RuleViolation::SourceBelow { source_epoch: Epoch(8), highest: Epoch(9) };
@@ -39,24 +39,27 @@ fn one_refusal_does_not_cost_the_others_their_permit() {
 }
 
 #[test]
-fn the_same_vote_is_permitted_again_without_a_write_another_is_not() {
+fn the_same_attestation_is_permitted_again_without_a_write_another_is_not() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let first = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0).unwrap();
+    let first = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
     let generation = vault.history_version().generation;
-    let again = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0).unwrap();
+    let again = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
     assert_eq!(first.root(), again.root());
     assert_eq!(vault.history_version().generation, generation);
-    let double = vault.permit_attestations(LATE, &[vote(1, 9, 11, 2)]);
+    let double = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)]);
     let violation = RuleViolation::TargetNotAbove { target: Epoch(11), highest: Epoch(11) };
     assert_eq!(refusal(&double[0]), Refused::Slashable(violation));
 }
 
 #[test]
-fn two_votes_of_one_share_in_one_batch_see_each_other() {
+fn two_attestations_of_one_share_in_one_batch_see_each_other() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let answers = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1), vote(1, 9, 11, 2), vote(1, 9, 11, 1)]);
+    let answers = vault.permit_attestations(
+        LATE,
+        &[attestation(1, 9, 11, 1), attestation(1, 9, 11, 2), attestation(1, 9, 11, 1)],
+    );
     assert_eq!(answers.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, false, true]);
 }
 
@@ -64,33 +67,35 @@ fn two_votes_of_one_share_in_one_batch_see_each_other() {
 fn records_survive_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
     drop(vault);
     let vault = open(folder.path());
     vault.arm(vec![super::share(1)], super::floor(0, 0), Arming::Resume).unwrap();
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 2)])[0].is_err());
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 2)])[0].is_err());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_ok());
 }
 
 #[test]
-fn surrounding_votes_are_refused_either_way() {
+fn surrounding_attestations_are_refused_either_way() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 12, 20, 1)])[0].is_ok());
-    let answers =
-        vault.permit_attestations(LATE, &[vote(1, 11, 21, 1), vote(1, 13, 19, 1), vote(1, 12, 21, 1)]);
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 12, 20, 1)])[0].is_ok());
+    let answers = vault.permit_attestations(
+        LATE,
+        &[attestation(1, 11, 21, 1), attestation(1, 13, 19, 1), attestation(1, 12, 21, 1)],
+    );
     assert_eq!(answers.iter().map(Result::is_ok).collect::<Vec<_>>(), [false, false, true]);
 }
 
 #[test]
-fn votes_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
+fn attestations_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     let generation = vault.history_version().generation;
     let now = Slot(11 * 32 - 1);
-    let future = vault.permit_attestations(now, &[vote(1, 9, 11, 1)]);
+    let future = vault.permit_attestations(now, &[attestation(1, 9, 11, 1)]);
     assert_eq!(refusal(&future[0]), Refused::Future { slot: Slot(11 * 32), now });
-    let mut crooked = vote(1, 9, 11, 1);
+    let mut crooked = attestation(1, 9, 11, 1);
     crooked.data.target.epoch = Epoch(12);
     let answer = vault.permit_attestations(LATE, &[crooked]);
     assert_eq!(refusal(&answer[0]), Refused::TargetNotOfSlot { target: Epoch(12), slot: Slot(11 * 32) });
@@ -98,17 +103,18 @@ fn votes_of_the_future_and_of_another_epoch_are_refused_unrecorded() {
 }
 
 #[test]
-fn old_votes_are_dropped_and_still_refused() {
+fn old_attestations_are_dropped_and_still_refused() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     let far = 11 + crate::history::KEPT_EPOCHS + 1;
     for target in [11, 12, far] {
-        assert!(vault.permit_attestations(LATE, &[vote(1, 9, target, 1)])[0].is_ok());
+        assert!(vault.permit_attestations(LATE, &[attestation(1, 9, target, 1)])[0].is_ok());
     }
     let account = interchange::show(vault.history()).unwrap().remove(0);
-    let targets: Vec<u64> = account.attestations.iter().map(|vote| vote.target_epoch.get()).collect();
+    let targets: Vec<u64> =
+        account.attestations.iter().map(|attestation| attestation.target_epoch.get()).collect();
     assert_eq!(targets, [12, far]);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)])[0].is_err());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)])[0].is_err());
 }
 
 pub(super) fn block(slot: u64, body: u8) -> BlockRequest {
@@ -142,7 +148,7 @@ fn a_slot_has_one_block() {
 fn the_current_slot_is_not_the_future() {
     let folder = tempfile::tempdir().unwrap();
     let (vault, now) = (armed(folder.path(), 1), Slot(11 * 32));
-    assert!(vault.permit_attestations(now, &[vote(1, 9, 11, 1)])[0].is_ok());
+    assert!(vault.permit_attestations(now, &[attestation(1, 9, 11, 1)])[0].is_ok());
     assert!(vault.permit_blocks(now, &[block(now.get(), 1)])[0].is_ok());
 }
 
@@ -150,16 +156,19 @@ fn the_current_slot_is_not_the_future() {
 #[test]
 fn a_source_may_be_the_target() {
     let folder = tempfile::tempdir().unwrap();
-    assert!(super::grants(&armed(folder.path(), 1), vote(1, 11, 11, 1)));
+    assert!(super::grants(&armed(folder.path(), 1), attestation(1, 11, 11, 1)));
 }
 
 #[test]
-fn the_last_target_is_that_of_a_vote_and_never_a_floor() {
+fn the_last_target_is_that_of_a_attestation_and_never_a_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert_eq!(vault.last_target(&signer(1).share).unwrap(), None);
     assert!(
-        vault.permit_attestations(LATE, &[vote(1, 9, 11, 1), vote(1, 9, 12, 1)]).iter().all(Result::is_ok)
+        vault
+            .permit_attestations(LATE, &[attestation(1, 9, 11, 1), attestation(1, 9, 12, 1)])
+            .iter()
+            .all(Result::is_ok)
     );
     vault.raise_all(super::floor(19, 20)).unwrap();
     assert_eq!(vault.last_target(&signer(1).share).unwrap(), Some(Epoch(12)));

@@ -65,7 +65,7 @@ fn each_signature_of_the_signer_goes_to_its_request() {
     for keeps_history in [false, true] {
         let folder = tempfile::tempdir().unwrap();
         let (vault, _) = with_signer(open(folder.path()), keeps_history);
-        let permits = vault.permit_attestations(LATE, &[vote(2, 9, 11, 1), vote(1, 9, 11, 1)]);
+        let permits = vault.permit_attestations(LATE, &[attestation(2, 9, 11, 1), attestation(1, 9, 11, 1)]);
         let mut signed = vault.sign_many(permits.into_iter().map(Result::unwrap).collect());
         signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[3, 2].map(signer)));
         let signatures: Vec<_> = signed.into_iter().map(|one| one.map(|one| one.signature)).collect();
@@ -78,14 +78,14 @@ fn each_signature_of_the_signer_goes_to_its_request() {
 fn the_signer_is_not_asked_for_what_the_node_refuses() {
     let [alone, in_group] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let (vault, remote) = with_signer(open(alone.path()), true);
-    assert!(vault.permit_attestations(Slot(0), &[vote(1, 9, 11, 1)])[0].is_err(), "of the future");
-    assert!(!grants(&vault, vote(1, 9, 10, 1)), "at the floor");
+    assert!(vault.permit_attestations(Slot(0), &[attestation(1, 9, 11, 1)])[0].is_err(), "of the future");
+    assert!(!grants(&vault, attestation(1, 9, 10, 1)), "at the floor");
     assert_eq!(*remote.asked.lock().unwrap(), []);
 
     let (member, shared) = group::member(in_group.path());
     let (vault, remote) = with_signer(member, true);
     *shared.0.lock().unwrap() = None;
-    assert!(!grants(&vault, vote(1, 9, 11, 1)), "fenced");
+    assert!(!grants(&vault, attestation(1, 9, 11, 1)), "fenced");
     assert_eq!(*remote.asked.lock().unwrap(), []);
 }
 
@@ -96,7 +96,7 @@ fn only_a_signer_with_a_history_is_asked_before_the_record_is_on_disk() {
         let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
         let (vault, remote) = with_signer(vault, keeps_history);
         broken.store(true, Ordering::SeqCst);
-        assert!(!grants(&vault, vote(1, 9, 11, 1)));
+        assert!(!grants(&vault, attestation(1, 9, 11, 1)));
         assert_eq!(remote.asked.lock().unwrap().len(), usize::from(keeps_history));
     }
 }

@@ -26,7 +26,7 @@ fn sign(session: &Session, signer: Signer, message: Message) -> Result<Signed, R
     session.sign(LATE, &[Request { signer, message }]).remove(0)
 }
 
-fn votes(session: &Session, number: u8, target: u64, block: u8) -> Result<Signed, Refused> {
+fn attests(session: &Session, number: u8, target: u64, block: u8) -> Result<Signed, Refused> {
     sign(session, signer(number), Message::Attestation(data(9, target, block)))
 }
 
@@ -35,11 +35,11 @@ fn a_new_share_gets_the_floor_of_now_and_a_known_one_keeps_its_watermarks() {
     let folder = tempfile::tempdir().unwrap();
     let session = served(folder.path()).session(chain(7)).unwrap();
     load(&session, NOW, share(1));
-    assert!(matches!(votes(&session, 1, 10, 1), Err(Refused::Slashable(_))));
+    assert!(matches!(attests(&session, 1, 10, 1), Err(Refused::Slashable(_))));
     load(&session, Slot(11 * 32), share(1));
     let root = Message::Attestation(data(9, 11, 1)).signing_root(&chain(7));
     let signed = Signed { signer: signer(1), root, signature: bls::sign(&secret(1), root) };
-    assert_eq!(votes(&session, 1, 11, 1), Ok(signed));
+    assert_eq!(attests(&session, 1, 11, 1), Ok(signed));
 }
 
 #[test]
@@ -48,8 +48,8 @@ fn two_nodes_share_one_history() {
     let served = served(folder.path());
     let [one, other] = [(); 2].map(|()| served.session(chain(7)).unwrap());
     load(&one, NOW, share(1));
-    assert!(votes(&one, 1, 11, 1).is_ok());
-    assert!(matches!(votes(&other, 1, 11, 2), Err(Refused::Slashable(_))));
+    assert!(attests(&one, 1, 11, 1).is_ok());
+    assert!(matches!(attests(&other, 1, 11, 2), Err(Refused::Slashable(_))));
 }
 
 #[test]
@@ -93,12 +93,12 @@ fn a_signer_reports_a_failed_write_until_it_has_recovered() {
     let session = served.session(chain(7)).unwrap();
     load(&session, NOW, share(1));
     broken.store(true, Ordering::SeqCst);
-    assert_eq!(votes(&session, 1, 11, 1), Err(Refused::Stopped));
+    assert_eq!(attests(&session, 1, 11, 1), Err(Refused::Stopped));
     assert_eq!((served.stopped(), served.failure().is_some()), (1, true));
     broken.store(false, Ordering::SeqCst);
     served.recover().unwrap();
     assert_eq!((served.stopped(), served.failure()), (0, None));
-    assert!(votes(&session, 1, 11, 1).is_ok());
+    assert!(attests(&session, 1, 11, 1).is_ok());
 }
 
 #[test]
@@ -108,7 +108,7 @@ fn a_signer_uses_our_arithmetic_only_by_choice() {
         let folder = tempfile::tempdir().unwrap();
         let session = served(folder.path()).with_fast_arithmetic(choice).session(chain(7)).unwrap();
         load(&session, NOW, share(1));
-        assert!(votes(&session, 1, 11, 1).is_ok());
+        assert!(attests(&session, 1, 11, 1).is_ok());
         assert_eq!(SHARED_BATCHES.take(), batches);
     }
 }

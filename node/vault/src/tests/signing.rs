@@ -4,7 +4,7 @@ use crypto::bls;
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomainType, Root, Slot, TreeHash};
 
-use super::{LATE, armed, data, secret, signer, vote};
+use super::{LATE, armed, attestation, data, secret, signer};
 use crate::{Permit, Refused, Signed, Vault};
 
 fn permits(vault: &Vault, requests: &[crate::AttestationRequest]) -> Vec<Permit> {
@@ -23,7 +23,8 @@ fn shares_pass_through_our_arithmetic_only_by_choice_and_sign_the_same() {
     let sign = |choose: &dyn Fn(crate::Vault) -> crate::Vault| {
         let folder = tempfile::tempdir().unwrap();
         let vault = choose(armed(folder.path(), 3));
-        let mut signed = vault.sign_many(permits(&vault, &[1, 2, 3].map(|number| vote(number, 9, 11, 1))));
+        let mut signed =
+            vault.sign_many(permits(&vault, &[1, 2, 3].map(|number| attestation(number, 9, 11, 1))));
         signed.extend(vault.sign_sync_messages(LATE, Root::ZERO, &[1, 2, 3].map(signer)));
         (signed.into_iter().map(Result::unwrap).collect::<Vec<_>>(), super::SHARED_BATCHES.take())
     };
@@ -33,12 +34,17 @@ fn shares_pass_through_our_arithmetic_only_by_choice_and_sign_the_same() {
 }
 
 #[test]
-fn votes_are_signed_in_order_under_the_attester_domain() {
+fn attestations_are_signed_in_order_under_the_attester_domain() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 5);
-    // Two share a vote, one has its own, two share another, interleaved.
-    let requests =
-        [vote(1, 9, 11, 1), vote(2, 9, 11, 2), vote(3, 9, 11, 1), vote(4, 9, 11, 3), vote(5, 9, 11, 2)];
+    // Two share a attestation, one has its own, two share another, interleaved.
+    let requests = [
+        attestation(1, 9, 11, 1),
+        attestation(2, 9, 11, 2),
+        attestation(3, 9, 11, 1),
+        attestation(4, 9, 11, 3),
+        attestation(5, 9, 11, 2),
+    ];
     let signed = vault.sign_many(permits(&vault, &requests));
     let wanted: Vec<_> = (1..)
         .zip(&requests)
@@ -78,7 +84,7 @@ fn the_domain_is_that_of_the_epoch() {
 fn a_share_disarmed_after_the_permit_does_not_sign() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 2);
-    let granted = permits(&vault, &[vote(1, 9, 11, 1), vote(2, 9, 11, 1)]);
+    let granted = permits(&vault, &[attestation(1, 9, 11, 1), attestation(2, 9, 11, 1)]);
     vault.disarm(&[signer(1)]).unwrap();
     let signed = vault.sign_many(granted);
     assert_eq!(signed[0], Err(Refused::NotArmed));

@@ -6,7 +6,7 @@ use store::faulty_disk::FaultyDisk;
 use store::{HistoryDb, HistoryTable};
 use types::{CommitteeId, Epoch, Root, RunnerRole, Slot};
 
-use super::{LATE, chain, floor, grants, share, signer, vote};
+use super::{LATE, attestation, chain, floor, grants, share, signer};
 use crate::{ArmError, Arming, HistoryError, Object, ObjectRequest, Refused, Vault};
 
 #[test]
@@ -14,10 +14,10 @@ fn shares_whose_record_failed_sign_nothing_more() {
     let (disk, broken) = FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
     vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
-    let earlier = vault.permit_attestations(LATE, &[vote(1, 9, 11, 1)]).remove(0).unwrap();
+    let earlier = vault.permit_attestations(LATE, &[attestation(1, 9, 11, 1)]).remove(0).unwrap();
 
     broken.store(true, Ordering::SeqCst);
-    let refused = vault.permit_attestations(LATE, &[vote(1, 9, 12, 1)]);
+    let refused = vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)]);
     assert_eq!(refused[0].as_ref().unwrap_err(), &Refused::Stopped);
     assert_eq!(vault.stopped(), [signer(1).share]);
     assert_eq!(vault.ready(), 1);
@@ -30,12 +30,12 @@ fn shares_whose_record_failed_sign_nothing_more() {
     let signed = vault.sign_objects(&[randao(1), randao(2)]);
     assert_eq!(signed[0], Err(Refused::Stopped), "nor what cannot be slashed for");
     assert!(signed[1].is_ok());
-    let again = vault.permit_attestations(LATE, &[vote(1, 9, 12, 1)]);
+    let again = vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)]);
     assert_eq!(again[0].as_ref().unwrap_err(), &Refused::Stopped, "a disk that healed is not trusted");
 
     // The other share was not involved, and finds the history stopped when it needs it.
     assert!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(2)])[0].is_ok());
-    let other = vault.permit_attestations(LATE, &[vote(2, 9, 12, 1)]);
+    let other = vault.permit_attestations(LATE, &[attestation(2, 9, 12, 1)]);
     assert_eq!(other[0].as_ref().unwrap_err(), &Refused::Stopped);
     assert_eq!(vault.ready(), 0);
 }
@@ -46,7 +46,7 @@ fn a_stopped_share_does_not_come_back_by_being_armed_again() {
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
     vault.arm(vec![share(1)], floor(9, 10), Arming::Anew).unwrap();
     broken.store(true, Ordering::SeqCst);
-    assert!(vault.permit_attestations(LATE, &[vote(1, 9, 12, 1)])[0].is_err());
+    assert!(vault.permit_attestations(LATE, &[attestation(1, 9, 12, 1)])[0].is_err());
     assert!(vault.disarm(&[signer(1)]).is_err());
     assert!(matches!(
         vault.arm(vec![share(1)], floor(9, 10), Arming::Resume),
@@ -84,10 +84,13 @@ fn after_a_recovery_the_stopped_shares_sign_again_but_for_those_that_were_disarm
     let (disk, broken) = FaultyDisk::new();
     let vault = Vault::open(HistoryDb::open_on(disk).unwrap(), chain(7)).unwrap();
     vault.arm(vec![share(1), share(2)], floor(9, 10), Arming::Anew).unwrap();
-    assert!(grants(&vault, vote(1, 9, 11, 1)));
+    assert!(grants(&vault, attestation(1, 9, 11, 1)));
     broken.store(true, Ordering::SeqCst);
     assert!(
-        vault.permit_attestations(LATE, &[vote(1, 9, 12, 1), vote(2, 9, 12, 1)]).iter().all(Result::is_err)
+        vault
+            .permit_attestations(LATE, &[attestation(1, 9, 12, 1), attestation(2, 9, 12, 1)])
+            .iter()
+            .all(Result::is_err)
     );
     assert!(vault.disarm(&[signer(2)]).unwrap_err().may_pass());
     assert!(vault.failure().is_some() && vault.recover().is_err());
@@ -95,8 +98,8 @@ fn after_a_recovery_the_stopped_shares_sign_again_but_for_those_that_were_disarm
     broken.store(false, Ordering::SeqCst);
     vault.recover().unwrap();
     assert_eq!((vault.failure(), vault.stopped(), vault.ready()), (None, Vec::new(), 1));
-    assert!(!grants(&vault, vote(1, 9, 11, 2)), "what was signed before is still known");
-    assert!(grants(&vault, vote(1, 9, 12, 1)) && !grants(&vault, vote(2, 9, 12, 1)));
+    assert!(!grants(&vault, attestation(1, 9, 11, 2)), "what was signed before is still known");
+    assert!(grants(&vault, attestation(1, 9, 12, 1)) && !grants(&vault, attestation(2, 9, 12, 1)));
 }
 
 #[test]
@@ -108,9 +111,9 @@ fn a_share_that_was_stopped_by_a_row_and_not_by_the_disk_recovers_too() {
         |row: &[u8]| history.transact(|transaction| transaction.put(HistoryTable::Marks, &key, row)).unwrap();
     let sound = history.get(HistoryTable::Marks, &key).unwrap().unwrap();
     put(&[0]);
-    assert!(!grants(&vault, vote(1, 9, 11, 1)));
+    assert!(!grants(&vault, attestation(1, 9, 11, 1)));
     put(&sound);
     assert_eq!((vault.failure(), vault.stopped()), (None, vec![signer(1).share]));
     vault.recover().unwrap();
-    assert!(grants(&vault, vote(1, 9, 11, 1)));
+    assert!(grants(&vault, attestation(1, 9, 11, 1)));
 }
