@@ -30,7 +30,7 @@ use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
-use crate::intake::newcomer::{DuplicateSearcher, Found, PATIENCE};
+use crate::intake::newcomer::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{Assigned, RunnerFactory};
 use crate::schedule::begun_preferences::BegunPreferences;
@@ -72,7 +72,7 @@ pub(crate) struct PreparedCommitteeDuty {
 }
 
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
-const AWAY: u64 = 3;
+const MAX_ABSENCE_SLOTS: u64 = 3;
 /// When new proposals are looked for in an epoch's last slot, in twelfths of it.
 const LAST_LOOKS: [u64; 2] = [6, 10];
 /// Why nothing is done in a slot.
@@ -83,18 +83,20 @@ const OVERLOADED: &str = "the machine was overloaded, and attestations and block
 
 /// What speaks against our being the only copy still.
 #[derive(Debug, Default)]
-struct Doubt {
+struct DuplicateRisk {
     /// The search had no committee to ask in.
     has_not_asked: bool,
     /// Slots without any peer.
-    lonely: u64,
+    slots_without_peers: u64,
 }
 
-impl Doubt {
+impl DuplicateRisk {
     /// Whether to search again, as a slot begins before which `slept` others were slept through.
-    fn is_enough(&mut self, slept: u64, peers: usize, has_committee: bool) -> bool {
-        self.lonely = if peers == 0 { self.lonely.saturating_add(1) } else { 0 };
-        slept >= AWAY || self.lonely > AWAY || (self.has_not_asked && has_committee)
+    fn needs_search(&mut self, slept: u64, peers: usize, has_committee: bool) -> bool {
+        self.slots_without_peers = if peers == 0 { self.slots_without_peers.saturating_add(1) } else { 0 };
+        slept >= MAX_ABSENCE_SLOTS
+            || self.slots_without_peers > MAX_ABSENCE_SLOTS
+            || (self.has_not_asked && has_committee)
     }
 }
 
@@ -134,7 +136,7 @@ impl Schedule {
             return Box::pin(self.run_in_group(&own)).await;
         }
         let clock = Arc::clone(&self.context.clock);
-        let (mut first, mut doubt) = self.first_slot().await;
+        let (mut first, mut risk) = self.first_slot().await;
         let mut next = first;
         let kept = clock.rules().network.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
         loop {
@@ -142,8 +144,8 @@ impl Schedule {
                 Turn::Run { missed, slot } => (missed, slot),
                 Turn::Wait(slot) => {
                     // With a clock that was ahead nobody has heard our question: it was about a slot to come.
-                    if next.saturating_sub(slot.get()).get() >= AWAY && self.newcomer.is_some() {
-                        (first, doubt) = self.first_slot().await;
+                    if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.newcomer.is_some() {
+                        (first, risk) = self.first_slot().await;
                         next = first;
                         continue;
                     }
@@ -160,10 +162,10 @@ impl Schedule {
             }
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
-            if self.newcomer.is_some() && doubt.is_enough(slept, peers, has_committee) {
+            if self.newcomer.is_some() && risk.needs_search(slept, peers, has_committee) {
                 tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
                 self.miss(slot, Some(SEARCHING)).await;
-                (first, doubt) = self.first_slot().await;
+                (first, risk) = self.first_slot().await;
                 next = first;
                 continue;
             }
@@ -213,20 +215,26 @@ impl Schedule {
     /// The first slot whose duties are taken on. A node that starts in the middle of a slot begins with the next one: this slot's
     /// consensus is under way. One that may not be the only copy of its operator first searches through a whole slot. Without any peer it searches on: it could
     /// do nothing, and after a few slots its duties fail in its ledger.
-    async fn first_slot(&self) -> (Slot, Doubt) {
-        let Some(start) = self.context.clock.now() else { return (Slot(0), Doubt::default()) };
-        let Some(newcomer) = &self.newcomer else { return (start.next(), Doubt::default()) };
+    async fn first_slot(&self) -> (Slot, DuplicateRisk) {
+        let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
+        let Some(newcomer) = &self.newcomer else { return (start.next(), DuplicateRisk::default()) };
         let (mut search, mut slots) = (newcomer.search().await, 0_u64);
         loop {
             let (slot, found) = search.search_next_slot().await;
-            let is_in_vain = found == Found::Nothing && slots >= PATIENCE;
+            let is_in_vain = found == SearchOutcome::Inconclusive && slots >= MAX_MESH_WAIT_SLOTS;
             self.context.identity.voice().search_in_vain(is_in_vain);
-            if found != Found::Nothing {
+            if found != SearchOutcome::Inconclusive {
                 search.end();
-                return (slot.next(), Doubt { has_not_asked: found == Found::NoVoice, lonely: 0 });
+                return (
+                    slot.next(),
+                    DuplicateRisk {
+                        has_not_asked: found == SearchOutcome::NoCommittee,
+                        slots_without_peers: 0,
+                    },
+                );
             }
             slots = slots.saturating_add(1);
-            if slots > PATIENCE {
+            if slots > MAX_MESH_WAIT_SLOTS {
                 self.miss(slot, Some(SEARCHING)).await;
             }
         }
@@ -578,14 +586,15 @@ mod tests {
 
     #[test]
     fn a_node_that_was_away_looks_for_another_copy_again() {
-        let doubt = |slept, peers, has_committee| Doubt::default().is_enough(slept, peers, has_committee);
+        let risk =
+            |slept, peers, has_committee| DuplicateRisk::default().needs_search(slept, peers, has_committee);
         assert!(
-            !doubt(0, 3, true) && !doubt(AWAY - 1, 3, true),
+            !risk(0, 3, true) && !risk(MAX_ABSENCE_SLOTS - 1, 3, true),
             "nobody has taken its place in so short a time"
         );
-        assert!(doubt(AWAY, 3, true), "asleep, stopped, or its clock has jumped");
-        let mut doubt = Doubt::default();
-        let slots = [0, 0, 1, 0, 0, 0, 0].map(|peers| doubt.is_enough(0, peers, true));
+        assert!(risk(MAX_ABSENCE_SLOTS, 3, true), "asleep, stopped, or its clock has jumped");
+        let mut risk = DuplicateRisk::default();
+        let slots = [0, 0, 1, 0, 0, 0, 0].map(|peers| risk.needs_search(0, peers, true));
         assert_eq!(
             slots,
             [false, false, false, false, false, false, true],
@@ -595,9 +604,9 @@ mod tests {
 
     #[test]
     fn who_gets_its_first_committee_asks_there() {
-        let mut doubt = Doubt { has_not_asked: true, lonely: 0 };
-        assert!(!doubt.is_enough(0, 3, false) && doubt.is_enough(0, 3, true));
-        assert!(!Doubt::default().is_enough(0, 3, true));
+        let mut risk = DuplicateRisk { has_not_asked: true, slots_without_peers: 0 };
+        assert!(!risk.needs_search(0, 3, false) && risk.needs_search(0, 3, true));
+        assert!(!DuplicateRisk::default().needs_search(0, 3, true));
     }
 
     #[test]

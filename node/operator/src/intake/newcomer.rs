@@ -31,7 +31,7 @@ const PEERS_BY: u64 = 3;
 /// the slot, in which whoever answers would lose its voice; each with room for an answer in the round after it.
 const QUESTIONS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
 /// Slots for which a node waits for a place in a mesh.
-pub(crate) const PATIENCE: u64 = 3;
+pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
 /// When the node takes its own name, to have found its peers by the next slot. Whoever was heard to answer by then has not lost a connection to it.
 const OWN_NAME_AT: u64 = 9;
 
@@ -49,13 +49,13 @@ pub(crate) struct DuplicateSearcher {
 
 /// What one slot has told.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum SearchOutcome {
     /// Nobody else speaks for this operator.
-    Silence,
+    NoDuplicate,
     /// There is no committee yet in which this operator has a voice.
-    NoVoice,
+    NoCommittee,
     /// There is nobody to hear another copy from, or the clock was set back.
-    Nothing,
+    Inconclusive,
 }
 
 /// A search under way.
@@ -146,7 +146,7 @@ impl DuplicateSearcher {
 
 impl Search<'_> {
     /// Searches through the next slot. It does not return if there is another copy: then this node ends.
-    pub(crate) async fn search_next_slot(&mut self) -> (Slot, Found) {
+    pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
         let newcomer = self.newcomer;
         let (context, clock) = (&newcomer.context, &newcomer.context.clock);
         let used = newcomer.used.last(clock.slot()).unwrap_or_default();
@@ -160,39 +160,39 @@ impl Search<'_> {
         // In a used slot no answer would count, nor right after the clock has leapt.
         let is_deaf = || context.identity.own_slots().is_none() && voice.slots_gained(clock.rules()) > 0;
         let counts = is_due && !newcomer.used.contains(slot) && !is_deaf();
-        let found = if counts { self.through(slot).await } else { Found::Nothing };
-        let found = if is_deaf() { Found::Nothing } else { found };
+        let found = if counts { self.through(slot).await } else { SearchOutcome::Inconclusive };
+        let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
         if voice.is_doubled() {
             std::future::pending::<()>().await;
         }
-        if found != Found::Nothing {
+        if found != SearchOutcome::Inconclusive {
             voice.appear(Presence::AtWork);
         }
         (slot, found)
     }
 
-    async fn through(&mut self, slot: Slot) -> Found {
+    async fn through(&mut self, slot: Slot) -> SearchOutcome {
         let newcomer = self.newcomer;
         self.join_topics().await;
         if !self.wait_until(slot, PEERS_BY, 0).await {
-            return Found::Nothing;
+            return SearchOutcome::Inconclusive;
         }
         if !self.has_peer().await {
             self.share_known_peers().await;
-            return Found::Nothing;
+            return SearchOutcome::Inconclusive;
         }
-        let has_voice = !newcomer.committees().is_empty();
-        if has_voice && !self.ask(slot).await {
-            return Found::Nothing;
+        let has_committee = !newcomer.committees().is_empty();
+        if has_committee && !self.ask(slot).await {
+            return SearchOutcome::Inconclusive;
         }
         if !self.wait_until(slot, OWN_NAME_AT, 0).await {
-            return Found::Nothing;
+            return SearchOutcome::Inconclusive;
         }
         self.switch_to_own_peer_id().await;
         if !self.wait_until(slot, TWELFTHS, 0).await {
-            return Found::Nothing;
+            return SearchOutcome::Inconclusive;
         }
-        if has_voice { Found::Silence } else { Found::NoVoice }
+        if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
     }
 
     /// Whether a question is out.
@@ -231,7 +231,7 @@ impl Search<'_> {
             let peers = connected.clone().count();
             self.newcomer.context.identity.voice().appear(Presence::Hidden { peers });
         }
-        let is_long = self.slots > PATIENCE;
+        let is_long = self.slots > MAX_MESH_WAIT_SLOTS;
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
     }
 

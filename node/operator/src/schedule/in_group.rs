@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use types::Slot;
 
-use super::{AWAY, Doubt, SEARCHING, Schedule, exits};
+use super::{DuplicateRisk, MAX_ABSENCE_SLOTS, SEARCHING, Schedule, exits};
 use crate::clock::unix_millis;
-use crate::intake::newcomer::{DuplicateSearcher, Found, PATIENCE};
+use crate::intake::newcomer::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::lease::{OwnSlots, SlotClaim};
 
@@ -16,14 +16,14 @@ const LOOKS: u64 = 96;
 
 /// Whether the group has been at work so shortly before `slot` that what its claim says still holds.
 fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
-    slot.get().abs_diff(claim.slot.get()) <= AWAY
+    slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
 
 impl Schedule {
     /// Runs for ever, slot by slot.
     pub(super) async fn run_in_group(mut self, own: &OwnSlots) {
         let clock = Arc::clone(&self.context.clock);
-        let (mut last, mut doubt) = (clock.now(), Doubt::default());
+        let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
         // The slot that a search of this machine has found silent.
         let mut silent = None;
         loop {
@@ -39,7 +39,7 @@ impl Schedule {
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
                 self.context.guards.watch.inherit(digest);
             }
-            let is_cut_off = doubt.is_enough(0, *self.context.network.connected().borrow(), false);
+            let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
                 own.set_spoken(self.last_vote().await);
             }
@@ -49,7 +49,7 @@ impl Schedule {
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(newcomer) = self.newcomer.as_ref().filter(|_| is_held && has_committee && !is_alone) {
                 silent = self.search(newcomer, own).await;
-                doubt = Doubt::default();
+                risk = DuplicateRisk::default();
                 continue;
             }
             if is_held
@@ -99,11 +99,11 @@ impl Schedule {
         let (mut search, mut silent) = (newcomer.search().await, None);
         for tries in 0_u64.. {
             let (slot, found) = search.search_next_slot().await;
-            if found != Found::Nothing {
-                silent = (found == Found::Silence && slot == claimed).then_some(slot);
+            if found != SearchOutcome::Inconclusive {
+                silent = (found == SearchOutcome::NoDuplicate && slot == claimed).then_some(slot);
                 break;
             }
-            if tries >= PATIENCE {
+            if tries >= MAX_MESH_WAIT_SLOTS {
                 voice.search_in_vain(true);
                 self.miss(slot, Some(SEARCHING)).await;
             }
