@@ -39,7 +39,7 @@ impl BatchWaits {
 
 /// The steps at which a vote is still expected.
 #[derive(Default)]
-pub(crate) struct Places {
+pub(crate) struct BatchReservations {
     pub signing: Option<Reservation>,
     pub recombining: Option<Reservation>,
 }
@@ -97,11 +97,11 @@ impl AttestationBatches {
     }
 
     /// Announces a vote that begins. Nobody waits for it once half of the time from the slot's votes to its aggregates is over.
-    pub(crate) fn reserve(&self, slot: Slot) -> Places {
+    pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
         let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
         let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
         let until = Instant::now() + Duration::from_millis(last.saturating_sub(unix_millis()));
-        Places {
+        BatchReservations {
             signing: Some(self.signing.reservations().reserve(slot, until)),
             recombining: Some(self.recombining.reservations().reserve(slot, until)),
         }

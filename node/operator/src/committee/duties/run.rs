@@ -15,7 +15,7 @@ use types::{
 };
 
 use crate::clock::{SlotClock, unix_micros};
-use crate::committee::attestations::batches::Places;
+use crate::committee::attestations::batches::BatchReservations;
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::consensus::starts::ConsensusKey;
 use crate::committee::duties::runner::DutyRunner;
@@ -101,7 +101,7 @@ pub(crate) struct Run {
     /// As in its [`Assignment`].
     pub lower_ranked: BTreeSet<ValidatorIndex>,
     /// Where the votes of other committees wait for this one.
-    pub places: Places,
+    pub reservations: BatchReservations,
     /// The own partial signatures of a vote are being made. They are published even if the other operators have completed it by then.
     pub is_signing: bool,
     /// The last round that was skipped, or is about to be.
@@ -142,7 +142,7 @@ impl Run {
             gas_poll,
             rank,
             lower_ranked,
-            places: Places::default(),
+            reservations: BatchReservations::default(),
             is_signing: false,
             skipped: Round::NONE,
             block_watch: None,
@@ -277,7 +277,7 @@ impl Run {
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         // Without the own signatures this vote needs more of the others', so nobody waits for it.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
-            self.reservations = Places::default();
+            self.reservations = BatchReservations::default();
         }
         if let (Some(poll), Input::Message(message)) = (&mut self.gas_poll, &input) {
             poll.hear(message);
