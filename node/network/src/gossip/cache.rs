@@ -19,6 +19,8 @@ const MAX_BYTES: usize = 256 * 1024 * 1024;
 const OVERHEAD: usize = 512;
 /// A message is taken only while there is room for so many like it: large ones cannot crowd out the usual ones.
 const HEADROOM: usize = 16;
+/// Number of peers that usually bring a message before it is relayed.
+const USUAL_COPIES: usize = 4;
 
 /// Whether a message may be passed on as it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -84,7 +86,9 @@ impl Cache {
     ) {
         let (author, from) = came.unzip();
         let naming = if author == Some(None) { Naming::Nameless } else { Naming::Named };
-        let (author, brought) = (author.flatten(), from.into_iter().collect());
+        let author = author.flatten();
+        let mut brought = Vec::with_capacity(USUAL_COPIES);
+        brought.extend(from);
         self.remove(key);
         self.bytes += frame.len() + OVERHEAD;
         self.entries.insert(
