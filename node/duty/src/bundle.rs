@@ -66,6 +66,6 @@ pub(crate) fn close(head: &Head, messages: Vec<PartialSignatureMessage>) -> Resu
 }
 
 /// What an entry is a signature of.
-pub(crate) fn id_of(entry: &PartialSignatureMessage) -> SignatureId {
+pub(crate) fn signature_id(entry: &PartialSignatureMessage) -> SignatureId {
     SignatureId { validator: entry.validator_index, root: entry.signing_root }
 }

@@ -26,9 +26,9 @@ pub struct SignatureId {
 /// The answer to [`Collector::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Insert {
-    /// Held; the quorum is not complete, or was complete before.
-    Held,
-    /// Held, and it completes the quorum, or comes to one that made no signature ([`Collector::wait_for_more`]).
+    /// StoredSignature; the quorum is not complete, or was complete before.
+    StoredSignature,
+    /// StoredSignature, and it completes the quorum, or comes to one that made no signature ([`Collector::wait_for_more`]).
     NewlyQuorate,
     /// This operator's signature for this slot is the one already held.
     Same,
@@ -46,14 +46,20 @@ pub struct Collector {
     held: BTreeMap<SignatureId, BTreeMap<OperatorId, SignatureBytes>>,
     counts: BTreeMap<OperatorId, usize>,
     /// Quorums that made no signature although none of their parts is known to be bad.
-    unsolved: BTreeSet<SignatureId>,
+    awaiting_more: BTreeSet<SignatureId>,
 }
 
 impl Collector {
     /// An empty collector: `quorum` signatures make one, `per_signer` entries are held for an operator.
     #[must_use]
     pub const fn with_limits(quorum: usize, per_signer: usize) -> Self {
-        Self { quorum, per_signer, held: BTreeMap::new(), counts: BTreeMap::new(), unsolved: BTreeSet::new() }
+        Self {
+            quorum,
+            per_signer,
+            held: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            awaiting_more: BTreeSet::new(),
+        }
     }
 
     /// Adds one operator's signature; the first one stays unless it is removed.
@@ -68,14 +74,18 @@ impl Collector {
         *count = count.saturating_add(1);
         let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
-        let is_more = signatures.len() > self.quorum && self.unsolved.remove(&id);
-        if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
+        let is_more = signatures.len() > self.quorum && self.awaiting_more.remove(&id);
+        if signatures.len() == self.quorum || is_more {
+            Insert::NewlyQuorate
+        } else {
+            Insert::StoredSignature
+        }
     }
 
     /// This quorum made no signature, and nobody is to blame: the next part that comes to it is worth another try.
     pub fn wait_for_more(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
-            self.unsolved.insert(id);
+            self.awaiting_more.insert(id);
         }
     }
 
@@ -139,12 +149,12 @@ mod tests {
     #[test]
     fn the_quorum_is_reported_once() {
         let mut collector = Collector::with_limits(3, 8);
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::StoredSignature);
         assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Same);
         assert!(!collector.has_quorum(id(5)));
         assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::StoredSignature);
         assert!(collector.has_quorum(id(5)));
         assert_eq!(collector.count(id(6)), 0);
     }
@@ -168,8 +178,8 @@ mod tests {
         collector.wait_for_more(id(5));
         collector.wait_for_more(id(6));
         assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::StoredSignature);
     }
 
     #[test]
@@ -183,11 +193,11 @@ mod tests {
     #[test]
     fn one_operator_cannot_fill_it() {
         let mut collector = Collector::with_limits(3, 2);
-        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::Held);
-        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::StoredSignature);
         assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Full);
-        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::StoredSignature);
         collector.remove(id(1), OperatorId(1));
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::StoredSignature);
     }
 }

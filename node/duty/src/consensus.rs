@@ -112,8 +112,8 @@ impl Consensus {
     }
 
     /// The start is on disk; whether the node may speak.
-    pub(crate) const fn permit(&mut self, speak: bool) {
-        self.permitted = Some(speak);
+    pub(crate) const fn permit(&mut self, may_send: bool) {
+        self.permitted = Some(may_send);
     }
 
     /// Whether an own value would start it.
@@ -159,22 +159,22 @@ impl Consensus {
         self.translate(step)
     }
 
-    /// `open_duty`: the duty has not ended. After that it is the controller that refuses (21), and a decided message is
+    /// `duty_is_running`: the duty has not ended. After that it is the controller that refuses (21), and a decided message is
     /// ignored. `follow`: the duty can do with a decision that it had no part in.
     pub(crate) fn on_message(
         &mut self,
         message: ProcessingMessage,
-        open_duty: bool,
+        duty_is_running: bool,
         follow: bool,
     ) -> Result<ConsensusStep, Refusal> {
-        if self.decided && open_duty {
+        if self.decided && duty_is_running {
             return Err(RefusalCode::SkipConsensusMessageAsConsensusHasFinished.into());
         }
         let (kind, round) = (message.kind(), message.round());
         let by_many = kind == QbftMessageType::Commit && message.signers().len() > 1;
         let unknown = message.qbft().height == self.slot && self.controller.instance(self.slot).is_none();
         if !self.started && unknown && !(by_many && follow) {
-            return Err(self.too_early(message.qbft()).into());
+            return Err(self.refusal_before_start(message.qbft()).into());
         }
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
@@ -193,7 +193,7 @@ impl Consensus {
     }
 
     /// The controller looks at the identifier first (31).
-    fn too_early(&self, inner: &QbftMessage) -> RefusalCode {
+    fn refusal_before_start(&self, inner: &QbftMessage) -> RefusalCode {
         if inner.identifier.as_slice() == self.controller.id().as_ref() {
             RefusalCode::FutureMessage
         } else {
@@ -211,17 +211,17 @@ impl Consensus {
 
     /// A decided value that this operator does not sign is still published: others may have missed the commits.
     fn translate(&mut self, step: qbft::Step) -> ConsensusStep {
-        let may_speak = self.permitted == Some(true);
+        let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };
         for effect in step.effects {
             match effect {
                 qbft::Effect::ArmTimer { round, .. } => {
                     result.outputs.push(Output::Effect(Effect::ArmTimer { round }));
                 }
-                qbft::Effect::Broadcast(message) if may_speak => {
+                qbft::Effect::Broadcast(message) if may_send => {
                     result.outputs.push(Output::Effect(Effect::Broadcast(message)));
                 }
-                qbft::Effect::PublishDecided(message) if may_speak => {
+                qbft::Effect::PublishDecided(message) if may_send => {
                     result.outputs.push(Output::Effect(Effect::PublishDecided(message)));
                 }
                 qbft::Effect::Broadcast(_) | qbft::Effect::PublishDecided(_) => {}

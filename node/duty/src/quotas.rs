@@ -1,7 +1,7 @@
 //! Room for messages that wait, of which each operator of a committee has a quota of its own: who fills its quota, by many messages or
 //! by large ones, keeps nobody else out.
 //!
-//! **Bound**: the quota, for each of [`ACCOUNTS`]. What finds no place is for the caller to count.
+//! **Bound**: the quota, for each of [`MAX_QUOTA_OWNERS`]. What finds no place is for the caller to count.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use types::{OperatorId, SignedSsvMessage};
 
 /// The members of the largest committee, and one for what several of them signed together: only a quorum makes such a message, and it
 /// makes one.
-pub const ACCOUNTS: usize = 14;
+pub const MAX_QUOTA_OWNERS: usize = 14;
 
 /// How much room there is for one operator's messages, or how much of it they take.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -36,13 +36,13 @@ impl Quotas {
 
     /// Takes a place for this message; false if its operator's quota has none.
     pub fn take(&mut self, message: &SignedSsvMessage) -> bool {
-        let account = account(message);
-        if !self.taken.contains_key(&account) && self.taken.len() >= ACCOUNTS {
+        let account = quota_owner(message);
+        if !self.taken.contains_key(&account) && self.taken.len() >= MAX_QUOTA_OWNERS {
             return false;
         }
         let taken = self.taken.get(&account).copied().unwrap_or_default();
         let messages = taken.messages.saturating_add(1);
-        let bytes = taken.bytes.saturating_add(weight(message));
+        let bytes = taken.bytes.saturating_add(size_in_bytes(message));
         if messages > self.quota.messages || bytes > self.quota.bytes {
             return false;
         }
@@ -52,24 +52,24 @@ impl Quotas {
 
     /// The message waits no more.
     pub fn give_back(&mut self, message: &SignedSsvMessage) {
-        let account = account(message);
+        let account = quota_owner(message);
         let Some(taken) = self.taken.get_mut(&account) else { return };
         taken.messages = taken.messages.saturating_sub(1);
-        taken.bytes = taken.bytes.saturating_sub(weight(message));
+        taken.bytes = taken.bytes.saturating_sub(size_in_bytes(message));
         if taken.messages == 0 {
             self.taken.remove(&account);
         }
     }
 }
 
-fn account(message: &SignedSsvMessage) -> Option<OperatorId> {
+fn quota_owner(message: &SignedSsvMessage) -> Option<OperatorId> {
     match message.operator_ids.as_slice() {
         [signer] => Some(*signer),
         _ => None,
     }
 }
 
-fn weight(message: &SignedSsvMessage) -> usize {
+fn size_in_bytes(message: &SignedSsvMessage) -> usize {
     message.ssv_message.data.len().saturating_add(message.full_data.len())
 }
 
@@ -107,7 +107,7 @@ mod tests {
     fn there_are_no_more_shares_than_the_largest_committee_needs() {
         let mut quotas = Quotas::of(Quota { messages: 2, bytes: 100 });
         let taken = (1..=100).filter(|signer| quotas.take(&message(&[*signer], 0))).count();
-        assert_eq!(taken, ACCOUNTS);
+        assert_eq!(taken, MAX_QUOTA_OWNERS);
         quotas.give_back(&message(&[1], 0));
         assert!(quotas.take(&message(&[100], 0)), "who has nothing there has no account");
     }

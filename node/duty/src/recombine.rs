@@ -130,7 +130,7 @@ pub fn recombine_each(
     let (mut batch, mut order) = (Vec::new(), Vec::new());
     let mut results: Vec<Result<SignatureBytes, Vec<OperatorId>>> = vec![Err(Vec::new()); tasks.len()];
     for (place, (keys, task)) in tasks.iter().enumerate() {
-        if let Some(item) = reconstruction(task, keys, &hashed) {
+        if let Some(item) = prepare_reconstruction(task, keys, &hashed) {
             batch.push(item);
             order.push(place);
         }

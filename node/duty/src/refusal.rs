@@ -99,6 +99,6 @@ pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<()
 }
 
 /// Refuses a value by a rule that has no number in the reference.
-pub(crate) const fn unnumbered(reason: &'static str) -> Result<(), ValueRefusal> {
+pub(crate) const fn refuse_without_code(reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal { code: None, reason })
 }

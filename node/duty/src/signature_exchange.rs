@@ -5,19 +5,19 @@ use std::collections::BTreeMap;
 use qbft::Committee;
 use types::{OperatorId, PartialSignatureMessage, SignatureBytes, Thresholds};
 
-use crate::bundle::id_of;
+use crate::bundle::signature_id;
 use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::Effect;
 
 /// How many partial signatures of this committee make the whole one.
-pub(crate) fn quorum_of(committee: &Committee) -> usize {
+pub(crate) fn quorum_size(committee: &Committee) -> usize {
     Thresholds::of_size(committee.members().len()).quorum_len()
 }
 
 /// The results of a recombination, by outcome.
 #[derive(Debug, Default)]
-pub(crate) struct Sorted {
+pub(crate) struct SortedResults {
     /// Verified signatures.
     pub whole: Vec<(SignatureId, SignatureBytes)>,
     /// Those that did not verify.
@@ -61,9 +61,9 @@ impl SignatureExchange {
     ) -> Vec<SignatureId> {
         let mut quorate = Vec::new();
         for entry in entries {
-            let id = id_of(entry);
+            let id = signature_id(entry);
             let mut answer = self.collector.insert(signer, id, entry.partial_signature);
-            if answer == Insert::Conflict && self.replaces(signer, entry, keys) {
+            if answer == Insert::Conflict && self.should_replace(signer, entry, keys) {
                 out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
                 self.collector.remove(id, signer);
                 answer = self.collector.insert(signer, id, entry.partial_signature);
@@ -76,8 +76,13 @@ impl SignatureExchange {
     }
 
     /// Two different signatures of one operator: the first stays, unless only the second is one.
-    fn replaces(&self, signer: OperatorId, entry: &PartialSignatureMessage, keys: &CommitteeKeys) -> bool {
-        let id = id_of(entry);
+    fn should_replace(
+        &self,
+        signer: OperatorId,
+        entry: &PartialSignatureMessage,
+        keys: &CommitteeKeys,
+    ) -> bool {
+        let id = signature_id(entry);
         let verifies = |signature: &SignatureBytes| keys.verifies(id.validator, signer, id.root, signature);
         let held = self.collector.signature(id, signer);
         held.is_some_and(|held| !verifies(&held)) && verifies(&entry.partial_signature)
@@ -92,8 +97,8 @@ impl SignatureExchange {
     }
 
     /// Sorts the results of [`Self::tasks`]. Bad parts are dropped, and their operators reported.
-    pub(crate) fn sort(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Sorted {
-        let mut sorted = Sorted::default();
+    pub(crate) fn sort(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SortedResults {
+        let mut sorted = SortedResults::default();
         for Recombined { id, result } in results {
             match result {
                 Ok(signature) => sorted.whole.push((id, signature)),
@@ -103,7 +108,7 @@ impl SignatureExchange {
                         liars.iter().map(|&operator| Effect::BadPartialSignature { operator, validator }),
                     );
                     sorted.failed.push(id);
-                    if self.drop_bad(id, &liars) {
+                    if self.remove_invalid(id, &liars) {
                         sorted.retry.push(id);
                     }
                 }
@@ -113,7 +118,7 @@ impl SignatureExchange {
     }
 
     /// Drops bad parts; true if what is left is still a quorum and worth another try. Where nobody is named, one part more is.
-    fn drop_bad(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
+    fn remove_invalid(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);
             if !has_more {
@@ -140,10 +145,10 @@ mod tests {
         };
         [1, 2, 3].into_iter().for_each(|operator| put(&mut exchange, operator));
         assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 3);
-        assert!(!exchange.drop_bad(id, &[]), "the same again would fail again");
+        assert!(!exchange.remove_invalid(id, &[]), "the same again would fail again");
         put(&mut exchange, 4);
-        assert!(exchange.drop_bad(id, &[]), "the fourth part came while the three were tried");
+        assert!(exchange.remove_invalid(id, &[]), "the fourth part came while the three were tried");
         assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 4);
-        assert!(!exchange.drop_bad(id, &[]));
+        assert!(!exchange.remove_invalid(id, &[]));
     }
 }

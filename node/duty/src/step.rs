@@ -186,7 +186,7 @@ pub struct Outcome {
 }
 
 /// What tells the entries of a duty apart.
-pub(crate) const fn entry_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
+pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
     (duty.validator_index, duty.role)
 }
 

@@ -4,7 +4,7 @@
 //! node began. The reference refuses such messages with a code that means "not yet" (57, 55, 2, 43, 44, 47); here
 //! they wait inside the machine.
 //!
-//! **Bound**: each operator has a quota ([`Quotas`]) of [`MESSAGES`], and of [`VOTE_BYTES`] in a committee's vote or [`VALUE_BYTES`] in a
+//! **Bound**: each operator has a quota ([`Quotas`]) of [`MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`] in a committee's vote or [`MAX_OTHER_DUTY_BYTES`] in a
 //! duty whose value may be a block. Beyond it its newest message is dropped and counted. Full data that mean nothing do not wait.
 
 use std::collections::VecDeque;
@@ -17,27 +17,27 @@ use crate::refusal::Refusal;
 /// How many messages of one operator wait for one duty: an honest one sends at most four in each of twelve rounds.
 const MESSAGES: usize = 48;
 /// How many bytes of one operator wait for a committee's vote: the largest bundle (5,048 signatures are 727 kB) and small messages.
-const VOTE_BYTES: usize = 1 << 20;
+const MAX_COMMITTEE_DUTY_BYTES: usize = 1 << 20;
 /// How many bytes of one operator wait for any other duty: a block with its blobs, and the messages about it.
-const VALUE_BYTES: usize = 4 << 20;
+const MAX_OTHER_DUTY_BYTES: usize = 4 << 20;
 
 /// The waiting messages of one duty, in arrival order.
 #[derive(Debug)]
-pub(crate) struct Waiting {
+pub(crate) struct EarlyMessages {
     messages: VecDeque<SignedSsvMessage>,
     quotas: Quotas,
     dropped: u64,
 }
 
-impl Waiting {
+impl EarlyMessages {
     /// For a committee's vote.
-    pub(crate) const fn for_votes() -> Self {
-        Self::with_quota(VOTE_BYTES)
+    pub(crate) const fn for_committee_duty() -> Self {
+        Self::with_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
     /// For a duty whose value may be large.
-    pub(crate) const fn for_values() -> Self {
-        Self::with_quota(VALUE_BYTES)
+    pub(crate) const fn for_other_duty() -> Self {
+        Self::with_quota(MAX_OTHER_DUTY_BYTES)
     }
 
     const fn with_quota(bytes: usize) -> Self {
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn the_newest_of_an_operator_is_dropped_and_counted() {
-        let mut waiting = Waiting::for_votes();
+        let mut waiting = EarlyMessages::for_committee_duty();
         assert!((0..MESSAGES).all(|_| waiting.keep(message(1, 0))));
         assert!(!waiting.keep(message(1, 0)));
         assert!(waiting.keep(message(2, 0)));
@@ -107,8 +107,10 @@ mod tests {
 
     #[test]
     fn large_messages_do_not_fill_the_memory() {
-        for (mut waiting, bytes) in [(Waiting::for_votes(), VOTE_BYTES), (Waiting::for_values(), VALUE_BYTES)]
-        {
+        for (mut waiting, bytes) in [
+            (EarlyMessages::for_committee_duty(), MAX_COMMITTEE_DUTY_BYTES),
+            (EarlyMessages::for_other_duty(), MAX_OTHER_DUTY_BYTES),
+        ] {
             // Each carries one byte beside its full data.
             assert!(waiting.keep(message(1, bytes - 1)));
             assert!(!waiting.keep(message(1, 0)));

@@ -14,7 +14,7 @@ use types::{CommitteeIndex, RefusalCode, Root};
 
 use super::attestation_data::{LocalAttestationData, Watermark};
 use super::beacon_vote::AnyBeaconVote;
-use crate::refusal::{refuse, unnumbered};
+use crate::refusal::{refuse, refuse_without_code};
 
 impl LocalAttestationData {
     /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
@@ -53,7 +53,7 @@ impl BeaconVoteCheck {
 
     /// The same for a consensus that goes on: whether a block is of the slot is looked at once, when it begins. An operator must not refuse to
     /// sign what it agreed to.
-    pub(super) fn after_start(mut self, started_with: Option<&Self>) -> Self {
+    pub(super) fn keep_slot_block_of(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
@@ -64,7 +64,7 @@ impl BeaconVoteCheck {
     /// The first rule that refuses it.
     pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > FULL) {
-            return unnumbered("invalid payload status in the attestation index");
+            return refuse_without_code("invalid payload status in the attestation index");
         }
         let (beacon, own) = (&vote.beacon, &self.own.beacon);
         if beacon.source.epoch >= beacon.target.epoch {
@@ -74,7 +74,7 @@ impl BeaconVoteCheck {
             );
         }
         if vote.index == Some(FULL) && self.slot_block == Some(beacon.block_root) {
-            return unnumbered("the payload is marked present for a block from the same slot");
+            return refuse_without_code("the payload is marked present for a block from the same slot");
         }
         if beacon.source.epoch != own.source.epoch {
             return refuse(
@@ -203,6 +203,6 @@ mod tests {
         let begun = BeaconVoteCheck::new(&early);
         let full = AnyBeaconVote::from(gloas(4, 5, 1));
         assert!(BeaconVoteCheck::new(&late).judge(&full).is_err());
-        assert!(BeaconVoteCheck::new(&late).after_start(Some(&begun)).judge(&full).is_ok());
+        assert!(BeaconVoteCheck::new(&late).keep_slot_block_of(Some(&begun)).judge(&full).is_ok());
     }
 }

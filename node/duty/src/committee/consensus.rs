@@ -23,75 +23,75 @@ use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
     /// Until the own view comes, its checkpoints are taken for those of an earlier slot.
-    pub(super) fn on_foreseen(
+    pub(super) fn on_earlier_attestation_data(
         &mut self,
         view: LocalAttestationData,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        if self.view.is_some() {
+        if self.local_data.is_some() {
             return Ok(());
         }
-        self.fits(&view)?;
+        self.check_fork(&view)?;
         self.check = Some(Arc::new(BeaconVoteCheck::new(&view)));
-        self.foreseen = Some(view);
+        self.earlier_data = Some(view);
         self.start_if_ready(out)
     }
 
-    pub(super) fn on_view(
+    pub(super) fn on_attestation_data(
         &mut self,
         view: Option<LocalAttestationData>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         let Some(view) = view else {
             if !self.consensus.is_started() {
-                self.stuck.get_or_insert(FailureReason::NoAttestationData);
+                self.blocked_by.get_or_insert(FailureReason::NoAttestationData);
             }
             return Ok(());
         };
-        self.fits(&view)?;
+        self.check_fork(&view)?;
         out.push(Effect::Reached(Milestone::Value));
         let mut check = BeaconVoteCheck::new(&view);
         if self.consensus.is_started() {
-            check = check.after_start(self.check.as_deref());
+            check = check.keep_slot_block_of(self.check.as_deref());
         }
         self.check = Some(Arc::new(check));
-        let value = own_value(&view)?;
-        self.view = Some(view);
+        let value = consensus_value(&view)?;
+        self.local_data = Some(view);
         if self.consensus.is_started() {
             let step = self.consensus.replace_value(value);
             return self.apply(step, out);
         }
-        self.stuck = None;
+        self.blocked_by = None;
         self.start_if_ready(out)
     }
 
     /// A view has the vote of its slot, or is of no use.
-    fn fits(&self, view: &LocalAttestationData) -> Result<(), Refusal> {
+    fn check_fork(&self, view: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_decided();
         if view.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Consensus starts when the own view is there, or for who does not lead its first round a foreseen one, and the start is on disk.
+    /// Consensus starts when the own view is there, or for who does not lead its first round a earlier_data one, and the start is on disk.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let foreseen = self.foreseen.as_ref().filter(|_| !self.leads_first());
-        let view = self.view.as_ref().or(foreseen);
+        let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
+        let view = self.local_data.as_ref().or(earlier_data);
         let (Some(view), Some(check), true) = (view, &self.check, self.consensus.may_start()) else {
             return Ok(());
         };
         if check.judge(&view.vote).is_err() {
-            self.stuck = Some(FailureReason::OwnValueRefused);
+            self.blocked_by = Some(FailureReason::OwnValueRefused);
         }
         let check: Arc<dyn ValueCheck> = Arc::<BeaconVoteCheck>::clone(check);
-        let may_propose = self.view.is_some() || !self.setup.attestation_index.is_decided();
+        let may_propose = self.local_data.is_some() || !self.setup.attestation_index.is_decided();
         let step = if may_propose {
-            self.consensus.start(own_value(view)?, check)
+            self.consensus.start(consensus_value(view)?, check)
         } else {
             self.consensus.join(check)
         };
         self.apply(step, out)
     }
 
-    fn leads_first(&self) -> bool {
+    fn leads_first_round(&self) -> bool {
         self.setup.leader.leader(self.duty.slot, Round::FIRST) == self.setup.committee.own()
     }
 
@@ -135,8 +135,8 @@ impl CommitteeRunner {
             return Err(RefusalCode::NoRunnerForSlot.into());
         }
         // Without the own view of the chain there is no judging a decided vote.
-        let open_duty = !self.is_finished();
-        let step = self.consensus.on_message(message, open_duty, false)?;
+        let duty_is_running = !self.is_finished();
+        let step = self.consensus.on_message(message, duty_is_running, false)?;
         self.apply(step, out)
     }
 
@@ -153,26 +153,26 @@ impl CommitteeRunner {
     /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is
     /// not kept, so partial signatures of it are refused with 43, as in the reference.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let vote = self.decode(&decided.message.full_data)?;
+        let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
         if let Some(Err(refusal)) = self.check.as_ref().map(|check| check.judge(&vote)) {
-            self.stuck = Some(FailureReason::DecidedValueRefused);
+            self.blocked_by = Some(FailureReason::DecidedValueRefused);
             return Err(qbft::Refusal::Value(refusal).into());
         }
-        let request = self.expect(vote);
-        self.stuck = None;
+        let request = self.store_decision(vote);
+        self.blocked_by = None;
         out.push(Effect::SignCommitteeDuty(request));
         Ok(())
     }
 
-    pub(super) fn decode(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
+    pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_decided()).ok_or(Refusal::Undecodable)
     }
 
     /// From here on it is known which signatures belong to the duty.
-    pub(super) fn expect(&mut self, vote: AnyBeaconVote) -> SignRequest {
+    pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.sign_request(&vote);
-        let expected = self.expected(&request);
+        let expected = self.expected_signatures(&request);
         self.decision = Some(Decision { vote, expected });
         request
     }
@@ -181,13 +181,13 @@ impl CommitteeRunner {
         let task = |entry: &ValidatorDuty| SigningTask {
             public_key: entry.public_key,
             validator: entry.validator_index,
-            object: self.object(entry, vote),
+            object: self.signing_object(entry, vote),
         };
         SignRequest { slot: self.duty.slot, tasks: self.duty.validator_duties.iter().map(task).collect() }
     }
 
     /// What this entry of the duty signs under the decided vote.
-    pub(super) fn object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> SigningObject {
+    pub(super) fn signing_object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> SigningObject {
         if entry.role == BeaconRole::SyncCommittee {
             return SigningObject::SyncMessage(vote.beacon.block_root);
         }
@@ -196,7 +196,7 @@ impl CommitteeRunner {
     }
 
     /// The signing root of an object, domain included.
-    pub(super) fn root_of(&self, object: &SigningObject) -> Root {
+    pub(super) fn signing_root_of(&self, object: &SigningObject) -> Root {
         match object {
             SigningObject::Attestation(data) => {
                 signing_root(data.tree_hash_root(), self.setup.attester_domain)
@@ -205,9 +205,11 @@ impl CommitteeRunner {
         }
     }
 
-    fn expected(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
-        let id =
-            |task: &SigningTask| SignatureId { validator: task.validator, root: self.root_of(&task.object) };
+    fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
+        let id = |task: &SigningTask| SignatureId {
+            validator: task.validator,
+            root: self.signing_root_of(&task.object),
+        };
         request.tasks.iter().enumerate().map(|(place, task)| (id(task), place)).collect()
     }
 
@@ -223,6 +225,6 @@ impl CommitteeRunner {
     }
 }
 
-fn own_value(view: &LocalAttestationData) -> Result<Value, Refusal> {
+fn consensus_value(view: &LocalAttestationData) -> Result<Value, Refusal> {
     Ok(Value::new(view.vote.as_ssz_bytes()).map_err(|_| qbft::Refusal::TooLarge)?)
 }

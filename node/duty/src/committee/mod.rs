@@ -51,9 +51,9 @@ use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{SignatureExchange, quorum_of};
-use crate::step::{Effect, Input, Stage, Step, entry_key};
-use crate::waiting::Waiting;
+use crate::signature_exchange::{SignatureExchange, quorum_size};
+use crate::step::{Effect, Input, Stage, Step, duty_key};
+use crate::waiting::EarlyMessages;
 
 pub use attestation_data::{LocalAttestationData, Watermark};
 pub use beacon_vote::AnyBeaconVote;
@@ -65,11 +65,11 @@ pub use setup::{AttestationIndex, Setup};
 
 /// What stands between an entry of the duty and its outcome.
 #[derive(Debug, Clone, Copy, Default)]
-struct Open {
+struct PendingDuty {
     /// Why the own partial signature is missing.
     withheld: Option<Withheld>,
     /// A quorum came together, but some of it was bad.
-    bad_parts: bool,
+    saw_invalid: bool,
     /// The beacon nodes have it, and have not answered.
     submitting: bool,
 }
@@ -88,14 +88,14 @@ pub struct CommitteeRunner {
     duty: CommitteeDuty,
     consensus: Consensus,
     begun: bool,
-    view: Option<LocalAttestationData>,
-    foreseen: Option<LocalAttestationData>,
+    local_data: Option<LocalAttestationData>,
+    earlier_data: Option<LocalAttestationData>,
     check: Option<Arc<BeaconVoteCheck>>,
     decision: Option<Decision>,
     post: SignatureExchange,
-    waiting: Waiting,
-    open: BTreeMap<(ValidatorIndex, BeaconRole), Open>,
-    stuck: Option<FailureReason>,
+    waiting: EarlyMessages,
+    pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
+    blocked_by: Option<FailureReason>,
     saw_post_quorum: bool,
 }
 
@@ -128,23 +128,24 @@ impl CommitteeRunner {
             return Err(types::RefusalCode::NoValidatorShares.into());
         }
         duty.validate(setup.fork)?;
-        let open = duty.validator_duties.iter().map(|entry| (entry_key(entry), Open::default())).collect();
+        let pending =
+            duty.validator_duties.iter().map(|entry| (duty_key(entry), PendingDuty::default())).collect();
         let per_signer = types::PartialSignatureMessages::max_messages(setup.fork);
-        let post = SignatureExchange::new(quorum_of(&setup.committee), per_signer);
+        let post = SignatureExchange::new(quorum_size(&setup.committee), per_signer);
         let consensus = Consensus::new(earlier, duty.slot);
         Ok(Self {
             setup,
             duty,
             consensus,
             begun: false,
-            view: None,
-            foreseen: None,
+            local_data: None,
+            earlier_data: None,
             check: None,
             decision: None,
             post,
-            waiting: Waiting::for_votes(),
-            open,
-            stuck: None,
+            waiting: EarlyMessages::for_committee_duty(),
+            pending,
+            blocked_by: None,
             saw_post_quorum: false,
         })
     }
@@ -158,7 +159,7 @@ impl CommitteeRunner {
     /// Whether every entry has its outcome.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.open.is_empty()
+        self.pending.is_empty()
     }
 
     /// The consensus of this duty, and of earlier ones if it was handed over.
@@ -209,8 +210,8 @@ impl CommitteeRunner {
                 self.consensus.permit(permitted);
                 self.start_if_ready(out)
             }
-            Input::EarlierAttestationData(view) => self.on_foreseen(view, out),
-            Input::AttestationData(view) => self.on_view(view, out),
+            Input::EarlierAttestationData(view) => self.on_earlier_attestation_data(view, out),
+            Input::AttestationData(view) => self.on_attestation_data(view, out),
             Input::Message(message) => self.on_message(message, out),
             Input::Timeout { round } => self.on_timeout(round, out),
             Input::CommitteeDutySigned(signed) => self.on_signed(&signed, out),
@@ -220,7 +221,7 @@ impl CommitteeRunner {
                 Ok(())
             }
             Input::GiveUp => {
-                self.give_up(out);
+                self.fail_pending(out);
                 Ok(())
             }
             Input::Recombined { stage: Stage::Pre, .. }

@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, ValidatorIndex};
 
-use super::{CommitteeRunner, Open};
+use super::{CommitteeRunner, PendingDuty};
 use crate::answer::{SubmitError, Withheld};
 use crate::reason::FailureReason;
 use crate::step::{Effect, End, Outcome};
@@ -10,7 +10,7 @@ use crate::step::{Effect, End, Outcome};
 impl CommitteeRunner {
     /// What each entry that has not ended would fail for if the duty expired now.
     pub fn obstacles(&self) -> impl Iterator<Item = FailureReason> {
-        self.open.values().map(|open| self.reason(*open))
+        self.pending.values().map(|open| self.failure_reason(*open))
     }
 
     pub(super) fn on_submitted(
@@ -21,36 +21,36 @@ impl CommitteeRunner {
     ) {
         let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
         for (validator, role) in objects {
-            if self.open.remove(&(*validator, *role)).is_some() {
+            if self.pending.remove(&(*validator, *role)).is_some() {
                 out.push(Effect::Ended(Outcome { validator: *validator, role: *role, end }));
             }
         }
     }
 
     /// Everything open ends as failed, with the reason that stands in its way.
-    pub(super) fn give_up(&mut self, out: &mut Vec<Effect>) {
-        for ((validator, role), open) in std::mem::take(&mut self.open) {
-            let end = End::Failed(self.reason(open));
+    pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
+        for ((validator, role), open) in std::mem::take(&mut self.pending) {
+            let end = End::Failed(self.failure_reason(open));
             out.push(Effect::Ended(Outcome { validator, role, end }));
         }
     }
 
-    fn reason(&self, open: Open) -> FailureReason {
+    fn failure_reason(&self, open: PendingDuty) -> FailureReason {
         if !self.begun {
             return FailureReason::NeverStarted;
         }
         if open.submitting {
             return FailureReason::SubmissionUnanswered;
         }
-        if let Some(stuck) = self.stuck {
-            return stuck;
+        if let Some(blocked_by) = self.blocked_by {
+            return blocked_by;
         }
-        match (&self.view, &self.decision) {
+        match (&self.local_data, &self.decision) {
             // Also if consensus began on an earlier answer: as a leader this operator had nothing to propose.
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,
-            (_, Some(_)) if open.bad_parts => FailureReason::PartialSignaturesInvalid,
+            (_, Some(_)) if open.saw_invalid => FailureReason::PartialSignaturesInvalid,
             (_, Some(_)) => open.withheld.map_or(FailureReason::PartialSignaturesMissing, Withheld::reason),
         }
     }

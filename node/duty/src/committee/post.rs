@@ -9,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::Sorted;
+use crate::signature_exchange::SortedResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
@@ -23,13 +23,13 @@ impl CommitteeRunner {
             let partial_signature = match answer.map_or(Err(Withheld::Refused), |s| s.signature) {
                 Ok(signature) => signature,
                 Err(withheld) => {
-                    if let Some(open) = self.open.get_mut(&super::entry_key(entry)) {
+                    if let Some(open) = self.pending.get_mut(&super::duty_key(entry)) {
                         open.withheld = Some(withheld);
                     }
                     continue;
                 }
             };
-            let root = self.root_of(&self.object(entry, &decision.vote));
+            let root = self.signing_root_of(&self.signing_object(entry, &decision.vote));
             let id = SignatureId { validator: entry.validator_index, root };
             messages.push(bundle::entry(signer, id, partial_signature));
         }
@@ -100,9 +100,9 @@ impl CommitteeRunner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let Sorted { whole, failed, retry } = self.post.sort(results, out);
-        failed.iter().for_each(|id| self.note_bad_parts(*id));
-        let objects = whole.into_iter().filter_map(|(id, signature)| self.signed_object(id, signature));
+        let SortedResults { whole, failed, retry } = self.post.sort(results, out);
+        failed.iter().for_each(|id| self.mark_invalid(*id));
+        let objects = whole.into_iter().filter_map(|(id, signature)| self.take_for_submission(id, signature));
         let (sync_messages, attestations): (Vec<_>, Vec<_>) =
             objects.partition(|object| object.duty.role == BeaconRole::SyncCommittee);
         if !attestations.is_empty() || !sync_messages.is_empty() {
@@ -118,11 +118,15 @@ impl CommitteeRunner {
     }
 
     /// The object with its whole signature, once.
-    fn signed_object(&mut self, id: SignatureId, signature: types::SignatureBytes) -> Option<SignedObject> {
+    fn take_for_submission(
+        &mut self,
+        id: SignatureId,
+        signature: types::SignatureBytes,
+    ) -> Option<SignedObject> {
         let decision = self.decision.as_ref()?;
         let duty = self.duty.validator_duties.get(*decision.expected.get(&id)?)?.clone();
-        let object = self.object(&duty, &decision.vote);
-        let open = self.open.get_mut(&super::entry_key(&duty))?;
+        let object = self.signing_object(&duty, &decision.vote);
+        let open = self.pending.get_mut(&super::duty_key(&duty))?;
         if open.submitting {
             return None;
         }
@@ -130,12 +134,12 @@ impl CommitteeRunner {
         Some(SignedObject { duty, object, signature })
     }
 
-    fn note_bad_parts(&mut self, id: SignatureId) {
+    fn mark_invalid(&mut self, id: SignatureId) {
         let place = self.decision.as_ref().and_then(|d| d.expected.get(&id).copied());
         if let Some(entry) = place.and_then(|place| self.duty.validator_duties.get(place))
-            && let Some(open) = self.open.get_mut(&super::entry_key(entry))
+            && let Some(open) = self.pending.get_mut(&super::duty_key(entry))
         {
-            open.bad_parts = true;
+            open.saw_invalid = true;
         }
     }
 }

@@ -40,16 +40,16 @@ impl CommitteeRunner {
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, runner.duty.slot, progress.running);
         runner.check = progress.view.as_ref().map(|view| Arc::new(BeaconVoteCheck::new(view)));
-        runner.view = progress.view;
+        runner.local_data = progress.view;
         for (id, signer, signature) in progress.post {
             runner.post.put_back(id, signer, signature);
         }
         if let Some(bytes) = progress.decided_value {
-            let vote = runner.decode(&bytes)?;
-            runner.expect(vote);
+            let vote = runner.decode_beacon_vote(&bytes)?;
+            runner.store_decision(vote);
         }
         if progress.finished {
-            runner.open.clear();
+            runner.pending.clear();
         }
         Ok(runner)
     }

@@ -73,7 +73,7 @@ impl Runner {
     ) -> Result<(), Refusal> {
         let (signer, bundle) = bundle::open(message)?;
         let post = bundle.msg_type == PartialSignatureType::PostConsensus;
-        if self.is_committee() {
+        if self.is_aggregator_committee() {
             // The committee has one runner for each slot and looks it up first: 46 and 47 are never reached.
             if bundle.slot != self.plan.slot() {
                 return Err(RefusalCode::NoRunnerForSlot.into());
@@ -83,7 +83,11 @@ impl Runner {
             }
         }
         // One validator's bundle before consensus is not judged by its type: another one's roots differ.
-        if post { self.on_post(signer, &bundle, out) } else { self.on_pre(signer, &bundle, out) }
+        if post {
+            self.on_post_consensus_bundle(signer, &bundle, out)
+        } else {
+            self.on_pre_consensus_bundle(signer, &bundle, out)
+        }
     }
 
     fn on_consensus(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
@@ -107,7 +111,7 @@ impl Runner {
         }
         // A block needs the RANDAO reveal only where it is built. After a quorum that did not verify, the reference waits for one that does.
         let takes_part =
-            self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.bad_parts);
+            self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.shows_consensus(&message) {
             self.join(out)?;
         }
@@ -118,12 +122,12 @@ impl Runner {
     /// Takes part without an own value.
     fn join(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.join(self.setup.value_check(&self.plan));
-        (self.fetching, self.stuck) = (true, None);
+        (self.fetching, self.blocked_by) = (true, None);
         self.apply(step, out)
     }
 
     /// To consensus this is a first round's timer that runs out early.
-    pub(super) fn pass(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn skip_first_round(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.plan.role() != RunnerRole::Proposer {
             return Ok(());
         }
@@ -147,15 +151,15 @@ impl Runner {
                 self.consensus.would_accept(message.signed(), self.setup.value_check(&self.plan))
             }
             QbftMessageType::RoundChange => {
-                self.ahead.insert(signer);
-                committee.has_partial_quorum(self.ahead.len())
+                self.round_change_senders.insert(signer);
+                committee.has_partial_quorum(self.round_change_senders.len())
             }
             QbftMessageType::Prepare | QbftMessageType::Commit | QbftMessageType::Other(_) => false,
         }
     }
 
     /// Into a consensus that was joined without an own value.
-    pub(super) fn bring_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let value = Value::new(value).map_err(|_| qbft::Refusal::TooLarge)?;
         let step = self.consensus.replace_value(value);
         self.apply(step, out)
@@ -163,7 +167,7 @@ impl Runner {
 
     /// Consensus starts when the own value is there and the start is on disk. A committee's value may still grow.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        if self.is_committee() && (self.answers_due > 0 || self.pre.recombining > 0) {
+        if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());
         }
         let (Some(value), true) = (&self.own_value, self.consensus.may_start()) else { return Ok(()) };
@@ -172,7 +176,7 @@ impl Runner {
         let acceptable = check.check(&value).is_ok();
         let step = self.consensus.start(value, check);
         self.own_value = None;
-        self.stuck = (!acceptable).then_some(FailureReason::OwnValueRefused);
+        self.blocked_by = (!acceptable).then_some(FailureReason::OwnValueRefused);
         self.apply(step, out)
     }
 
@@ -191,12 +195,12 @@ impl Runner {
         }
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
         let bytes = decided.message.full_data.as_slice();
-        self.stuck = Some(FailureReason::DecidedValueRefused);
+        self.blocked_by = Some(FailureReason::DecidedValueRefused);
         // In the order of the reference: it decodes as the role's type, it passes the check, its objects can be made.
-        self.decodes(bytes)?;
+        self.check_decodes(bytes)?;
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
         let decision = decided::read(&self.plan, &self.setup, bytes)?;
-        self.stuck = None;
+        self.blocked_by = None;
         self.sign_decided(decision, out);
         Ok(())
     }

@@ -29,7 +29,7 @@ use types::{
 
 use super::proposal_check;
 use super::setup::ValueCheckContext;
-use crate::refusal::{refuse, unnumbered};
+use crate::refusal::{refuse, refuse_without_code};
 
 /// The check of a duty of one validator.
 #[derive(Debug, Clone)]
@@ -67,16 +67,16 @@ impl DutyCheck {
         }
         // Contributions have the same version in every fork.
         if self.role != BeaconRole::SyncCommitteeContribution {
-            has_version_of(self.beacon_fork, data.version)?;
+            check_data_version(self.beacon_fork, data.version)?;
         }
         self.check_epoch(&data.duty)?;
         self.check_role(&data.duty)?;
         self.check_validator(&data.duty)?;
         if data.duty.slot != self.slot {
-            return unnumbered("the duty is for a different slot");
+            return refuse_without_code("the duty is for a different slot");
         }
-        self.slashable(data)?;
-        self.contradictory(data)
+        self.check_not_slashable(data)?;
+        self.check_contributions(data)
     }
 
     pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
@@ -104,27 +104,27 @@ impl DutyCheck {
         Ok(())
     }
 
-    fn contradictory(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
+    fn check_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::SyncCommitteeContribution {
             return Ok(());
         }
         let contradicts = match self.preset {
-            PresetName::Mainnet => contradicts::<Mainnet>(&data.data_ssz),
-            PresetName::Minimal => contradicts::<Minimal>(&data.data_ssz),
+            PresetName::Mainnet => has_conflicting_contributions::<Mainnet>(&data.data_ssz),
+            PresetName::Minimal => has_conflicting_contributions::<Minimal>(&data.data_ssz),
         };
         if contradicts {
-            return unnumbered("two different contributions for one subcommittee");
+            return refuse_without_code("two different contributions for one subcommittee");
         }
         Ok(())
     }
 
-    fn slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
+    fn check_not_slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::Proposer {
             return Ok(());
         }
         match (data.block(self.preset), self.facts.highest_block) {
             (Ok(block), Some(highest)) if block.slot() <= highest => {
-                unnumbered("the local share has already signed a block at or beyond this slot")
+                refuse_without_code("the local share has already signed a block at or beyond this slot")
             }
             (Ok(_), _) => Ok(()),
             (Err(code), _) => refuse(code, "the block does not decode"),
@@ -134,7 +134,7 @@ impl DutyCheck {
 
 /// Data of Gloas before that fork, or of another fork from it on, would be signed in a layout that nobody can use. What versions before Gloas are
 /// named for each other is the reference's to allow.
-fn has_version_of(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
+fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
         return refuse(RefusalCode::QbftValueInvalid, "the data's fork does not match the slot");
@@ -152,13 +152,13 @@ impl ValueCheck for DutyCheck {
             (Err(_), SsvFork::Boole) => {
                 refuse(RefusalCode::ProposerConsensusDataDecode, "not proposer consensus data")
             }
-            (Err(_), SsvFork::Alan) => unnumbered("not validator consensus data"),
+            (Err(_), SsvFork::Alan) => refuse_without_code("not validator consensus data"),
         }
     }
 }
 
 /// What does not decode was refused before.
-fn contradicts<P: Preset>(bytes: &[u8]) -> bool {
+fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
     let entries = Contributions::<P>::from_ssz_bytes(bytes).map(|entries| entries.0).unwrap_or_default();
     let mut firsts = BTreeMap::new();
     entries.iter().any(|entry| {
@@ -179,18 +179,18 @@ pub struct AggregationCheck {
 impl ValueCheck for AggregationCheck {
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal> {
         match self.preset {
-            PresetName::Mainnet => aggregation::<Mainnet>(self.beacon_fork, full_data),
-            PresetName::Minimal => aggregation::<Minimal>(self.beacon_fork, full_data),
+            PresetName::Mainnet => check_aggregation::<Mainnet>(self.beacon_fork, full_data),
+            PresetName::Minimal => check_aggregation::<Minimal>(self.beacon_fork, full_data),
         }
     }
 }
 
-fn aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), ValueRefusal> {
+fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), ValueRefusal> {
     match AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(full_data) {
         Ok(data) => data
             .validate()
             .map_err(|code| ValueRefusal::rule(code, "invalid committee aggregation data"))
-            .and_then(|()| has_version_of(fork, data.version)),
+            .and_then(|()| check_data_version(fork, data.version)),
         Err(_) => refuse(RefusalCode::AggCommConsensusDataDecode, "not committee aggregation data"),
     }
 }

@@ -68,7 +68,7 @@ fn aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<
     let data = duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
-        across_committees(fork, setup.preset, &data.data_ssz)?
+        decode_electra_or_later_aggregate(fork, setup.preset, &data.data_ssz)?
     } else {
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
         AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
@@ -78,7 +78,11 @@ fn aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<
 }
 
 /// From Electra on the bytes are the same; from Gloas on the root is another.
-fn across_committees(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
+fn decode_electra_or_later_aggregate(
+    fork: BeaconFork,
+    preset: PresetName,
+    bytes: &[u8],
+) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
         aggregate.map(|aggregate| AggregateObject::Gloas(Box::new(aggregate)))
@@ -125,28 +129,32 @@ fn committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();
     for aggregator in &data.aggregators {
-        if let Some(public_key) = key_of(setup, aggregator.validator_index) {
+        if let Some(public_key) = validator_public_key(setup, aggregator.validator_index) {
             let object = ShareObject::Aggregate(committee_aggregate(&data, aggregator, setup.preset)?);
             let validator = aggregator.validator_index;
-            add(&mut items, ShareTask { public_key, validator, object }, BeaconRole::Aggregator);
+            push_unless_conflicting(
+                &mut items,
+                ShareTask { public_key, validator, object },
+                BeaconRole::Aggregator,
+            );
         }
     }
     for contributor in &data.contributors {
-        if let Some(public_key) = key_of(setup, contributor.validator_index) {
+        if let Some(public_key) = validator_public_key(setup, contributor.validator_index) {
             let object = committee_contribution(&data, contributor, setup.preset)?;
             let validator = contributor.validator_index;
             let task = ShareTask { public_key, validator, object };
-            add(&mut items, task, BeaconRole::SyncCommitteeContribution);
+            push_unless_conflicting(&mut items, task, BeaconRole::SyncCommitteeContribution);
         }
     }
-    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: within_gossip_limit(items) })
+    Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: deduplicate_above_gossip_limit(items) })
 }
 
 /// Gossip rejects a bundle that names a validator more often, and penalises its sender: one aggregate, and a contribution for each subcommittee.
-const MOST_PER_VALIDATOR: usize = 5;
+const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 
 /// A validator that is named too often, for its many seats or by a lying leader, signs each of its objects once.
-fn within_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
+fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
         let count = counts.entry(task.validator).or_default();
@@ -155,13 +163,13 @@ fn within_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, B
     let mut seen = BTreeSet::new();
     let is_kept = |(task, _): &(ShareTask, BeaconRole)| {
         seen.insert((task.validator, task.object.subcommittee()))
-            || counts.get(&task.validator).is_some_and(|count| *count <= MOST_PER_VALIDATOR)
+            || counts.get(&task.validator).is_some_and(|count| *count <= MAX_SIGNATURES_PER_VALIDATOR)
     };
     items.into_iter().filter(is_kept).collect()
 }
 
 /// The same object twice stays twice, as the reference has it: a validator may have two places in one subcommittee.
-fn add(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
+fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
     let contradicts = |(other, other_role): &(ShareTask, BeaconRole)| {
         other.validator == task.validator
             && *other_role == role
@@ -173,7 +181,7 @@ fn add(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRo
     }
 }
 
-fn key_of(setup: &RunnerSetup, validator: ValidatorIndex) -> Option<PublicKeyBytes> {
+fn validator_public_key(setup: &RunnerSetup, validator: ValidatorIndex) -> Option<PublicKeyBytes> {
     setup.keys.get(validator).map(|keys| keys.validator.to_bytes())
 }
 
@@ -194,7 +202,7 @@ fn committee_aggregate<P: Preset>(
         let aggregate =
             AttestationElectra::<P>::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
         let signed = AggregateAndProofElectra { aggregator_index, aggregate, selection_proof };
-        return across_committees(fork, preset, &signed.as_ssz_bytes());
+        return decode_electra_or_later_aggregate(fork, preset, &signed.as_ssz_bytes());
     }
     let aggregate = Attestation::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
     let signed = AggregateAndProof { aggregator_index, aggregate, selection_proof };

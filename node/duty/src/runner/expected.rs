@@ -10,12 +10,12 @@ use crate::collector::SignatureId;
 
 /// The signatures of a stage, in the order in which they are signed. Two entries may be for the same slot.
 #[derive(Debug, Default)]
-pub(super) struct Expected {
+pub(super) struct ExpectedSignatures {
     tasks: Vec<ShareTask>,
     ids: Vec<SignatureId>,
 }
 
-impl Expected {
+impl ExpectedSignatures {
     pub(super) fn new(tasks: Vec<ShareTask>, domains: &Domains) -> Self {
         let id = |task: &ShareTask| SignatureId {
             validator: task.validator,
@@ -43,7 +43,7 @@ impl Expected {
     }
 
     /// The place of a slot among all.
-    pub(super) fn place(&self, id: SignatureId) -> Option<usize> {
+    pub(super) fn position(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }
 
@@ -57,7 +57,7 @@ impl Expected {
 
     /// A proposer's bundle after consensus: the block's signature, and with it those of what else belongs to the proposal, in any order. Another
     /// root, or one twice, makes it invalid (41).
-    pub(super) fn is_first_and_more(
+    pub(super) fn check_proposal_bundle(
         &self,
         validator: ValidatorIndex,
         entries: &[PartialSignatureMessage],
@@ -78,7 +78,7 @@ impl Expected {
     }
 
     /// One validator's bundle is exactly what is expected: its index (48), the count (49), the roots in any order (41).
-    pub(super) fn is_exactly(
+    pub(super) fn check_exact_match(
         &self,
         validator: ValidatorIndex,
         entries: &[PartialSignatureMessage],

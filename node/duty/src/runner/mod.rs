@@ -73,23 +73,23 @@ use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
-use crate::step::{Effect, Input, Stage, Step, entry_key};
-use crate::waiting::Waiting;
+use crate::step::{Effect, Input, Stage, Step, duty_key};
+use crate::waiting::EarlyMessages;
 
 pub use check::{AggregationCheck, DutyCheck};
 pub use object::{AggregateObject, Domains, ShareObject};
 pub use request::{Aggregate, Fetch, Fetched, ShareRequest, ShareTask, SignedShareObject, Submission};
 #[cfg(feature = "restore")]
-pub use restore::{Held, Progress};
+pub use restore::{Progress, StoredSignature};
 pub use selection::{ByProof, Claim, Selection, Subject};
 pub use setup::{Plan, PreviousDuty, ProposalForm, RunnerSetup, ValueCheckContext};
 
 use decided::Decision;
-use expected::Expected;
-use outcome::Open;
+use expected::ExpectedSignatures;
+use outcome::PendingDuty;
 use own_block::OwnBlock;
 use stage::StageState;
-use value::Selected;
+use value::SelectedAggregator;
 
 /// The machine of one duty.
 #[derive(Debug)]
@@ -107,10 +107,10 @@ pub struct Runner {
     proofs: BTreeMap<SignatureId, SignatureBytes>,
     /// Selection proofs that do not select their validator.
     unselected: BTreeSet<SignatureId>,
-    selected: Vec<Selected>,
+    selected: Vec<SelectedAggregator>,
     fetching: bool,
     /// Requests for aggregates that have no answer yet.
-    answers_due: usize,
+    pending_fetches: usize,
     /// The aggregates of all answers so far, the newest first: answers come in any order.
     aggregates: Vec<(CommitteeIndex, Aggregate)>,
     /// The same for contributions.
@@ -118,7 +118,7 @@ pub struct Runner {
     /// The own beacon node was asked at least once: there is something to agree on.
     asked: bool,
     /// Operators of which a round change came before the own start.
-    ahead: BTreeSet<OperatorId>,
+    round_change_senders: BTreeSet<OperatorId>,
     own_block: Option<OwnBlock>,
     /// The payload of the own block, from Gloas on.
     own_payload: Option<OwnPayload>,
@@ -128,12 +128,12 @@ pub struct Runner {
     seen: BTreeSet<OperatorId>,
     /// Operators of one validator's duty that signed something else than we did before consensus.
     disagreeing: BTreeSet<OperatorId>,
-    open: BTreeMap<(ValidatorIndex, BeaconRole), Open>,
+    pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
     /// Entries that ended without being submitted or found unselected by the reference's measure.
-    left_open: bool,
-    stuck: Option<FailureReason>,
+    unfinished_in_spec: bool,
+    blocked_by: Option<FailureReason>,
     saw_own_value: bool,
-    waiting: Waiting,
+    waiting: EarlyMessages,
 }
 
 impl Runner {
@@ -143,10 +143,10 @@ impl Runner {
     /// The keys of more or less than one validator for the duty of one ([`Refusal::NotOneShare`]); a duty that is malformed (91; a
     /// committee's 24, 82), or about nobody whose keys are in the setup (25).
     pub fn new(setup: RunnerSetup, plan: Plan, past: PreviousDuty) -> Result<Self, Refusal> {
-        let plan = own_part(&setup, plan)?;
+        let plan = validate_plan(&setup, plan)?;
         let id = setup.message_id(&plan);
         let controller = past.controller.unwrap_or_else(|| setup.controller(id));
-        let open = plan.entries().iter().map(|duty| (entry_key(duty), Open::default())).collect();
+        let pending = plan.entries().iter().map(|duty| (duty_key(duty), PendingDuty::default())).collect();
         let (pre, post, slot) = (StageState::new(&setup), StageState::new(&setup), plan.slot());
         Ok(Self {
             setup,
@@ -161,22 +161,22 @@ impl Runner {
             unselected: BTreeSet::new(),
             selected: Vec::new(),
             fetching: false,
-            answers_due: 0,
+            pending_fetches: 0,
             aggregates: Vec::new(),
             contributions: Vec::new(),
             asked: false,
-            ahead: BTreeSet::new(),
+            round_change_senders: BTreeSet::new(),
             own_block: None,
             own_payload: None,
             own_value: None,
             decision: None,
             seen: BTreeSet::new(),
             disagreeing: BTreeSet::new(),
-            open,
-            left_open: false,
-            stuck: None,
+            pending,
+            unfinished_in_spec: false,
+            blocked_by: None,
             saw_own_value: false,
-            waiting: Waiting::for_values(),
+            waiting: EarlyMessages::for_other_duty(),
         })
     }
 
@@ -196,13 +196,13 @@ impl Runner {
     /// Whether the reference would call the duty finished.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.begun && self.has_ended() && !self.left_open
+        self.begun && self.has_ended() && !self.unfinished_in_spec
     }
 
     /// Whether every entry has its outcome.
     #[must_use]
     pub fn has_ended(&self) -> bool {
-        self.open.is_empty()
+        self.pending.is_empty()
     }
 
     /// The partial signatures of a stage.
@@ -253,8 +253,8 @@ impl Runner {
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out),
-            Input::ConsensusPermitted(speak) => {
-                self.consensus.permit(speak);
+            Input::ConsensusPermitted(may_send) => {
+                self.consensus.permit(may_send);
                 self.start_if_ready(out)
             }
             Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out),
@@ -264,7 +264,7 @@ impl Runner {
                 let step = self.consensus.on_timeout(round);
                 self.apply(step, out)
             }
-            Input::SkipFirstRound => self.pass(out),
+            Input::SkipFirstRound => self.skip_first_round(out),
             Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
             Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
             Input::Submitted { ids, result } => {
@@ -272,7 +272,7 @@ impl Runner {
                 Ok(())
             }
             Input::GiveUp => {
-                self.give_up(out);
+                self.fail_pending(out);
                 Ok(())
             }
             Input::EarlierAttestationData(_)
@@ -295,7 +295,10 @@ impl Runner {
             return Err(RefusalCode::DutyAlreadyPassed.into());
         }
         self.begun = true;
-        self.pre.expected = Expected::new(pre_tasks::pre_tasks(&self.plan, &self.setup), &self.setup.domains);
+        self.pre.expected = ExpectedSignatures::new(
+            pre_tasks::pre_consensus_tasks(&self.plan, &self.setup),
+            &self.setup.domains,
+        );
         if self.pre.expected.is_empty() {
             self.end_before_consensus(out);
             return Ok(());
@@ -313,12 +316,12 @@ impl Runner {
         self.begun && !self.is_finished()
     }
 
-    const fn is_committee(&self) -> bool {
+    const fn is_aggregator_committee(&self) -> bool {
         self.plan.validator().is_none()
     }
 }
 
-fn own_part(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
+fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     let ours = |validator| setup.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {
         // The reference's constructors look at the shares before there is a duty (`ssv/proposer.go` `NewProposerRunner`).

@@ -8,29 +8,29 @@ use super::Runner;
 use crate::answer::{SubmitError, Withheld};
 use crate::collector::SignatureId;
 use crate::reason::{DutyPhase, FailureReason};
-use crate::signature_exchange::quorum_of;
+use crate::signature_exchange::quorum_size;
 use crate::step::{Effect, End, Outcome, Stage};
 
 /// What stands between an entry of the duty and its outcome.
 #[derive(Debug, Default)]
-pub(super) struct Open {
+pub(super) struct PendingDuty {
     /// Objects that the beacon nodes have not answered for, submitted or not.
-    pending: BTreeSet<SignatureId>,
+    outstanding: BTreeSet<SignatureId>,
     /// Objects that were submitted.
     submitted: BTreeSet<SignatureId>,
     /// The first submission that failed.
     failed: Option<FailureReason>,
 }
 
-impl Open {
+impl PendingDuty {
     /// One more object belongs to this entry.
-    pub(super) fn expect(&mut self, id: SignatureId) {
-        self.pending.insert(id);
+    pub(super) fn add_outstanding(&mut self, id: SignatureId) {
+        self.outstanding.insert(id);
     }
 
     /// True if the object was not submitted before.
-    pub(super) fn submit(&mut self, id: SignatureId) -> bool {
-        self.pending.insert(id);
+    pub(super) fn mark_submitted(&mut self, id: SignatureId) -> bool {
+        self.outstanding.insert(id);
         self.submitted.insert(id)
     }
 }
@@ -44,15 +44,15 @@ impl Runner {
     ) {
         let failed = result.err().map(SubmitError::reason);
         let mut ended = Vec::new();
-        for (key, open) in &mut self.open {
+        for (key, open) in &mut self.pending {
             let mut touched = false;
             for id in ids {
-                if open.submitted.contains(id) && open.pending.remove(id) {
+                if open.submitted.contains(id) && open.outstanding.remove(id) {
                     touched = true;
                     open.failed = open.failed.or(failed);
                 }
             }
-            if touched && open.pending.is_empty() {
+            if touched && open.outstanding.is_empty() {
                 ended.push((*key, open.failed.map_or(End::Submitted, End::Failed)));
             }
         }
@@ -62,22 +62,23 @@ impl Runner {
     }
 
     fn end(&mut self, key: (ValidatorIndex, BeaconRole), end: End, out: &mut Vec<Effect>) {
-        if self.open.remove(&key).is_some() {
+        if self.pending.remove(&key).is_some() {
             out.push(Effect::Ended(Outcome { validator: key.0, role: key.1, end }));
-            self.left_open |= matches!(end, End::Failed(_));
+            self.unfinished_in_spec |= matches!(end, End::Failed(_));
         }
     }
 
     /// There will be no consensus: nobody aggregates, or nothing more is to come. The reference calls both finished.
     pub(super) fn end_before_consensus(&mut self, out: &mut Vec<Effect>) {
-        let ends: Vec<_> = self.open.keys().map(|key| (*key, self.end_without_value(*key))).collect();
+        let ends: Vec<_> =
+            self.pending.keys().map(|key| (*key, self.outcome_without_consensus(*key))).collect();
         for (key, end) in ends {
             self.end(key, end, out);
         }
-        self.left_open = false;
+        self.unfinished_in_spec = false;
     }
 
-    fn end_without_value(&self, key: (ValidatorIndex, BeaconRole)) -> End {
+    fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> End {
         let mut proofs = self
             .pre
             .expected
@@ -86,7 +87,7 @@ impl Runner {
         if proofs.all(|(_, id)| self.unselected.contains(&id)) {
             return End::NotSelected;
         }
-        End::Failed(if self.pre.bad_parts {
+        End::Failed(if self.pre.saw_invalid {
             FailureReason::PreSignaturesInvalid
         } else {
             FailureReason::PreSignaturesMissing
@@ -94,12 +95,12 @@ impl Runner {
     }
 
     fn was_selected(&self, key: (ValidatorIndex, BeaconRole)) -> bool {
-        self.selected.iter().any(|selected| selected.entry() == key)
+        self.selected.iter().any(|selected| selected.duty_key() == key)
     }
 
     /// What the decided data do not hold is not going to be signed.
-    pub(super) fn end_left_out(&mut self, out: &mut Vec<Effect>) {
-        let left_out = self.open.iter().filter(|(_, open)| open.pending.is_empty());
+    pub(super) fn end_duties_not_decided(&mut self, out: &mut Vec<Effect>) {
+        let left_out = self.pending.iter().filter(|(_, open)| open.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
             let end = if self.was_selected(key) {
                 End::Failed(FailureReason::NotInDecidedValue)
@@ -107,17 +108,18 @@ impl Runner {
                 End::NotSelected
             };
             self.end(key, end, out);
-            self.left_open = true;
+            self.unfinished_in_spec = true;
         }
     }
 
     /// Everything open ends as failed, with the reason that stands in its way.
-    pub(super) fn give_up(&mut self, out: &mut Vec<Effect>) {
-        let reasons: Vec<_> = self.open.iter().map(|(key, open)| (*key, self.reason(open))).collect();
+    pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
+        let reasons: Vec<_> =
+            self.pending.iter().map(|(key, open)| (*key, self.failure_reason(open))).collect();
         for (key, reason) in reasons {
             self.end(key, End::Failed(reason), out);
         }
-        self.left_open = false;
+        self.unfinished_in_spec = false;
     }
 
     /// Whether those who signed as we did and those who signed something else would have been a quorum together.
@@ -125,16 +127,16 @@ impl Runner {
         let agreeing = |id: SignatureId| self.pre.exchange.collector().count(id);
         let fewest = self.pre.expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
-            && fewest.saturating_add(self.disagreeing.len()) >= quorum_of(&self.setup.committee)
+            && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.committee)
     }
 
     /// The phase in which an entry of the duty stands.
-    fn phase(&self, open: &Open) -> DutyPhase {
+    fn phase(&self, open: &PendingDuty) -> DutyPhase {
         if !self.begun {
             return DutyPhase::Schedule;
         }
-        let is_unanswered = open.submitted.iter().any(|id| open.pending.contains(id));
-        if is_unanswered || (!open.submitted.is_empty() && !self.is_post_of_proposal(Stage::Post)) {
+        let is_unanswered = open.submitted.iter().any(|id| open.outstanding.contains(id));
+        if is_unanswered || (!open.submitted.is_empty() && !self.is_proposal_post_consensus(Stage::Post)) {
             return DutyPhase::Submission;
         }
         let has_value = self.saw_own_value || self.consensus.is_started();
@@ -146,16 +148,16 @@ impl Runner {
         }
     }
 
-    fn reason(&self, open: &Open) -> FailureReason {
+    fn failure_reason(&self, open: &PendingDuty) -> FailureReason {
         if let Some(failed) = open.failed {
             return failed;
         }
         let phase = self.phase(open);
-        match (phase, self.stuck) {
+        match (phase, self.blocked_by) {
             (DutyPhase::Schedule, _) => FailureReason::NeverStarted,
             (DutyPhase::Submission, _) => FailureReason::SubmissionUnanswered,
-            (_, Some(stuck)) => stuck,
-            (DutyPhase::PreConsensus, None) if self.pre.bad_parts => FailureReason::PreSignaturesInvalid,
+            (_, Some(blocked_by)) => blocked_by,
+            (DutyPhase::PreConsensus, None) if self.pre.saw_invalid => FailureReason::PreSignaturesInvalid,
             (DutyPhase::PreConsensus, None) if self.disagreement_is_decisive() => {
                 FailureReason::PreSignaturesDisagree
             }
@@ -165,7 +167,7 @@ impl Runner {
             (DutyPhase::Beacon, None) => FailureReason::NoOwnValue,
             (DutyPhase::Consensus, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (DutyPhase::Consensus, None) => FailureReason::NoProposal,
-            (DutyPhase::Vault | DutyPhase::PostConsensus, None) if self.post.bad_parts => {
+            (DutyPhase::Vault | DutyPhase::PostConsensus, None) if self.post.saw_invalid => {
                 FailureReason::PartialSignaturesInvalid
             }
             (DutyPhase::Vault | DutyPhase::PostConsensus, None) => {

@@ -8,11 +8,11 @@ use types::{
 };
 
 use super::decided::Decision;
-use super::expected::Expected;
+use super::expected::ExpectedSignatures;
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
-use super::{Runner, entry_key};
+use super::{Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
@@ -20,8 +20,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Stage};
 
 impl Runner {
-    pub(super) fn decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
-        let decodes = match (self.is_committee(), self.setup.preset) {
+    pub(super) fn check_decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
+        let decodes = match (self.is_aggregator_committee(), self.setup.preset) {
             (false, _) => ProposerConsensusData::from_ssz_bytes(bytes).is_ok(),
             (true, PresetName::Mainnet) => {
                 AggregatorCommitteeConsensusData::<Mainnet>::from_ssz_bytes(bytes).is_ok()
@@ -36,23 +36,23 @@ impl Runner {
     /// Signs what belongs to the own duty. What others of the committee sign besides is collected, but not made here.
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
         self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
-        self.expect_decided(decision);
+        self.store_decision(decision);
         let own = self.own_post_tasks();
         if !own.is_empty() {
             let tasks = own.into_iter().map(|(task, _)| task).collect();
             out.push(Effect::Sign(ShareRequest { stage: Stage::Post, slot: self.plan.slot(), tasks }));
         }
-        self.end_left_out(out);
+        self.end_duties_not_decided(out);
     }
 
-    pub(super) fn expect_decided(&mut self, decision: Decision) {
+    pub(super) fn store_decision(&mut self, decision: Decision) {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
-        self.post.expected = Expected::new(tasks, &self.setup.domains);
+        self.post.expected = ExpectedSignatures::new(tasks, &self.setup.domains);
         let roles = decision.items.iter().map(|(_, role)| *role);
         let (post, payload) = (&self.post.expected, self.own_payload.as_ref());
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
-            if let Some(open) = self.open.get_mut(&(task.validator, role)) {
-                open.expect(id);
+            if let Some(open) = self.pending.get_mut(&(task.validator, role)) {
+                open.add_outstanding(id);
             }
         }
         self.decision = Some(decision);
@@ -63,7 +63,7 @@ impl Runner {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
         let is_own = |task: &ShareTask, role: BeaconRole| {
-            self.plan.entries().iter().any(|duty| entry_key(duty) == (task.validator, role))
+            self.plan.entries().iter().any(|duty| duty_key(duty) == (task.validator, role))
         };
         self.post
             .expected
@@ -75,7 +75,7 @@ impl Runner {
     }
 
     /// The rules of a bundle after consensus, in the order that decides the code.
-    pub(super) fn on_post(
+    pub(super) fn on_post_consensus_bundle(
         &mut self,
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
@@ -113,10 +113,10 @@ impl Runner {
             return Err(Refusal::ForeignSigner);
         }
         if let Some(duty) = self.plan.validator() {
-            if self.is_post_of_proposal(Stage::Post) {
-                self.post.expected.is_first_and_more(duty.validator_index, &bundle.messages)?;
+            if self.is_proposal_post_consensus(Stage::Post) {
+                self.post.expected.check_proposal_bundle(duty.validator_index, &bundle.messages)?;
             } else {
-                self.post.expected.is_exactly(duty.validator_index, &bundle.messages)?;
+                self.post.expected.check_exact_match(duty.validator_index, &bundle.messages)?;
             }
         }
         let quorate = self.count(Stage::Post, signer, bundle, out);
@@ -132,12 +132,12 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (whole, all_whole) = self.sort_out(Stage::Post, results, out);
-        self.submit_post(&whole, out);
+        let (whole, all_whole) = self.process_recombined(Stage::Post, results, out);
+        self.submit_decided(&whole, out);
         if all_whole {
             return Ok(());
         }
-        Err(if self.is_committee() {
+        Err(if self.is_aggregator_committee() {
             RefusalCode::PostConsensusQuorumWithInvalidSignatures.into()
         } else {
             RefusalCode::ReconstructSignature.into()
@@ -145,7 +145,7 @@ impl Runner {
     }
 
     /// Aggregates first, contributions then, each slot once.
-    fn submit_post(&mut self, whole: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
+    fn submit_decided(&mut self, whole: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
         for (id, signature) in whole {
@@ -160,7 +160,8 @@ impl Runner {
                 continue;
             }
             // What the own duty does not know is submitted too: the committee signed it.
-            let wanted = self.open.get_mut(&(task.validator, role)).is_none_or(|open| open.submit(*id));
+            let wanted =
+                self.pending.get_mut(&(task.validator, role)).is_none_or(|open| open.mark_submitted(*id));
             if !wanted {
                 continue;
             }

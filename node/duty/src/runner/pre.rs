@@ -9,8 +9,8 @@ use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
 use super::selection::{Claim, Subject, attestation_modulo, subcommittee_of, sync_modulo};
 use super::setup::Plan;
-use super::value::{self, Selected};
-use super::{Runner, entry_key};
+use super::value::{self, SelectedAggregator};
+use super::{Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::reason::FailureReason;
@@ -20,13 +20,13 @@ use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
     /// The rules of a bundle before consensus, in the order that decides the code.
-    pub(super) fn on_pre(
+    pub(super) fn on_pre_consensus_bundle(
         &mut self,
         signer: OperatorId,
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        if self.is_committee() {
+        if self.is_aggregator_committee() {
             if self.consensus.is_started() || self.consensus.is_decided() {
                 return Ok(());
             }
@@ -40,15 +40,15 @@ impl Runner {
             return Err(Refusal::ForeignSigner);
         }
         if let Some(validator) = self.plan.validator().map(|duty| duty.validator_index) {
-            let refusal = self.pre.expected.is_exactly(validator, &bundle.messages).err();
+            let refusal = self.pre.expected.check_exact_match(validator, &bundle.messages).err();
             if refusal == Some(RefusalCode::WrongSigningRoot) {
-                self.note_disagreement(signer, bundle, out);
+                self.report_disagreement(signer, bundle, out);
             }
             refusal.map_or(Ok(()), Err)?;
         }
         let quorate = self.count(Stage::Pre, signer, bundle, out);
         if quorate.is_empty() {
-            self.end_if_all_seen(out);
+            self.end_if_all_operators_sent(out);
             return Ok(());
         }
         let known = quorate.into_iter().filter(|id| self.pre.expected.contains(*id)).collect();
@@ -57,7 +57,7 @@ impl Runner {
     }
 
     /// An operator signs something else than we do: told once for each operator, so that its operator and ours can find out.
-    fn note_disagreement(
+    fn report_disagreement(
         &mut self,
         operator: OperatorId,
         bundle: &PartialSignatureMessages,
@@ -82,20 +82,20 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (whole, all_whole) = self.sort_out(Stage::Pre, results, out);
+        let (whole, all_whole) = self.process_recombined(Stage::Pre, results, out);
         let fresh: BTreeSet<SignatureId> = whole.iter().map(|(id, _)| *id).collect();
         self.proofs.extend(whole);
         if !fresh.is_empty() {
-            self.use_proofs(&fresh, out);
+            self.on_pre_consensus_signatures(&fresh, out);
         }
         self.start_if_ready(out)?;
         if all_whole { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
     /// Goes on with the new whole signatures: submits them, or asks the beacon node for a value.
-    fn use_proofs(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
+    fn on_pre_consensus_signatures(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         match &self.plan {
-            Plan::Registration(..) | Plan::Exit(..) => self.submit_pre(fresh, out),
+            Plan::Registration(..) | Plan::Exit(..) => self.submit_without_consensus(fresh, out),
             Plan::Proposal(duty) => {
                 let slot = duty.slot;
                 let proof = fresh.iter().find_map(|id| self.proofs.get(id)).copied();
@@ -104,23 +104,23 @@ impl Runner {
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }
             }
-            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.select(fresh, out),
+            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.select_and_fetch(fresh, out),
             Plan::Contribution(_) => {
                 let all = self.pre.expected.distinct();
                 if all.iter().all(|id| self.proofs.contains_key(id)) {
-                    self.select(&all, out);
+                    self.select_and_fetch(&all, out);
                 }
             }
         }
     }
 
-    fn submit_pre(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
-        let Some(key) = self.plan.validator().map(entry_key) else { return };
+    fn submit_without_consensus(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
+        let Some(key) = self.plan.validator().map(duty_key) else { return };
         let mut objects = Vec::new();
         for id in fresh {
             let task = self.pre.expected.task(*id);
             if let (Some(task), Some(signature)) = (task, self.proofs.get(id))
-                && self.open.get_mut(&key).is_some_and(|open| open.submit(*id))
+                && self.pending.get_mut(&key).is_some_and(|open| open.mark_submitted(*id))
             {
                 objects.push(SignedShareObject {
                     id: *id,
@@ -137,20 +137,21 @@ impl Runner {
     /// Asks for what the selected ones aggregate. A committee sorts by root first and by validator then, one validator keeps the
     /// order of its duty, as the reference does. When proofs of a committee become whole after the first (one bad part is enough for
     /// that), it asks again, for all.
-    fn select(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
-        let asks_once = self.fetching && !self.is_committee();
+    fn select_and_fetch(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
+        let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
             return;
         }
         let mut order: Vec<SignatureId>;
-        if self.is_committee() {
+        if self.is_aggregator_committee() {
             order = self.proofs.keys().copied().collect();
             order.sort_by_key(|id| (id.root, id.validator));
         } else {
             order = fresh.iter().copied().collect();
-            order.sort_by_key(|id| self.pre.expected.place(*id));
+            order.sort_by_key(|id| self.pre.expected.position(*id));
         }
-        let selected: Vec<Selected> = order.iter().flat_map(|id| self.selected_by(*id)).collect();
+        let selected: Vec<SelectedAggregator> =
+            order.iter().flat_map(|id| self.selections_for_proof(*id)).collect();
         if selected.is_empty() {
             self.end_if_nobody_is_selected(out);
             return;
@@ -159,7 +160,7 @@ impl Runner {
             return;
         }
         (self.fetching, self.asked) = (true, true);
-        self.answers_due = self.answers_due.saturating_add(1);
+        self.pending_fetches = self.pending_fetches.saturating_add(1);
         let committees: BTreeSet<_> = selected.iter().filter_map(|s| s.committee()).collect();
         let subcommittees: BTreeSet<_> = selected.iter().filter_map(|s| s.subcommittee()).collect();
         self.selected = selected;
@@ -172,7 +173,7 @@ impl Runner {
 
     /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
     /// subcommittee counts twice, as in the reference.
-    fn selected_by(&mut self, id: SignatureId) -> Vec<Selected> {
+    fn selections_for_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre.expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
         };
@@ -186,13 +187,14 @@ impl Runner {
             if let ShareObject::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;
                 if selects(Subject::Subcommittee(subcommittee), sync_modulo(self.setup.preset)) {
-                    let one = Selected::Contributor { validator, subcommittee, proof };
-                    selected.extend(std::iter::repeat_n(one, self.positions_in(duty, subcommittee)));
+                    let one = SelectedAggregator::Contributor { validator, subcommittee, proof };
+                    selected
+                        .extend(std::iter::repeat_n(one, self.positions_in_subcommittee(duty, subcommittee)));
                 }
             } else {
                 let committee = duty.committee_index;
                 if selects(Subject::Committee(committee), attestation_modulo(duty)) {
-                    selected.push(Selected::Aggregator { validator, committee, proof });
+                    selected.push(SelectedAggregator::Aggregator { validator, committee, proof });
                 }
             }
         }
@@ -202,8 +204,8 @@ impl Runner {
         selected
     }
 
-    fn positions_in(&self, duty: &ValidatorDuty, subcommittee: u64) -> usize {
-        if !self.is_committee() {
+    fn positions_in_subcommittee(&self, duty: &ValidatorDuty, subcommittee: u64) -> usize {
+        if !self.is_aggregator_committee() {
             return 1;
         }
         let preset = self.setup.preset;
@@ -215,15 +217,15 @@ impl Runner {
         if self.pre.expected.distinct().is_subset(&self.unselected) {
             self.end_before_consensus(out);
         } else {
-            self.end_if_all_seen(out);
+            self.end_if_all_operators_sent(out);
         }
     }
 
     /// A committee of which everybody was heard, and nobody was selected, waits for nothing more. If somebody was, and only the
     /// beacon node failed, others may still decide. Whoever is selected by a proof on the crypto pool is not known yet.
-    fn end_if_all_seen(&mut self, out: &mut Vec<Effect>) {
+    fn end_if_all_operators_sent(&mut self, out: &mut Vec<Effect>) {
         let members = self.setup.committee.members();
-        let nobody = self.is_committee() && self.selected.is_empty() && self.pre.recombining == 0;
+        let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
         if nobody && members.iter().all(|member| self.seen.contains(member)) {
             self.end_before_consensus(out);
         }
@@ -234,9 +236,9 @@ impl Runner {
         fetched: Option<Fetched>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        self.answers_due = self.answers_due.saturating_sub(1);
+        self.pending_fetches = self.pending_fetches.saturating_sub(1);
         // Each answer may add to a committee's value.
-        let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_committee();
+        let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_aggregator_committee();
         let over = has_value || self.consensus.is_decided() || self.has_ended();
         if !self.fetching || over {
             return Ok(());
@@ -245,17 +247,23 @@ impl Runner {
             (Plan::Proposal(duty), Some(Fetched::Block(block))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = None;
-                value::of_block(duty, self.own_block.insert(own).proposed())
+                value::from_block(duty, self.own_block.insert(own).proposed())
             }
             (Plan::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = Some(*payload);
-                value::of_block(duty, self.own_block.insert(own).proposed())
+                value::from_block(duty, self.own_block.insert(own).proposed())
             }
             (plan, Some(Fetched::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);
                 self.contributions.splice(..0, contributions);
-                value::of_aggregates(plan, &self.setup, &self.selected, &self.aggregates, &self.contributions)
+                value::from_aggregates(
+                    plan,
+                    &self.setup,
+                    &self.selected,
+                    &self.aggregates,
+                    &self.contributions,
+                )
             }
             (_, Some(Fetched::Block(_) | Fetched::SelfBuilt(..)) | None) => None,
         };
@@ -265,17 +273,17 @@ impl Runner {
             }
             if !self.consensus.is_started() {
                 // A committee goes on with the validators that come to quorum next.
-                self.fetching = !self.is_committee();
-                self.stuck = Some(FailureReason::NoOwnValue);
+                self.fetching = !self.is_aggregator_committee();
+                self.blocked_by = Some(FailureReason::NoOwnValue);
             }
             return Ok(());
         };
-        self.stuck = None;
+        self.blocked_by = None;
         if !std::mem::replace(&mut self.saw_own_value, true) {
             out.push(Effect::Reached(Milestone::Value));
         }
         if self.consensus.is_started() {
-            return self.bring_value(value, out);
+            return self.replace_own_value(value, out);
         }
         self.own_value = Some(value);
         self.start_if_ready(out)

@@ -10,24 +10,24 @@ use super::request::ShareTask;
 use super::selection::subcommittee_of;
 use super::setup::{Plan, RunnerSetup};
 
-pub(super) fn pre_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
+pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::of(duty, object)];
     match plan {
         Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_of(duty.slot))),
         Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
         // One for each position, also when two lie in one subcommittee: the count is part of the protocol.
-        Plan::Contribution(duty) => sync_selections(duty, setup)
+        Plan::Contribution(duty) => sync_selection_data(duty, setup)
             .map(|object| ShareTask::of(duty, ShareObject::SyncSelection(object)))
             .collect(),
         Plan::AggregatorCommittee(duty) => {
-            duty.validator_duties.iter().flat_map(|entry| committee_tasks(entry, setup)).collect()
+            duty.validator_duties.iter().flat_map(|entry| selection_proof_tasks(entry, setup)).collect()
         }
         Plan::Registration(duty, registration) => one(duty, ShareObject::Registration(*registration)),
         Plan::Exit(duty, exit) => one(duty, ShareObject::Exit(*exit)),
     }
 }
 
-fn sync_selections<'a>(
+fn sync_selection_data<'a>(
     duty: &'a ValidatorDuty,
     setup: &'a RunnerSetup,
 ) -> impl Iterator<Item = SyncAggregatorSelectionData> + 'a {
@@ -38,12 +38,12 @@ fn sync_selections<'a>(
 }
 
 /// A committee signs each subcommittee of a validator once.
-fn committee_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
+fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
         return vec![ShareTask::of(duty, ShareObject::SlotSelection(duty.slot))];
     }
     let mut seen = BTreeSet::new();
-    sync_selections(duty, setup)
+    sync_selection_data(duty, setup)
         .filter(|data| seen.insert(data.subcommittee_index))
         .map(|data| ShareTask::of(duty, ShareObject::SyncSelection(data)))
         .collect()

@@ -19,14 +19,14 @@ use types::consensus_data::ProposerConsensusData;
 use types::{Decode, Mainnet, Minimal, Preset, PresetName, RefusalCode};
 
 use super::check::DutyCheck;
-use crate::refusal::{refuse, unnumbered};
+use crate::refusal::{refuse, refuse_without_code};
 
 pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
         return refuse(RefusalCode::UnmarshalSsz, "not proposer consensus data");
     };
     if data.duty.slot != duty.slot {
-        return unnumbered("the duty is for a different slot");
+        return refuse_without_code("the duty is for a different slot");
     }
     if data.version != duty.beacon_fork.data_version() {
         return refuse(RefusalCode::QbftValueInvalid, "the block's fork does not match the slot");
@@ -39,7 +39,7 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
     duty.check_epoch(&data.duty)?;
     duty.check_validator(&data.duty)?;
     if duty.facts.highest_block.is_some_and(|highest| data.duty.slot <= highest) {
-        return unnumbered("the local share has already signed a block at or beyond this slot");
+        return refuse_without_code("the local share has already signed a block at or beyond this slot");
     }
     Ok(())
 }
@@ -54,17 +54,17 @@ fn block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         return refuse(RefusalCode::QbftValueInvalid, "a list in the block is too long");
     }
     if block.slot != duty.slot {
-        return unnumbered("the block is for a different slot");
+        return refuse_without_code("the block is for a different slot");
     }
     if block.proposer_index != duty.validator_index {
-        return unnumbered("the block has a different proposer");
+        return refuse_without_code("the block has a different proposer");
     }
     let bid = &block.body.signed_execution_payload_bid.message;
     if bid.slot != block.slot {
-        return unnumbered("the bid is for another slot");
+        return refuse_without_code("the bid is for another slot");
     }
     if bid.parent_block_root != block.parent_root {
-        return unnumbered("the bid is for another parent");
+        return refuse_without_code("the bid is for another parent");
     }
     if proposal.is_self_built() == proposal.payload_root.is_zero() {
         return refuse(

@@ -3,7 +3,7 @@
 use qbft::Controller;
 use types::{OperatorId, SignatureBytes};
 
-use super::expected::Expected;
+use super::expected::ExpectedSignatures;
 use super::setup::{Plan, PreviousDuty, RunnerSetup};
 use super::{Runner, decided, pre_tasks};
 use crate::collector::SignatureId;
@@ -11,7 +11,7 @@ use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
 /// One operator's partial signature.
-pub type Held = (SignatureId, OperatorId, SignatureBytes);
+pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
 
 /// What a duty that began has done so far (`ssv-spec ssv/runner_state.go`).
 #[derive(Debug)]
@@ -21,9 +21,9 @@ pub struct Progress {
     /// Whether consensus on this duty was started here.
     pub running: bool,
     /// Partial signatures from before consensus.
-    pub pre: Vec<Held>,
+    pub pre: Vec<StoredSignature>,
     /// Partial signatures from after it.
-    pub post: Vec<Held>,
+    pub post: Vec<StoredSignature>,
     /// The decided value that this operator accepted.
     pub decided_value: Option<Vec<u8>>,
     /// Whether everything was submitted, or nothing was to be.
@@ -40,8 +40,8 @@ impl Runner {
         let slot = runner.plan.slot();
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, slot, progress.running);
-        let tasks = pre_tasks::pre_tasks(&runner.plan, &runner.setup);
-        runner.pre.expected = Expected::new(tasks, &runner.setup.domains);
+        let tasks = pre_tasks::pre_consensus_tasks(&runner.plan, &runner.setup);
+        runner.pre.expected = ExpectedSignatures::new(tasks, &runner.setup.domains);
         for (side, held) in [(&mut runner.pre, progress.pre), (&mut runner.post, progress.post)] {
             for (id, signer, signature) in held {
                 side.exchange.put_back(id, signer, signature);
@@ -49,10 +49,10 @@ impl Runner {
         }
         if let Some(bytes) = progress.decided_value {
             let decision = decided::read(&runner.plan, &runner.setup, &bytes)?;
-            runner.expect_decided(decision);
+            runner.store_decision(decision);
         }
         if progress.finished {
-            runner.open.clear();
+            runner.pending.clear();
         }
         Ok(runner)
     }

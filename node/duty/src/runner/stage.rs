@@ -3,25 +3,25 @@
 use types::{OperatorId, PartialSignatureMessages, PartialSignatureType, RefusalCode, SignatureBytes};
 
 use super::Runner;
-use super::expected::Expected;
+use super::expected::ExpectedSignatures;
 use super::setup::{Plan, RunnerSetup};
 use crate::answer::Withheld;
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{SignatureExchange, Sorted, quorum_of};
+use crate::signature_exchange::{SignatureExchange, SortedResults, quorum_size};
 use crate::step::{Effect, Milestone, Stage};
 
 /// One stage of partial signatures.
 #[derive(Debug)]
 pub(super) struct StageState {
     pub exchange: SignatureExchange,
-    pub expected: Expected,
+    pub expected: ExpectedSignatures,
     saw_quorum: bool,
     /// Recombinations that were asked for and not answered.
     pub recombining: usize,
-    pub bad_parts: bool,
+    pub saw_invalid: bool,
     /// Why an own partial signature is missing.
     pub withheld: Option<Withheld>,
 }
@@ -30,11 +30,11 @@ impl StageState {
     pub(super) fn new(setup: &RunnerSetup) -> Self {
         let per_signer = PartialSignatureMessages::max_messages(setup.fork);
         Self {
-            exchange: SignatureExchange::new(quorum_of(&setup.committee), per_signer),
-            expected: Expected::default(),
+            exchange: SignatureExchange::new(quorum_size(&setup.committee), per_signer),
+            expected: ExpectedSignatures::default(),
             saw_quorum: false,
             recombining: 0,
-            bad_parts: false,
+            saw_invalid: false,
             withheld: None,
         }
     }
@@ -63,7 +63,8 @@ impl Runner {
         self.state_mut(stage).withheld = withheld.or((!whole).then_some(Withheld::Refused));
         // A block must not be lost with its envelope.
         let has_first = tasks.first().is_some_and(|id| messages.iter().any(|m| m.signing_root == id.root));
-        let may_be_partial = self.is_committee() || (self.is_post_of_proposal(stage) && has_first);
+        let may_be_partial =
+            self.is_aggregator_committee() || (self.is_proposal_post_consensus(stage) && has_first);
         if messages.is_empty() || (!whole && !may_be_partial) {
             return Ok(());
         }
@@ -104,7 +105,7 @@ impl Runner {
     }
 
     /// Takes the whole ones out of `results`; drops bad parts and tries again what is still a quorum. True if all were whole.
-    pub(super) fn sort_out(
+    pub(super) fn process_recombined(
         &mut self,
         stage: Stage,
         results: Vec<Recombined>,
@@ -112,8 +113,8 @@ impl Runner {
     ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
         let state = self.state_mut(stage);
         state.recombining = state.recombining.saturating_sub(1);
-        let Sorted { whole, failed, retry } = state.exchange.sort(results, out);
-        state.bad_parts |= !failed.is_empty();
+        let SortedResults { whole, failed, retry } = state.exchange.sort(results, out);
+        state.saw_invalid |= !failed.is_empty();
         if !whole.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(stage)));
         }
@@ -122,7 +123,7 @@ impl Runner {
     }
 
     /// Whether a bundle of this stage is a block, or a block with its envelope.
-    pub(super) const fn is_post_of_proposal(&self, stage: Stage) -> bool {
+    pub(super) const fn is_proposal_post_consensus(&self, stage: Stage) -> bool {
         matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
     }
 

@@ -19,16 +19,16 @@ use super::setup::{Plan, RunnerSetup};
 
 /// A validator that was selected, with its proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Selected {
+pub(super) enum SelectedAggregator {
     /// To aggregate attestations of a beacon committee.
     Aggregator { validator: ValidatorIndex, committee: CommitteeIndex, proof: SignatureBytes },
     /// To aggregate sync committee messages of a subcommittee.
     Contributor { validator: ValidatorIndex, subcommittee: u64, proof: SignatureBytes },
 }
 
-impl Selected {
+impl SelectedAggregator {
     /// The entry of the duty that this is about.
-    pub(super) const fn entry(self) -> (ValidatorIndex, BeaconRole) {
+    pub(super) const fn duty_key(self) -> (ValidatorIndex, BeaconRole) {
         match self {
             Self::Aggregator { validator, .. } => (validator, BeaconRole::Aggregator),
             Self::Contributor { validator, .. } => (validator, BeaconRole::SyncCommitteeContribution),
@@ -51,7 +51,7 @@ impl Selected {
 }
 
 /// The value of a proposal.
-pub(super) fn of_block(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
+pub(super) fn from_block(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
     duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 
@@ -61,23 +61,23 @@ fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Opti
 }
 
 /// The value of an aggregation, of whichever role; `None` if the beacon node gave nothing for anybody selected, or more than fits.
-pub(super) fn of_aggregates(
+pub(super) fn from_aggregates(
     plan: &Plan,
     setup: &RunnerSetup,
-    selected: &[Selected],
+    selected: &[SelectedAggregator],
     aggregates: &[(CommitteeIndex, Aggregate)],
     contributions: &[AnyContribution],
 ) -> Option<Vec<u8>> {
     match setup.preset {
-        PresetName::Mainnet => given::<Mainnet>(plan, setup, selected, aggregates, contributions),
-        PresetName::Minimal => given::<Minimal>(plan, setup, selected, aggregates, contributions),
+        PresetName::Mainnet => encode_for_preset::<Mainnet>(plan, setup, selected, aggregates, contributions),
+        PresetName::Minimal => encode_for_preset::<Minimal>(plan, setup, selected, aggregates, contributions),
     }
 }
 
-fn given<P: Preset>(
+fn encode_for_preset<P: Preset>(
     plan: &Plan,
     setup: &RunnerSetup,
-    selected: &[Selected],
+    selected: &[SelectedAggregator],
     aggregates: &[(CommitteeIndex, Aggregate)],
     contributions: &[AnyContribution],
 ) -> Option<Vec<u8>> {
@@ -86,22 +86,24 @@ fn given<P: Preset>(
         .filter_map(|any| SyncCommitteeContribution::from_ssz_bytes(&any.as_ssz_bytes()).ok())
         .collect();
     match plan {
-        Plan::Aggregation(duty) => one_aggregate::<P>(duty, setup.beacon_fork, selected, aggregates),
-        Plan::Contribution(duty) => one_validators_contributions(duty, selected, &contributions),
+        Plan::Aggregation(duty) => aggregator_value::<P>(duty, setup.beacon_fork, selected, aggregates),
+        Plan::Contribution(duty) => contributor_value(duty, selected, &contributions),
         Plan::AggregatorCommittee(_) => {
-            committee_data(setup.beacon_fork, selected, aggregates, &contributions)
+            aggregator_committee_value(setup.beacon_fork, selected, aggregates, &contributions)
         }
         Plan::Proposal(_) | Plan::Registration(..) | Plan::Exit(..) => None,
     }
 }
 
-fn one_aggregate<P: Preset>(
+fn aggregator_value<P: Preset>(
     duty: &ValidatorDuty,
     fork: BeaconFork,
-    selected: &[Selected],
+    selected: &[SelectedAggregator],
     aggregates: &[(CommitteeIndex, Aggregate)],
 ) -> Option<Vec<u8>> {
-    let Selected::Aggregator { validator, committee, proof } = *selected.first()? else { return None };
+    let SelectedAggregator::Aggregator { validator, committee, proof } = *selected.first()? else {
+        return None;
+    };
     let (_, aggregate) = aggregates.iter().find(|(index, _)| *index == committee)?;
     let (aggregator_index, selection_proof) = (validator, proof);
     let data = match aggregate {
@@ -118,13 +120,13 @@ fn one_aggregate<P: Preset>(
 }
 
 /// The reference gives this value the version of Altair whatever the fork.
-fn one_validators_contributions<P: Preset>(
+fn contributor_value<P: Preset>(
     duty: &ValidatorDuty,
-    selected: &[Selected],
+    selected: &[SelectedAggregator],
     contributions: &[SyncCommitteeContribution<P>],
 ) -> Option<Vec<u8>> {
-    let entry = |selected: &Selected| {
-        let Selected::Contributor { subcommittee, proof, .. } = *selected else { return None };
+    let entry = |selected: &SelectedAggregator| {
+        let SelectedAggregator::Contributor { subcommittee, proof, .. } = *selected else { return None };
         let contribution = contributions.iter().find(|c| c.subcommittee_index == subcommittee)?.clone();
         Some(Contribution { selection_proof: proof, contribution })
     };
@@ -136,9 +138,9 @@ fn one_validators_contributions<P: Preset>(
     duty_value(duty, DataVersion::Altair, data)
 }
 
-fn committee_data<P: Preset>(
+fn aggregator_committee_value<P: Preset>(
     fork: BeaconFork,
-    selected: &[Selected],
+    selected: &[SelectedAggregator],
     aggregates: &[(CommitteeIndex, Aggregate)],
     contributions: &[SyncCommitteeContribution<P>],
 ) -> Option<Vec<u8>> {
@@ -153,17 +155,19 @@ fn committee_data<P: Preset>(
     let (mut committees, mut subcommittees) = (BTreeSet::new(), BTreeSet::new());
     for selected in selected {
         match *selected {
-            Selected::Aggregator { validator, committee, proof } => {
+            SelectedAggregator::Aggregator { validator, committee, proof } => {
                 let Some((_, aggregate)) = aggregates.iter().find(|(index, _)| *index == committee) else {
                     continue;
                 };
                 if committees.insert(committee) {
                     data.aggregators_committee_indexes.push(committee).ok()?;
-                    data.aggregated_attestations.push(ByteList::new(bytes_of(aggregate)).ok()?).ok()?;
+                    data.aggregated_attestations
+                        .push(ByteList::new(aggregate_ssz_bytes(aggregate)).ok()?)
+                        .ok()?;
                 }
-                data.aggregators.push(assigned(validator, committee, proof)).ok()?;
+                data.aggregators.push(assigned_aggregator(validator, committee, proof)).ok()?;
             }
-            Selected::Contributor { validator, subcommittee, proof } => {
+            SelectedAggregator::Contributor { validator, subcommittee, proof } => {
                 let Some(contribution) = contributions.iter().find(|c| c.subcommittee_index == subcommittee)
                 else {
                     continue;
@@ -171,7 +175,9 @@ fn committee_data<P: Preset>(
                 if subcommittees.insert(subcommittee) {
                     data.sync_committee_contributions.push(contribution.clone()).ok()?;
                 }
-                data.contributors.push(assigned(validator, CommitteeIndex(subcommittee), proof)).ok()?;
+                data.contributors
+                    .push(assigned_aggregator(validator, CommitteeIndex(subcommittee), proof))
+                    .ok()?;
             }
         }
     }
@@ -179,14 +185,14 @@ fn committee_data<P: Preset>(
     (!nobody).then(|| data.as_ssz_bytes())
 }
 
-fn bytes_of(aggregate: &Aggregate) -> Vec<u8> {
+fn aggregate_ssz_bytes(aggregate: &Aggregate) -> Vec<u8> {
     match aggregate {
         Aggregate::Phase0(aggregate) => aggregate.as_ssz_bytes(),
         Aggregate::Electra(aggregate) => aggregate.as_ssz_bytes(),
     }
 }
 
-const fn assigned(
+const fn assigned_aggregator(
     validator_index: ValidatorIndex,
     committee_index: CommitteeIndex,
     selection_proof: SignatureBytes,

@@ -36,7 +36,7 @@ use crate::collector::SignatureId;
 use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
-use crate::signature_exchange::{SignatureExchange, quorum_of};
+use crate::signature_exchange::{SignatureExchange, quorum_size};
 
 /// Different preferences that gossip takes of one operator for a proposal.
 pub const MAX_PREFERENCES: usize = 4;
@@ -60,7 +60,7 @@ pub struct Setup {
 
 /// An object that this operator signs.
 #[derive(Debug, Clone)]
-struct Asked {
+struct RequestedObject {
     object: ShareObject,
     kind: PartialSignatureType,
     /// What its signatures are held by.
@@ -76,10 +76,10 @@ pub struct SignOnly {
     /// What is to be signed at the next start; nothing for a vote, which the beacon node must say.
     objects: Vec<ShareObject>,
     /// The beacon node was asked what it saw of the payload.
-    observing: bool,
+    fetching: bool,
     begun: bool,
     /// What is to be signed now, in order.
-    asked: Vec<Asked>,
+    asked: Vec<RequestedObject>,
     /// What the own share signed, or is signing.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
     /// What was handed to the beacon nodes.
@@ -88,7 +88,7 @@ pub struct SignOnly {
     /// The vote or the preferences that each operator signed last, to tell who disagrees.
     seen: BTreeMap<OperatorId, SignatureId>,
     withheld: Option<Withheld>,
-    bad_parts: bool,
+    saw_invalid: bool,
     ended: bool,
     /// The slot is over.
     is_over: bool,
@@ -117,13 +117,13 @@ impl SignOnly {
         if setup.keys.get(duty.validator_index).is_none() {
             return Err(RefusalCode::NoValidatorShares.into());
         }
-        let quorum = quorum_of(&setup.committee);
+        let quorum = quorum_size(&setup.committee);
         Ok(Self {
             id: MessageId::validator(setup.domain, role, &duty.public_key),
             setup,
             duty,
             objects,
-            observing: false,
+            fetching: false,
             begun: false,
             asked: Vec::new(),
             signed: BTreeMap::new(),
@@ -131,7 +131,7 @@ impl SignOnly {
             parts: SignatureExchange::new(quorum, per_signer),
             seen: BTreeMap::new(),
             withheld: None,
-            bad_parts: false,
+            saw_invalid: false,
             ended: false,
             is_over: false,
         })
@@ -181,7 +181,7 @@ impl SignOnly {
     }
 
     /// The kind of bundle that carries an object of this duty; `None` for an object of another one.
-    fn kind_of(&self, object: &ShareObject) -> Option<PartialSignatureType> {
+    fn signature_type_of(&self, object: &ShareObject) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
             ShareObject::PayloadAttestation(data) => {
                 (PartialSignatureType::PayloadAttestation, BeaconRole::PayloadAttester, data.slot)

@@ -2,7 +2,7 @@
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
-use super::{Asked, MAX_PREFERENCES, SignOnly};
+use super::{MAX_PREFERENCES, RequestedObject, SignOnly};
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
 use crate::collector::SignatureId;
@@ -10,7 +10,7 @@ use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
-use crate::signature_exchange::{Sorted, quorum_of};
+use crate::signature_exchange::{SortedResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The kinds of bundles, in the order in which they are sent.
@@ -31,7 +31,7 @@ impl SignOnly {
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin if self.objects.is_empty() => {
-                self.observing = true;
+                self.fetching = true;
                 out.push(Effect::FetchPayloadAttestationData);
                 Ok(())
             }
@@ -52,9 +52,9 @@ impl SignOnly {
             }
             Input::GiveUp => {
                 if !std::mem::replace(&mut self.is_over, true) {
-                    self.name_disagreeing(out);
+                    self.report_disagreements(out);
                 }
-                self.give_up(out);
+                self.fail_pending(out);
                 Ok(())
             }
             Input::ConsensusPermitted(_)
@@ -70,24 +70,25 @@ impl SignOnly {
     }
 
     fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let is_vote = self.duty.role == BeaconRole::PayloadAttester;
-        if is_vote && (self.begun || self.ended) {
+        let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
+        if is_payload_attestation && (self.begun || self.ended) {
             return Err(RefusalCode::DutyAlreadyPassed.into());
         }
         let validator = self.duty.validator_index;
         let asked = objects.into_iter().map(|object| {
-            let kind = self.kind_of(&object).ok_or(Refusal::WrongPhase)?;
+            let kind = self.signature_type_of(&object).ok_or(Refusal::WrongPhase)?;
             let root = self.setup.domains.signing_root(&object);
-            Ok(Asked { object, kind, id: SignatureId { validator, root } })
+            Ok(RequestedObject { object, kind, id: SignatureId { validator, root } })
         });
         self.asked = asked.collect::<Result<_, Refusal>>()?;
         self.begun = true;
         let is_preferences = |kind: &PartialSignatureType| *kind == PartialSignatureType::ProposerPreferences;
         let is_spent = self.signed.values().filter(|kind| is_preferences(kind)).count() >= MAX_PREFERENCES;
-        let is_left_out =
-            |asked: &Asked| self.signed.contains_key(&asked.id) || (is_spent && is_preferences(&asked.kind));
+        let is_left_out = |asked: &RequestedObject| {
+            self.signed.contains_key(&asked.id) || (is_spent && is_preferences(&asked.kind))
+        };
         let fresh: Vec<_> = self.asked.iter().filter(|asked| !is_left_out(asked)).collect();
-        let task = |asked: &&Asked| ShareTask::of(&self.duty, asked.object.clone());
+        let task = |asked: &&RequestedObject| ShareTask::of(&self.duty, asked.object.clone());
         let tasks: Vec<_> = fresh.iter().map(task).collect();
         let ids: Vec<_> = fresh.iter().map(|asked| (asked.id, asked.kind)).collect();
         self.signed.extend(ids);
@@ -144,10 +145,12 @@ impl SignOnly {
             return Err(Refusal::UnknownType);
         }
         let (signer, bundle) = bundle::open(message)?;
-        let is_vote = self.duty.role == BeaconRole::PayloadAttester;
+        let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         let is_known = match bundle.msg_type {
-            PartialSignatureType::PayloadAttestation => is_vote,
-            PartialSignatureType::ProposerPreferences | PartialSignatureType::BuilderRequestAuth => !is_vote,
+            PartialSignatureType::PayloadAttestation => is_payload_attestation,
+            PartialSignatureType::ProposerPreferences | PartialSignatureType::BuilderRequestAuth => {
+                !is_payload_attestation
+            }
             PartialSignatureType::PostConsensus
             | PartialSignatureType::Randao
             | PartialSignatureType::SelectionProof
@@ -168,7 +171,7 @@ impl SignOnly {
             return Err(RefusalCode::UnknownValidatorIndex.into());
         }
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
-            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::id_of(entry))));
+            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
         }
         let quorate = self.parts.count(signer, &bundle.messages, &self.setup.keys, out);
         self.recombine(quorate, out);
@@ -190,11 +193,13 @@ impl SignOnly {
     /// # Errors
     /// 32 if any did not verify, whatever became of the others.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let Sorted { whole, failed, retry } = self.parts.sort(results, out);
-        self.bad_parts |= !failed.is_empty();
+        let SortedResults { whole, failed, retry } = self.parts.sort(results, out);
+        self.saw_invalid |= !failed.is_empty();
         for kind in KINDS {
-            let objects: Vec<_> =
-                whole.iter().filter_map(|(id, signature)| self.take(kind, *id, *signature)).collect();
+            let objects: Vec<_> = whole
+                .iter()
+                .filter_map(|(id, signature)| self.take_for_submission(kind, *id, *signature))
+                .collect();
             if !objects.is_empty() {
                 out.push(Effect::Submit(Submission::Objects(objects)));
             }
@@ -204,7 +209,7 @@ impl SignOnly {
     }
 
     /// The signed object, once.
-    fn take(
+    fn take_for_submission(
         &mut self,
         kind: PartialSignatureType,
         id: SignatureId,
@@ -239,7 +244,7 @@ impl SignOnly {
     }
 
     /// Names who has signed preferences, but never ours. One that stayed with what we signed earlier is only behind.
-    fn name_disagreeing(&self, out: &mut Vec<Effect>) {
+    fn report_disagreements(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
         for (&operator, &id) in &self.seen {
@@ -250,17 +255,17 @@ impl SignOnly {
         }
     }
 
-    fn give_up(&mut self, out: &mut Vec<Effect>) {
+    fn fail_pending(&mut self, out: &mut Vec<Effect>) {
         if !self.ended {
-            let reason = self.reason();
+            let reason = self.failure_reason();
             self.end(End::Failed(reason), out);
         }
     }
 
-    fn reason(&self) -> FailureReason {
+    fn failure_reason(&self) -> FailureReason {
         let main = self.asked.iter().find(|asked| asked.kind != PartialSignatureType::BuilderRequestAuth);
         let Some(main) = main else {
-            return if self.observing {
+            return if self.fetching {
                 FailureReason::NoAttestationData
             } else {
                 FailureReason::NeverStarted
@@ -269,9 +274,9 @@ impl SignOnly {
         if self.submitted.contains(&main.id) {
             return FailureReason::SubmissionUnanswered;
         }
-        if self.bad_parts {
+        if self.saw_invalid {
             FailureReason::PreSignaturesInvalid
-        } else if self.seen.len() >= quorum_of(&self.setup.committee) {
+        } else if self.seen.len() >= quorum_size(&self.setup.committee) {
             FailureReason::PreSignaturesDisagree
         } else {
             self.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
