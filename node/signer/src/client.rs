@@ -10,7 +10,7 @@ use operator::{MessageSigner, SignError};
 use registry::{ArmFailed, ShareFault, ShareKey, ShareOpener};
 use types::rules::ForkRow;
 use types::{ByteList, ChainRules, Epoch, PublicKeyBytes, Root, RsaSignature, SignatureBytes, SsvMessage};
-use vault::{Answers, EncryptedShare, Refused, Remote, Request, Signer, SigningRoots, Watermarks};
+use vault::{EncryptedShare, PendingSignatures, Refused, Remote, Request, Signer, SigningRoots, Watermarks};
 
 use crate::RemoteSigner;
 use crate::connection::{Connection, Target};
@@ -223,7 +223,7 @@ impl Remote for Client {
         self.shares.release(signer);
     }
 
-    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
         let mut batches = requests.chunks(BATCH).map(|part| (part, self.begin(&sign_question(part))));
         let first = batches.next();
         Box::new(move || {

@@ -19,7 +19,9 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use types::{ChainRules, PublicKeyBytes, SignatureBytes};
 use vault::interchange::Interchange;
-use vault::{Answers, EncryptedShare, Message, Object, Refused, Remote, Request, Signer, Watermarks};
+use vault::{
+    EncryptedShare, Message, Object, PendingSignatures, Refused, Remote, Request, Signer, Watermarks,
+};
 use zeroize::Zeroizing;
 
 pub use api::Web3Api;
@@ -231,7 +233,7 @@ impl Remote for Web3Signer {
         self.shares.release(signer);
     }
 
-    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
         Box::new(move || {
             let answers = self.wait(self.sign_all(requests));
             let answers = answers.unwrap_or_else(|| vec![Err(Refused::SignerDown); requests.len()]);

@@ -306,8 +306,8 @@ pub const DEFECTS: &[Defect] = &[
         name: "speaks-after-failed-write",
         rule: "durability",
         file: "operator/src/committee/consensus/starts.rs",
-        sound: "begun == Some(Consensus::Started)",
-        broken: "begun.is_none_or(|begun| begun == Consensus::Started)",
+        sound: "begun == Some(ConsensusStart::Started)",
+        broken: "begun.is_none_or(|begun| begun == ConsensusStart::Started)",
         is_masked: false,
     },
     Defect {

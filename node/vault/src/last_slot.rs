@@ -6,7 +6,7 @@ use types::{CommitteeId, RunnerRole, Slot};
 use crate::error::HistoryError;
 use crate::history::{Tables, stored_slot};
 use crate::stopwatch::Awaited;
-use crate::vault::{Consensus, Vault};
+use crate::vault::{ConsensusStart, Vault};
 
 const LAST_SLOT: &[u8] = b"last_slot";
 
@@ -38,7 +38,7 @@ impl Vault {
         reach: u64,
         committees: &[(CommitteeId, RunnerRole)],
         starts_reach: Slot,
-    ) -> Result<Vec<Consensus>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;

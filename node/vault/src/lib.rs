@@ -69,12 +69,12 @@ pub use history::Watermarks;
 pub use keys::ArmShare;
 pub use object::{Object, ObjectRequest};
 pub use permit::{AttestationRequest, BlockRequest, Permit, Signer};
-pub use remote::{Answers, EncryptedShare, Remote};
+pub use remote::{EncryptedShare, PendingSignatures, Remote};
 pub use request::{Message, Request, SigningRoots};
 pub use served::{MAX_SERVED_SHARES, ServedVault, Session};
 pub use sign::Signed;
 pub use stopwatch::{Awaited, Stopwatch};
-pub use vault::{Consensus, HistoryVersion, Vault};
+pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
 #[cfg(test)]
 mod tests;

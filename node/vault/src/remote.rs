@@ -26,7 +26,7 @@ pub struct EncryptedShare {
 }
 
 /// Waits for the answers of a remote signer, which come in the order of the requests.
-pub type Answers<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, Refused>> + 'a>;
+pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, Refused>> + 'a>;
 
 /// A signer outside this process.
 pub trait Remote: Send + Sync {
@@ -37,7 +37,7 @@ pub trait Remote: Send + Sync {
     fn release(&self, signer: Signer);
 
     /// Asks for signatures. Blocks for a bounded time, as does the wait for the answers.
-    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a>;
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a>;
 
     /// Whether it is certain to record a vote or block durably before it signs.
     fn keeps_history(&self) -> bool;

@@ -31,7 +31,7 @@ pub(crate) const MANY_SHARES: usize = 256;
 
 /// May consensus of a slot begin?
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Consensus {
+pub enum ConsensusStart {
     /// Yes, and it is recorded.
     Started,
     /// No: this node has already begun consensus for that slot, or for a later one.
@@ -222,7 +222,7 @@ impl Vault {
     }
 
     /// Records that this node begins consensus of committees at `slot`, in one transaction, before it says anything. Answers
-    /// in the order of the committees. On [`Consensus::AlreadyStarted`] the node follows and does not speak.
+    /// in the order of the committees. On [`ConsensusStart::AlreadyStarted`] the node follows and does not speak.
     ///
     /// # Errors
     /// A failure of the history: the node must not speak.
@@ -230,7 +230,7 @@ impl Vault {
         &self,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
-    ) -> Result<Vec<Consensus>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>, HistoryError> {
         self.begin_consensus_within(committees, slot, Slot(u64::MAX))
     }
 
@@ -243,7 +243,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         reach: Slot,
-    ) -> Result<Vec<Consensus>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| {
             self.record_consensus_starts(&mut Tables(transaction), committees, slot, reach)
@@ -257,15 +257,15 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
         reach: Slot,
-    ) -> Result<Vec<Consensus>, HistoryError> {
+    ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
             let last = tables.record_consensus_start(committee, *role, slot, reach)?;
-            Ok(last.map_or(Consensus::Started, |last| Consensus::AlreadyStarted { last }))
+            Ok(last.map_or(ConsensusStart::Started, |last| ConsensusStart::AlreadyStarted { last }))
         };
         let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
         if let Some(fence) = &self.fence {
             let started =
-                committees.iter().zip(&answers).filter(|(_, answer)| **answer == Consensus::Started);
+                committees.iter().zip(&answers).filter(|(_, answer)| **answer == ConsensusStart::Started);
             let rows = started
                 .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
             let _timing = self.timing(Awaited::Fence);

@@ -17,8 +17,8 @@ use crate::executor::{now, sleep_until};
 use crate::keys::Key;
 use crate::product::operator::{MessageSigner, SignError};
 use crate::product::vault::{
-    self, Answers, ArmShare, EncryptedShare, MAX_SERVED_SHARES, Refused, Remote, Request, ServedVault,
-    Session, Watermarks,
+    self, ArmShare, EncryptedShare, MAX_SERVED_SHARES, PendingSignatures, Refused, Remote, Request,
+    ServedVault, Session, Watermarks,
 };
 use crate::scenario::{EQUIPPED, Fault, SLOT_MS, SLOTS_PER_EPOCH, Scenario};
 
@@ -163,7 +163,7 @@ impl Remote for Client {
         }
     }
 
-    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
         let answers = self.ask(requests);
         Box::new(move || answers)
     }

@@ -23,7 +23,7 @@ use types::{
 };
 use url::Url;
 use vault::{
-    ArmShare, Arming, AttestationRequest, BlockRequest, Consensus, Floor, HistoryError, Refused, Vault,
+    ArmShare, Arming, AttestationRequest, BlockRequest, ConsensusStart, Floor, HistoryError, Refused, Vault,
 };
 
 use self::servers::{Fault, Line, Server};
@@ -122,7 +122,7 @@ fn speaks(vault: &Vault, slot: u64) -> bool {
     let answer = block_in_place(|| {
         vault.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(slot))
     });
-    answer.is_ok_and(|answers| answers == [Consensus::Started])
+    answer.is_ok_and(|answers| answers == [ConsensusStart::Started])
 }
 
 /// A machine without an election: the test says when it takes over, and nobody tells it that it was replaced.

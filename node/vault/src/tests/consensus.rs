@@ -16,13 +16,16 @@ fn a_slot_begins_once_per_committee_and_role() {
     let before = vault.history_version().generation;
     assert_eq!(
         vault.begin_consensus(&[ONE, TWO], Slot(5)).unwrap(),
-        [Consensus::Started, Consensus::Started]
+        [ConsensusStart::Started, ConsensusStart::Started]
     );
     assert_eq!(vault.history_version().generation.0, before.0 + 1, "one commit for all committees of a slot");
-    let spoken = Consensus::AlreadyStarted { last: Slot(5) };
+    let spoken = ConsensusStart::AlreadyStarted { last: Slot(5) };
     assert_eq!(vault.begin_consensus(&[ONE], Slot(5)).unwrap(), [spoken]);
-    assert_eq!(vault.begin_consensus(&[OTHER_ROLE, ONE], Slot(4)).unwrap(), [Consensus::Started, spoken]);
-    assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [Consensus::Started]);
+    assert_eq!(
+        vault.begin_consensus(&[OTHER_ROLE, ONE], Slot(4)).unwrap(),
+        [ConsensusStart::Started, spoken]
+    );
+    assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [ConsensusStart::Started]);
 }
 
 #[test]
@@ -49,9 +52,9 @@ fn a_restarted_node_does_not_speak_for_the_slot_it_died_in() {
     let vault = open(folder.path());
     assert_eq!(
         vault.begin_consensus(&[ONE], Slot(5)).unwrap(),
-        [Consensus::AlreadyStarted { last: Slot(5) }]
+        [ConsensusStart::AlreadyStarted { last: Slot(5) }]
     );
-    assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [Consensus::Started]);
+    assert_eq!(vault.begin_consensus(&[ONE], Slot(6)).unwrap(), [ConsensusStart::Started]);
 }
 
 #[test]
@@ -70,9 +73,9 @@ fn a_record_beyond_reach_silences_no_committee() {
     let vault = super::open(folder.path());
     let speakers = [(CommitteeId([1; 32]), RunnerRole::Committee)];
     let begin = |slot, reach| vault.begin_consensus_within(&speakers, Slot(slot), Slot(reach)).unwrap()[0];
-    assert_eq!(begin(400, 464), Consensus::Started);
-    assert_eq!(begin(336, 400), Consensus::AlreadyStarted { last: Slot(400) });
+    assert_eq!(begin(400, 464), ConsensusStart::Started);
+    assert_eq!(begin(336, 400), ConsensusStart::AlreadyStarted { last: Slot(400) });
     assert_eq!(vault.last_consensus_within(Slot(399)).unwrap(), None);
-    assert_eq!(begin(100, 164), Consensus::Started);
-    assert_eq!(begin(100, 164), Consensus::AlreadyStarted { last: Slot(100) });
+    assert_eq!(begin(100, 164), ConsensusStart::Started);
+    assert_eq!(begin(100, 164), ConsensusStart::AlreadyStarted { last: Slot(100) });
 }

@@ -7,7 +7,7 @@ use types::{CommitteeId, RunnerRole};
 use super::*;
 use crate::group::{self, Fence, Position, SharedRow};
 use crate::history::WatermarksRow;
-use crate::{Certainty, Consensus, HistoryBackup, HistoryError, Refused, ServedVault, Watermarks};
+use crate::{Certainty, ConsensusStart, HistoryBackup, HistoryError, Refused, ServedVault, Watermarks};
 
 const CHAIN: Root = Root::repeat_byte(7);
 const FOUNDED: Position = Position { group: 5, term: 2, sequence: 9 };
@@ -62,7 +62,7 @@ fn the_next_machine_repeats_no_attestation_and_no_consensus_of_the_last() {
     assert!(!grants(&spare, attestation(1, 10, 11, 2)) && !grants(&spare, attestation(1, 9, 12, 1)));
     assert!(grants(&spare, attestation(1, 10, 12, 1)));
     let answers = spare.begin_consensus(&[ONE, TWO], Slot(352)).unwrap();
-    assert_eq!(answers, [Consensus::AlreadyStarted { last: Slot(352) }, Consensus::Started]);
+    assert_eq!(answers, [ConsensusStart::AlreadyStarted { last: Slot(352) }, ConsensusStart::Started]);
 }
 
 #[test]

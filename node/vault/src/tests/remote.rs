@@ -8,7 +8,7 @@ use types::SignatureBytes;
 use types::beacon::BeaconBlockHeader;
 
 use super::*;
-use crate::{Answers, EncryptedShare, Message, Refused, Remote, Request, Watermarks};
+use crate::{EncryptedShare, Message, PendingSignatures, Refused, Remote, Request, Watermarks};
 
 /// Signs whatever it is asked, with the number of the validator.
 #[derive(Default)]
@@ -31,7 +31,7 @@ impl Remote for Obliging {
         self.held.lock().unwrap().retain(|(held, _)| *held != signer);
     }
 
-    fn sign<'a>(&'a self, requests: &'a [Request]) -> Answers<'a> {
+    fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a> {
         self.asked.lock().unwrap().extend_from_slice(requests);
         Box::new(|| requests.iter().map(|request| Ok(signature_of(request.signer))).collect())
     }

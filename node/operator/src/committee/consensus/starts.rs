@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use sha2::{Digest, Sha256};
 use tokio::sync::{mpsc, oneshot};
 use types::{CommitteeId, MessageId, RunnerRole, Slot};
-use vault::Consensus;
+use vault::ConsensusStart;
 
 use crate::committee::duties::run::Assignment;
 use crate::committee::signing::signer::Signer;
@@ -64,7 +64,7 @@ pub(crate) async fn record_starts_ahead(
         return;
     }
     for (duty, answer) in duties.into_iter().zip(signer.begin_consensus(keys, slot, used_reach).await) {
-        duty.is_start_recorded = answer == Consensus::Started;
+        duty.is_start_recorded = answer == ConsensusStart::Started;
     }
 }
 
@@ -101,11 +101,11 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
             let answers = signer.begin_consensus(keys, slot, None).await;
             for (place, (key, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
-                if let Some(Consensus::AlreadyStarted { last }) = begun {
+                if let Some(ConsensusStart::AlreadyStarted { last }) = begun {
                     tracing::info!(%slot, role = ?key.role, %last, "not sending consensus messages in this slot: this node may have sent some before it restarted");
                 }
                 // The duty may be over.
-                let _ = answer.send(begun == Some(Consensus::Started));
+                let _ = answer.send(begun == Some(ConsensusStart::Started));
             }
         }
     }

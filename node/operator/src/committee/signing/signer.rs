@@ -12,7 +12,7 @@ use types::{
     BeaconRole, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, SignatureBytes, Slot, ValidatorIndex,
 };
 use vault::{
-    AttestationRequest, BlockRequest, Certainty, Consensus, Object, ObjectRequest, Vault, Watermarks,
+    AttestationRequest, BlockRequest, Certainty, ConsensusStart, Object, ObjectRequest, Vault, Watermarks,
 };
 
 use crate::clock::{SlotClock, unix_millis};
@@ -165,7 +165,7 @@ impl Signer {
         keys: Vec<(CommitteeId, RunnerRole)>,
         slot: Slot,
         used_reach: Option<u64>,
-    ) -> Vec<Consensus> {
+    ) -> Vec<ConsensusStart> {
         let (vault, reach, _wait) = (Arc::clone(&self.vault), self.reach(), self.waits.begin());
         let write = move || match used_reach {
             Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &keys, reach),

@@ -88,7 +88,10 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
     world.vault.recover().unwrap();
     assert_eq!((world.vault.failure(), world.vault.stopped().len(), world.vault.ready()), (None, 0, 1));
     let keys = [(id(), RunnerRole::Committee)];
-    assert_eq!(world.vault.begin_consensus(&keys, world.slot.next()).unwrap(), [vault::Consensus::Started]);
+    assert_eq!(
+        world.vault.begin_consensus(&keys, world.slot.next()).unwrap(),
+        [vault::ConsensusStart::Started]
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
