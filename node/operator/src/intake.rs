@@ -113,7 +113,7 @@ impl Intake {
             && *voice.presence().borrow() == Presence::AtWork
         {
             if voice.is_foreign(&message.ssv_message, since) {
-                self.answer(question, candidate.committee, from);
+                self.answer_question(question, candidate.committee, from);
             }
             return false;
         }
@@ -126,11 +126,11 @@ impl Intake {
     }
 
     /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
-    fn answer(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
+    fn answer_question(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
-            question.answer().say(&context, &context.network, committee).await;
+            question.answer().publish(&context, &context.network, committee).await;
         });
     }
 

@@ -8,18 +8,18 @@ use types::{
 use crate::committee::context::Context;
 
 /// More than any message of a vote's first round has. Later rounds are refused by another rule.
-const MOST_BYTES: usize = 2_048;
+const MAX_MESSAGE_BYTES: usize = 2_048;
 
 /// Notes who signed a message that was refused as too early. Its signature is verified only while its signer is not heard in time.
 pub(super) fn note(context: &Context, data: &[u8]) {
-    if let Some((committee, operator, slot)) = verified(context, data) {
+    if let Some((committee, operator, slot)) = verified_signer(context, data) {
         context.guards.quorums.hear_early(committee, operator, slot);
     }
 }
 
-fn verified(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
+fn verified_signer(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
     let id = validation::claimed_id(data)
-        .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MOST_BYTES)?;
+        .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MAX_MESSAGE_BYTES)?;
     let directory = context.directory.load();
     let committee = directory.committee(id.committee_id()).filter(|committee| committee.ours)?;
     let sizes = context.clock.rules().forks_at(context.clock.slot()).sizes();

@@ -16,7 +16,7 @@ use crate::pool::{CryptoPool, Priority, Threads};
 use crate::state::ranks::Rank;
 
 /// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
-const BATCH: usize = 32;
+const MAX_MESSAGES_PER_JOB: usize = 32;
 
 /// What becomes of the messages.
 pub trait MessageHandler: Send + Sync + 'static {
@@ -53,12 +53,12 @@ impl<P: MessageHandler> Gate<P> {
     /// A gate on this pool. To be called within the runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
-        let lane = |threads, priority, bounds, helps| {
+        let lane = |threads, priority, bounds, urgent_lanes| {
             Arc::new(Lane {
                 handler: Arc::clone(&handler),
                 threads,
                 priority,
-                helps,
+                urgent_lanes,
                 runtime: tokio::runtime::Handle::current(),
                 backlog: Mutex::new(Backlog { queue: FairQueue::new(bounds), jobs: 0 }),
             })
@@ -86,7 +86,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        let turn = about.map(|about| Turn::of(about, is_own));
+        let turn = about.map(|about| QueueKey::of(about, is_own));
         let dropped = lane.backlog().queue.push(&peer.to_vec(), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
@@ -97,14 +97,14 @@ impl<P: MessageHandler> Gate<P> {
 
 /// The messages of a peer that share one turn, and that a full queue drops from if they are the most.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum Turn {
+enum QueueKey {
     Duty(MessageId),
     /// What comes by the thousand: registrations, exits, and all of strangers. Counted singly they would look small, and a block would be
     /// dropped for them. A full queue would also search 30,000 turns for each message, on the network's thread.
     Bulk(RunnerRole),
 }
 
-impl Turn {
+impl QueueKey {
     fn of(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
         if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
@@ -116,14 +116,14 @@ struct Lane<P: MessageHandler> {
     threads: Arc<Threads>,
     priority: Priority,
     /// Of a lane that relays, the more urgent ones: a running thread reaches their messages sooner than a sleeping one.
-    helps: Vec<Arc<Self>>,
+    urgent_lanes: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
 }
 
 struct Backlog<T> {
     /// By the peer's id, and by the duty that the message claims.
-    queue: FairQueue<Vec<u8>, Option<Turn>, T>,
+    queue: FairQueue<Vec<u8>, Option<QueueKey>, T>,
     /// Jobs that are emptying the queue: at most one for each thread.
     jobs: usize,
 }
@@ -149,8 +149,8 @@ impl<P: MessageHandler> Lane<P> {
     }
 
     /// Handles a message of each lane that this one helps.
-    fn help(&self) {
-        for lane in &self.helps {
+    fn help_urgent_lanes(&self) {
+        for lane in &self.urgent_lanes {
             lane.handle_next();
         }
     }
@@ -168,21 +168,21 @@ impl<P: MessageHandler> Job<P> {
         let lane = &self.0;
         // The handler may start tasks.
         let _within = lane.runtime.enter();
-        if !lane.helps.is_empty() {
+        if !lane.urgent_lanes.is_empty() {
             // Whatever is more urgent is helped along, so a relay thread works until its queue is empty.
-            lane.help();
+            lane.help_urgent_lanes();
             while lane.handle_next() {
-                lane.help();
+                lane.help_urgent_lanes();
                 // A thread that brings a duty's message may be waiting for this core. A lower priority would serve it too, but would
                 // let a busy machine suspend this thread while it holds a lock. With a backlog, keeping up matters more.
                 let keeps_up = lane.backlog().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
-                    lane.help();
+                    lane.help_urgent_lanes();
                 }
             }
         } else {
-            for _ in 0..BATCH {
+            for _ in 0..MAX_MESSAGES_PER_JOB {
                 if !lane.handle_next() {
                     return;
                 }

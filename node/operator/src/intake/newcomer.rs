@@ -24,16 +24,16 @@ use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
 
 /// Moments of a slot are told in its twelfths: the seconds of the public networks.
-const TWELFTHS: u64 = 12;
+const TWELFTHS_PER_SLOT: u64 = 12;
 /// When there must be somebody to hear another copy from: before the votes of the slot.
-const PEERS_BY: u64 = 3;
+const PEERS_DEADLINE_TWELFTHS: u64 = 3;
 /// From when to when a question is asked, and in which round. Random moments, since peers pass on one of two that they hear at once; after the consensus of
 /// the slot, in which whoever answers would lose its voice; each with room for an answer in the round after it.
-const QUESTIONS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
+const QUESTION_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
 /// Slots for which a node waits for a place in a mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
 /// When the node takes its own name, to have found its peers by the next slot. Whoever was heard to answer by then has not lost a connection to it.
-const OWN_NAME_AT: u64 = 9;
+const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
 /// What a node searches with.
 pub(crate) struct DuplicateSearcher {
@@ -96,7 +96,7 @@ impl DuplicateSearcher {
     async fn listen(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
             if let NetworkEvent::Message(message) = event {
-                let verdict = self.judge(&message);
+                let verdict = self.validate(&message);
                 network.verdict(message.receipt, verdict);
             }
         }
@@ -105,7 +105,7 @@ impl DuplicateSearcher {
 
     /// What others say is for the node under its own name to judge and to pass on. But questions and answers are passed on here too: when a whole
     /// network starts at once there are none but strangers.
-    fn judge(&self, message: &InboundMessage) -> Verdict {
+    fn validate(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
@@ -153,14 +153,14 @@ impl Search<'_> {
         let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
         context.identity.voice().begin(clock.slot().max(spoken.unwrap_or_default().max(used)));
         let next = clock.slot().next();
-        let is_due = self.wait(clock.start_of(next)).await;
+        let is_due = self.listen_until(clock.start_of(next)).await;
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let voice = context.identity.voice();
         // In a used slot no answer would count, nor right after the clock has leapt.
         let is_deaf = || context.identity.own_slots().is_none() && voice.slots_gained(clock.rules()) > 0;
         let counts = is_due && !newcomer.used.contains(slot) && !is_deaf();
-        let found = if counts { self.through(slot).await } else { SearchOutcome::Inconclusive };
+        let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
         if voice.is_doubled() {
             std::future::pending::<()>().await;
@@ -171,10 +171,10 @@ impl Search<'_> {
         (slot, found)
     }
 
-    async fn through(&mut self, slot: Slot) -> SearchOutcome {
+    async fn search_slot(&mut self, slot: Slot) -> SearchOutcome {
         let newcomer = self.newcomer;
         self.join_topics().await;
-        if !self.wait_until(slot, PEERS_BY, 0).await {
+        if !self.listen_until_twelfth(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
         }
         if !self.has_peer().await {
@@ -182,21 +182,21 @@ impl Search<'_> {
             return SearchOutcome::Inconclusive;
         }
         let has_committee = !newcomer.committees().is_empty();
-        if has_committee && !self.ask(slot).await {
+        if has_committee && !self.send_questions(slot).await {
             return SearchOutcome::Inconclusive;
         }
-        if !self.wait_until(slot, OWN_NAME_AT, 0).await {
+        if !self.listen_until_twelfth(slot, OWN_PEER_ID_AT_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
         }
         self.switch_to_own_peer_id().await;
-        if !self.wait_until(slot, TWELFTHS, 0).await {
+        if !self.listen_until_twelfth(slot, TWELFTHS_PER_SLOT, 0).await {
             return SearchOutcome::Inconclusive;
         }
         if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
     }
 
     /// Whether a question is out.
-    async fn ask(&mut self, slot: Slot) -> bool {
+    async fn send_questions(&mut self, slot: Slot) -> bool {
         let newcomer = self.newcomer;
         // A machine that was frozen may be in a slot of its successor by now.
         if newcomer.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
@@ -209,14 +209,14 @@ impl Search<'_> {
             return false;
         }
         let mut is_out = false;
-        for (from, to, round) in QUESTIONS {
-            let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS;
+        for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
+            let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS_PER_SLOT;
             let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
-            if !self.wait_until(slot, from, delay).await {
+            if !self.listen_until_twelfth(slot, from, delay).await {
                 return false;
             }
             let question = Probe { kind: Kind::Question, slot, round };
-            is_out |= question.say(&newcomer.context, &self.network, committee).await;
+            is_out |= question.publish(&newcomer.context, &self.network, committee).await;
         }
         is_out
     }
@@ -274,13 +274,13 @@ impl Search<'_> {
     }
 
     /// Listens until a moment of a slot, and `more` milliseconds; false if the clock was set back meanwhile.
-    async fn wait_until(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
+    async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
         let clock = &self.newcomer.context.clock;
-        let since = clock.rules().network.slot_millis().saturating_mul(twelfths) / TWELFTHS;
-        self.wait(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
+        let since = clock.rules().network.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
+        self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
     }
 
-    async fn wait(&mut self, unix_millis: u64) -> bool {
+    async fn listen_until(&mut self, unix_millis: u64) -> bool {
         let Self { newcomer, network, events, .. } = self;
         let listening = async {
             match events {
@@ -315,12 +315,12 @@ mod tests {
         let local = NetworkRules::from_toml(include_str!("../../../types/samples/local.toml")).unwrap();
         for rules in [NetworkRules::builtin("mainnet").unwrap(), local] {
             for beacon in [BeaconFork::Fulu, BeaconFork::Gloas] {
-                for (from, to, round) in QUESTIONS {
+                for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
                     let forks = SlotForks { ssv: SsvFork::Alan, beacon };
-                    let since = rules.slot_millis() * from / TWELFTHS;
+                    let since = rules.slot_millis() * from / TWELFTHS_PER_SLOT;
                     let clock = rules.estimated_round(forks, RunnerRole::Committee, since).unwrap();
                     assert!(round.next() <= clock.next(), "{round} at {since} ms");
-                    assert!(from < to && to < OWN_NAME_AT);
+                    assert!(from < to && to < OWN_PEER_ID_AT_TWELFTHS);
                 }
             }
         }

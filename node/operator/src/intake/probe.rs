@@ -15,9 +15,9 @@ use crate::committee::context::Context;
 use crate::pool::Priority;
 
 /// How the root of a question begins; the rest is random.
-const QUESTION: [u8; 8] = *b"whoelse?";
+const QUESTION_TAG: [u8; 8] = *b"whoelse?";
 /// How the root of an answer begins.
-const ANSWER: [u8; 8] = *b"at-work!";
+const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -37,15 +37,15 @@ pub(crate) struct Probe {
 
 impl Probe {
     /// `None` for everything else that operators say.
-    pub(crate) fn of(message: &SsvMessage) -> Option<Self> {
+    pub(crate) fn parse(message: &SsvMessage) -> Option<Self> {
         if message.msg_type != MsgType::Consensus {
             return None;
         }
         let inner = QbftMessage::from_ssz_bytes(&message.data).ok()?;
         let is_idle = inner.msg_type == QbftMessageType::RoundChange && inner.data_round == Round::NONE;
         let kind = match inner.root.0.first_chunk() {
-            Some(&QUESTION) => Kind::Question,
-            Some(&ANSWER) => Kind::Answer,
+            Some(&QUESTION_TAG) => Kind::Question,
+            Some(&ANSWER_TAG) => Kind::Answer,
             Some(_) | None => return None,
         };
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
@@ -60,8 +60,8 @@ impl Probe {
     fn message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
-            Kind::Question => QUESTION,
-            Kind::Answer => ANSWER,
+            Kind::Question => QUESTION_TAG,
+            Kind::Answer => ANSWER_TAG,
         };
         *root.0.first_chunk_mut()? = tag;
         let inner = QbftMessage {
@@ -80,7 +80,7 @@ impl Probe {
     }
 
     /// Says it to a committee, on the network under either of our names; whether it is out.
-    pub(crate) async fn say(
+    pub(crate) async fn publish(
         self,
         context: &Context,
         network: &NetworkHandle,

@@ -12,7 +12,7 @@ use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
 /// A queue with fewer usual messages is short.
-const SHORT: usize = 16;
+const SHORT_QUEUE_MESSAGES: usize = 16;
 
 /// How much may wait.
 #[derive(Debug, Clone, Copy)]
@@ -41,12 +41,12 @@ pub enum ReachedBound {
 }
 
 /// Items of one kind in turns, with their weight.
-struct Turns<K, L> {
+struct RoundRobin<K, L> {
     lanes: HashMap<K, L>,
     order: VecDeque<K>,
 }
 
-impl<K: Eq + Hash + Clone, L: Default> Turns<K, L> {
+impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
     fn new() -> Self {
         Self { lanes: HashMap::new(), order: VecDeque::new() }
     }
@@ -77,7 +77,7 @@ impl<K: Eq + Hash + Clone, L: Default> Turns<K, L> {
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
     }
 
-    fn forget(&mut self, key: &K) {
+    fn remove(&mut self, key: &K) {
         self.lanes.remove(key);
         self.order.retain(|other| other != key);
     }
@@ -95,13 +95,13 @@ impl<T> Default for DutyLane<T> {
 }
 
 struct PeerLane<D, T> {
-    duties: Turns<D, DutyLane<T>>,
+    duties: RoundRobin<D, DutyLane<T>>,
     weight: usize,
 }
 
 impl<D: Eq + Hash + Clone, T> Default for PeerLane<D, T> {
     fn default() -> Self {
-        Self { duties: Turns::new(), weight: 0 }
+        Self { duties: RoundRobin::new(), weight: 0 }
     }
 }
 
@@ -117,14 +117,14 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
     }
 
     /// Gives up the newest message about the duty with the most.
-    fn give_up(&mut self) -> Option<(T, usize)> {
+    fn evict(&mut self) -> Option<(T, usize)> {
         let duty = self.duties.heaviest(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
         let (item, weight) = lane.items.pop_back()?;
         lane.weight = lane.weight.saturating_sub(weight);
         self.weight = self.weight.saturating_sub(weight);
         if lane.items.is_empty() {
-            self.duties.forget(&duty);
+            self.duties.remove(&duty);
         }
         Some((item, weight))
     }
@@ -133,7 +133,7 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
 /// A bounded queue in which peers, and the duties of each peer's messages, take turns.
 pub struct FairQueue<P, D, T> {
     bounds: Bounds,
-    peers: Turns<P, PeerLane<D, T>>,
+    peers: RoundRobin<P, PeerLane<D, T>>,
     weight: usize,
 }
 
@@ -141,7 +141,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// An empty queue.
     #[must_use]
     pub fn new(bounds: Bounds) -> Self {
-        Self { bounds, peers: Turns::new(), weight: 0 }
+        Self { bounds, peers: RoundRobin::new(), weight: 0 }
     }
 
     /// Puts in a message of `len` bytes. Gives back what had to go for it, perhaps itself.
@@ -155,12 +155,12 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight = self.weight.saturating_add(weight);
         let mut gone = Vec::new();
         while self.peers.lanes.get(peer).is_some_and(|lane| lane.weight > self.bounds.per_peer) {
-            let Some(item) = self.give_up(peer) else { break };
+            let Some(item) = self.evict(peer) else { break };
             gone.push((item, ReachedBound::Peer));
         }
         while self.weight > self.bounds.total {
             let Some(heaviest) = self.peers.heaviest(|lane| lane.weight) else { break };
-            let Some(item) = self.give_up(&heaviest) else { break };
+            let Some(item) = self.evict(&heaviest) else { break };
             gone.push((item, ReachedBound::All));
         }
         gone
@@ -182,14 +182,14 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// Whether little waits, far from any bound.
     #[must_use]
     pub fn is_short(&self) -> bool {
-        self.weight < SHORT * self.bounds.base
+        self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base
     }
 
-    fn give_up(&mut self, peer: &P) -> Option<T> {
+    fn evict(&mut self, peer: &P) -> Option<T> {
         let lane = self.peers.lanes.get_mut(peer)?;
-        let (item, weight) = lane.give_up()?;
+        let (item, weight) = lane.evict()?;
         if lane.weight == 0 {
-            self.peers.forget(peer);
+            self.peers.remove(peer);
         }
         self.weight = self.weight.saturating_sub(weight);
         Some(item)
@@ -298,7 +298,7 @@ mod tests {
         queue.push(&"other", &0, 0, 15);
         assert!(!queue.is_short());
         drain(&mut queue);
-        queue.push(&"peer", &0, SHORT * BASE, 0);
+        queue.push(&"peer", &0, SHORT_QUEUE_MESSAGES * BASE, 0);
         assert!(!queue.is_short());
     }
 

@@ -12,7 +12,7 @@ use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};
 
 use crate::clock::SlotClock;
-use crate::intake::voices::Voices;
+use crate::intake::voices::LastSeen;
 
 /// Gossip messages by verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -31,11 +31,11 @@ pub struct GossipCounts {
 
 /// The counts, shared.
 #[derive(Clone, Default)]
-pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>, Voices);
+pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>, LastSeen);
 
 impl Verdicts {
     /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
-    pub(crate) fn give(
+    pub(crate) fn validate_and_report(
         &self,
         network: &NetworkHandle,
         clock: &SlotClock,
@@ -46,16 +46,16 @@ impl Verdicts {
         let began = Instant::now();
         match validate(&message) {
             Ok(candidate) => {
-                self.accepted(&candidate, clock.slot(), began.elapsed());
+                self.count_accepted(&candidate, clock.slot(), began.elapsed());
                 let role = candidate.message.ssv_message.msg_id.role();
-                let step = Step::of(&candidate, message.data.len());
+                let step = MessageKind::of(&candidate, message.data.len());
                 network.accept(message.receipt, urgency(role, step, is_own(&candidate)));
                 Some((candidate, message.from))
             }
             Err(refusal) => {
                 tracing::debug!(rule = refusal.rule(), %refusal, from = %message.from, "message refused");
                 let verdict = super::verdict(refusal, claimed_id(&message.data));
-                self.refused(refusal, verdict, began.elapsed());
+                self.count_refused(refusal, verdict, began.elapsed());
                 network.verdict(message.receipt, verdict);
                 None
             }
@@ -63,9 +63,9 @@ impl Verdicts {
     }
 
     /// Counts a message that was accepted in slot `now`.
-    fn accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
+    fn count_accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
         let about = (candidate.message.ssv_message.msg_id.role(), candidate.slot());
-        self.1.hear(candidate.committee, &candidate.message.operator_ids, about, now);
+        self.1.record(candidate.committee, &candidate.message.operator_ids, about, now);
         let mut counts = self.lock();
         counts.took.observe(took);
         count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
@@ -78,14 +78,14 @@ impl Verdicts {
     }
 
     /// Counts a message that a rule refused.
-    fn refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
+    fn count_refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
         let counts = &mut *self.lock();
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));
         count(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
     }
 
-    pub(crate) const fn voices(&self) -> &Voices {
+    pub(crate) const fn last_seen(&self) -> &LastSeen {
         &self.1
     }
 
@@ -111,24 +111,24 @@ impl Verdicts {
 
 /// What a message is, as far as its urgency goes.
 #[derive(Debug, Clone, Copy)]
-enum Step {
+enum MessageKind {
     /// Proposal, prepare, commit or round change, of so many bytes.
     Round(usize),
     /// The commits of a quorum in one.
     Decided,
     /// Partial signatures before consensus.
-    Before,
+    PreConsensus,
     /// Partial signatures of the decided value.
-    After,
+    PostConsensus,
 }
 
-impl Step {
+impl MessageKind {
     fn of(candidate: &Candidate, bytes: usize) -> Self {
         match &candidate.content {
             Content::PartialSignatures(bundle) if bundle.msg_type == PartialSignatureType::PostConsensus => {
-                Self::After
+                Self::PostConsensus
             }
-            Content::PartialSignatures(_) => Self::Before,
+            Content::PartialSignatures(_) => Self::PreConsensus,
             _ if candidate.message.operator_ids.len() > 1 => Self::Decided,
             _ => Self::Round(bytes),
         }
@@ -136,7 +136,7 @@ impl Step {
 }
 
 /// How soon a message has to be passed on. A member of an own committee may hear it through us alone.
-fn urgency(role: RunnerRole, step: Step, is_own: bool) -> Urgency {
+fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
     let aggregates = matches!(
         role,
@@ -147,14 +147,14 @@ fn urgency(role: RunnerRole, step: Step, is_own: bool) -> Urgency {
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
         // The Go node sends a committee's selection proofs as late as a third into the slot. There is only one message for each member.
-        (RunnerRole::AggregatorCommittee, Step::Before) => Urgency::Medium,
+        (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
         // A validator's selection proofs are sent at the start of the slot, and needed two thirds into it.
-        (_, Step::Before) if aggregates => unhurried,
+        (_, MessageKind::PreConsensus) if aggregates => unhurried,
         _ if is_own => Urgency::High,
         // A decided message repeats commits that have been passed on already.
-        (_, Step::Decided) => Urgency::Low,
+        (_, MessageKind::Decided) => Urgency::Low,
         // A vote's round has three steps, so a delay counts thrice; and nothing begins before it has ended.
-        (_, Step::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
+        (_, MessageKind::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
         _ => Urgency::Medium,
     }
 }
@@ -170,7 +170,13 @@ mod tests {
 
     #[test]
     fn of_strangers_messages_only_blocks_and_the_rounds_of_votes_leave_at_once() {
-        let steps = [Step::Before, Step::Round(500), Step::Round(IDONTWANT_FROM), Step::Decided, Step::After];
+        let steps = [
+            MessageKind::PreConsensus,
+            MessageKind::Round(500),
+            MessageKind::Round(IDONTWANT_FROM),
+            MessageKind::Decided,
+            Step::PostConsensus,
+        ];
         let of = |role, is_own| steps.map(|step| urgency(role, step, is_own));
         let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);
         assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);

@@ -8,18 +8,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
 /// Slots after its own in which a message is still news. Validation accepts most for an epoch, and exits for ever.
-const IN_TIME: u64 = 2;
+const MAX_AGE_SLOTS: u64 = 2;
 
 /// For each committee, the newest slot that each of its operators spoke about.
 pub(crate) type Spoken = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
 
 /// The same, shared.
 #[derive(Clone, Default)]
-pub(crate) struct Voices(Arc<Mutex<Spoken>>);
+pub(crate) struct LastSeen(Arc<Mutex<Spoken>>);
 
-impl Voices {
+impl LastSeen {
     /// These operators have signed a message that was accepted in slot `now`.
-    pub(crate) fn hear(
+    pub(crate) fn record(
         &self,
         committee: CommitteeId,
         signers: &[OperatorId],
@@ -27,7 +27,9 @@ impl Voices {
         now: Slot,
     ) {
         // Preferences are signed long before their slot, and can be kept until it comes.
-        if role == RunnerRole::ProposerPreferences || slot > now.next() || slot.saturating_add(IN_TIME) < now
+        if role == RunnerRole::ProposerPreferences
+            || slot > now.next()
+            || slot.saturating_add(MAX_AGE_SLOTS) < now
         {
             return;
         }
@@ -43,7 +45,7 @@ impl Voices {
     }
 
     /// What was heard of the committees that still exist.
-    pub(crate) fn of(&self, exists: impl Fn(CommitteeId) -> bool) -> Spoken {
+    pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> Spoken {
         let mut all = self.lock();
         all.retain(|committee, _| exists(*committee));
         all.clone()
@@ -60,16 +62,16 @@ mod tests {
 
     #[test]
     fn a_message_that_may_be_a_replay_is_no_sign_of_life() {
-        let (voices, committee, signer) = (Voices::default(), CommitteeId([1; 32]), OperatorId(2));
+        let (voices, committee, signer) = (LastSeen::default(), CommitteeId([1; 32]), OperatorId(2));
         let after = |role, slot, now| {
-            voices.hear(committee, &[signer], (role, Slot(slot)), Slot(now));
-            voices.of(|_| true).get(&committee).map(|heard| heard[0].1.get())
+            voices.record(committee, &[signer], (role, Slot(slot)), Slot(now));
+            voices.snapshot(|_| true).get(&committee).map(|heard| heard[0].1.get())
         };
         assert_eq!(after(RunnerRole::Committee, 97, 100), None);
         assert_eq!(after(RunnerRole::VoluntaryExit, 3, 100), None);
         assert_eq!(after(RunnerRole::ProposerPreferences, 100, 100), None);
         assert_eq!([100, 98].map(|slot| after(RunnerRole::Committee, slot, 100)), [Some(100); 2]);
         assert_eq!(after(RunnerRole::Committee, 50, 50), Some(50), "the clock was set back");
-        assert!(voices.of(|_| false).is_empty() && voices.of(|_| true).is_empty());
+        assert!(voices.snapshot(|_| false).is_empty() && voices.snapshot(|_| true).is_empty());
     }
 }
