@@ -27,17 +27,17 @@ struct Attesting {
 /// Who may go on, and when.
 pub(crate) struct Precedence {
     attesting: watch::Sender<Option<Attesting>>,
-    for_attestations: Places,
-    for_other_duties: Places,
+    for_attestations: RankPermits,
+    for_other_duties: RankPermits,
 }
 
 /// The jobs of lower ranks that may sign now.
-struct Places {
+struct RankPermits {
     unproven: Semaphore,
     last: Semaphore,
 }
 
-impl Places {
+impl RankPermits {
     fn new() -> Self {
         Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
     }
@@ -47,8 +47,8 @@ impl Default for Precedence {
     fn default() -> Self {
         Self {
             attesting: watch::Sender::new(None),
-            for_attestations: Places::new(),
-            for_other_duties: Places::new(),
+            for_attestations: RankPermits::new(),
+            for_other_duties: RankPermits::new(),
         }
     }
 }
@@ -96,15 +96,15 @@ impl Precedence {
         self.acquire_from(&self.for_attestations, rank).await
     }
 
-    async fn acquire_from<'a>(&self, places: &'a Places, rank: Rank) -> Option<SemaphorePermit<'a>> {
-        let places = match rank {
+    async fn acquire_from<'a>(&self, permits: &'a RankPermits, rank: Rank) -> Option<SemaphorePermit<'a>> {
+        let permits = match rank {
             Rank::Established => return None,
-            Rank::Unproven => &places.unproven,
-            Rank::Last => &places.last,
+            Rank::Unproven => &permits.unproven,
+            Rank::Last => &permits.last,
         };
-        let place = places.acquire().await.ok();
+        let permit = permits.acquire().await.ok();
         self.yield_to_attestations().await;
-        place
+        permit
     }
 }
 
