@@ -36,26 +36,26 @@ pub(super) struct Decision {
 /// Reads decided bytes as the role's type. What does not decode has no number in the reference.
 pub(super) fn read(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
-        Plan::Proposal(duty) => block(duty, setup, bytes),
-        Plan::Aggregation(duty) => aggregate(duty, setup, bytes),
+        Plan::Proposal(duty) => read_block(duty, setup, bytes),
+        Plan::Aggregation(duty) => read_aggregate(duty, setup, bytes),
         Plan::Contribution(duty) => match setup.preset {
-            PresetName::Mainnet => contributions::<Mainnet>(duty, setup, bytes),
-            PresetName::Minimal => contributions::<Minimal>(duty, setup, bytes),
+            PresetName::Mainnet => read_contributions::<Mainnet>(duty, setup, bytes),
+            PresetName::Minimal => read_contributions::<Minimal>(duty, setup, bytes),
         },
         Plan::AggregatorCommittee(duty) => match setup.preset {
-            PresetName::Mainnet => committee::<Mainnet>(duty.slot, setup, bytes),
-            PresetName::Minimal => committee::<Minimal>(duty.slot, setup, bytes),
+            PresetName::Mainnet => read_committee::<Mainnet>(duty.slot, setup, bytes),
+            PresetName::Minimal => read_committee::<Minimal>(duty.slot, setup, bytes),
         },
         Plan::Registration(..) | Plan::Exit(..) => Err(Refusal::WrongPhase),
     }
 }
 
-fn duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
+fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
 
-fn block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
-    let data = duty_data(bytes)?;
+fn read_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+    let data = decode_duty_data(bytes)?;
     let block = data.block(setup.preset)?;
     // The block first: who cannot sign the envelope sends that alone.
     let mut items = vec![(ShareTask::of(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
@@ -64,8 +64,8 @@ fn block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Deci
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
 
-fn aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
-    let data = duty_data(bytes)?;
+fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+    let data = decode_duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
         decode_electra_or_later_aggregate(fork, setup.preset, &data.data_ssz)?
@@ -93,12 +93,12 @@ fn decode_electra_or_later_aggregate(
     aggregate.map_err(|_| Refusal::Undecodable)
 }
 
-fn contributions<P: Preset>(
+fn read_contributions<P: Preset>(
     duty: &ValidatorDuty,
     setup: &RunnerSetup,
     bytes: &[u8],
 ) -> Result<Decision, Refusal> {
-    let data = duty_data(bytes)?;
+    let data = decode_duty_data(bytes)?;
     let contributions =
         Contributions::<P>::from_ssz_bytes(&data.data_ssz).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::with_capacity(contributions.0.len());
@@ -124,7 +124,7 @@ fn contribution_object<P: Preset>(
 
 /// All validators in the data that this operator has keys of, whether its own duty knows them or not: aggregators first. Where
 /// the data say two different things of one validator's duty, the first counts.
-fn committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn read_committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();

@@ -32,8 +32,8 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
         return refuse(RefusalCode::QbftValueInvalid, "the block's fork does not match the slot");
     }
     match duty.preset {
-        PresetName::Mainnet => block::<Mainnet>(&data)?,
-        PresetName::Minimal => block::<Minimal>(&data)?,
+        PresetName::Mainnet => check_block::<Mainnet>(&data)?,
+        PresetName::Minimal => check_block::<Minimal>(&data)?,
     }
     duty.check_role(&data.duty)?;
     duty.check_epoch(&data.duty)?;
@@ -45,7 +45,7 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
 }
 
 /// Rules 4 to 8.
-fn block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
+fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
         return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");
     };
