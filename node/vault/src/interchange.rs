@@ -235,7 +235,7 @@ pub fn chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
 
 /// Everything the history holds about one share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct ShareAccount {
+pub struct ShareReport {
     /// The share.
     pub share: PublicKeyBytes,
     /// The validator it was last armed for; absent when it is only known by import.
@@ -258,11 +258,11 @@ pub struct ShareAccount {
 ///
 /// # Errors
 /// A failure of the history.
-pub fn show(db: &HistoryDb) -> Result<Vec<ShareAccount>, HistoryError> {
+pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
     history::shares(db)?.into_iter().map(|(share, row)| account(db, share, &row)).collect()
 }
 
-fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareAccount, HistoryError> {
+fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
     let votes = history::attestations(db, &share)?;
     let pair = |vote: &history::AttestationRecord| (vote.source, vote.target);
     let later = |index: usize| votes.iter().skip(index.saturating_add(1));
@@ -274,7 +274,7 @@ fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result
         target_epoch: vote.target,
         signing_root: Some(vote.root),
     };
-    Ok(ShareAccount {
+    Ok(ShareReport {
         share,
         validator: row.known_validator(),
         armed: row.armed,

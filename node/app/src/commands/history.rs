@@ -22,7 +22,7 @@ use serde::Serialize;
 use store::{DatabaseFile, HistoryDb, StoreError};
 use types::ChainRules;
 use vault::Vault;
-use vault::interchange::{self, Interchange, ShareAccount};
+use vault::interchange::{self, Interchange, ShareReport};
 
 use super::CLIENT_TIMEOUT;
 use super::node_args::NodeArgs;
@@ -236,7 +236,7 @@ struct OtherKeys {
 }
 
 impl OtherKeys {
-    fn of(document: &Interchange, accounts: &[ShareAccount]) -> Self {
+    fn of(document: &Interchange, accounts: &[ShareReport]) -> Self {
         let keys: BTreeSet<_> = document.data.iter().map(|entry| entry.pubkey).collect();
         let validators: BTreeSet<_> = accounts.iter().filter_map(|account| account.validator).collect();
         let own = accounts.iter().filter(|account| account.validator.is_some());
@@ -328,7 +328,7 @@ struct ShownShare {
 }
 
 impl ShownShare {
-    fn of(account: &ShareAccount) -> Self {
+    fn of(account: &ShareReport) -> Self {
         Self {
             share: account.share.to_string(),
             validator: account.validator.map(|key| key.to_string()),

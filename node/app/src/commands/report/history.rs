@@ -5,7 +5,7 @@ use common::words::plural;
 use daemon::control::Request;
 use daemon::databases::open_history_copy;
 use vault::HistoryBackup;
-use vault::interchange::{self, Interchange, ShareAccount};
+use vault::interchange::{self, Interchange, ShareReport};
 
 use super::configuration::Configuration;
 use super::contents::{Contents, Part};
@@ -75,7 +75,7 @@ fn elsewhere(configuration: &Configuration, status: Option<&api::Status>) -> Vec
     notes.into_iter().filter(|(applies, _)| *applies).map(|(_, note)| note.to_owned()).collect()
 }
 
-fn shares_part(mut shares: Vec<ShareAccount>) -> anyhow::Result<Part> {
+fn shares_part(mut shares: Vec<ShareReport>) -> anyhow::Result<Part> {
     let each = MAX_ATTESTATIONS.checked_div(shares.len()).unwrap_or_default().max(1);
     let is_cut = shares.iter().any(|share| share.attestations.len() > each);
     for share in &mut shares {
@@ -88,7 +88,7 @@ fn shares_part(mut shares: Vec<ShareAccount>) -> anyhow::Result<Part> {
     Ok(Part::verbatim(holds, &shares)?.noting(note))
 }
 
-async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<ShareAccount>)> {
+async fn read(subject: &Subject) -> anyhow::Result<(Option<Interchange>, Vec<ShareReport>)> {
     let folder = subject.folder()?.to_owned();
     let scratch = subject.disks.scratch(disks::size(&folder.join(FILE), None))?;
     let (to, attempts) = (scratch.path().to_owned(), if subject.disks.is_in_use() { ATTEMPTS } else { 1 });
