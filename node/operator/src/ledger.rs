@@ -55,16 +55,16 @@ pub struct Balance {
 /// Every scheduled duty of this node.
 #[derive(Debug, Default)]
 pub struct Ledger {
-    inner: Mutex<Inner>,
+    inner: Mutex<LedgerState>,
     own: Option<OperatorId>,
     directory: Arc<ArcSwap<Directory>>,
     clock: Option<Arc<SlotClock>>,
 }
 
 #[derive(Debug, Default)]
-struct Inner {
-    slots: BTreeMap<Slot, Vec<Entry>>,
-    message_times: BTreeMap<MessageTimesKey, Noted>,
+struct LedgerState {
+    slots: BTreeMap<Slot, Vec<LedgerEntry>>,
+    message_times: BTreeMap<MessageTimesKey, RunnerTimes>,
     /// Of the last [`Ledger::SLOTS`] slots.
     waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
     records: usize,
@@ -83,14 +83,14 @@ struct Inner {
 
 /// A record with its place on the beacon chain.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub(crate) struct LedgerEntry {
     pub record: DutyRecord,
     /// The duty as the beacon node gave it.
     pub duty: ValidatorDuty,
 }
 
 #[derive(Debug, Default)]
-struct Noted {
+struct RunnerTimes {
     times: MessageTimes,
     /// Its times are in the figures.
     measured: bool,
@@ -142,13 +142,13 @@ impl Ledger {
             record.micros.scheduled = self.clock.as_ref().map(|clock| clock.micros_into(record.slot, now));
             inner.balance.scheduled = inner.balance.scheduled.saturating_add(1);
             inner.balance.running = inner.balance.running.saturating_add(1);
-            inner.insert(Entry { record, duty: duty.clone() });
+            inner.insert(LedgerEntry { record, duty: duty.clone() });
         }
-        inner.make_room();
+        inner.prune();
     }
 
     /// Writes down something that all duties of a machine share. Outcomes change through [`Self::end`] only.
-    pub(crate) fn note(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
+    pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
         let mut inner = self.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
         entries.map(|entry| &mut entry.record).filter(|record| scope.covers(record)).for_each(change);
@@ -167,10 +167,16 @@ impl Ledger {
     }
 
     /// Notes that a message of this slot was heard, our own or a peer's, `micros` after the start of the slot.
-    pub(crate) fn hear(&self, slot: Slot, committee: CommitteeId, message: &SignedSsvMessage, micros: u64) {
+    pub(crate) fn record_message(
+        &self,
+        slot: Slot,
+        committee: CommitteeId,
+        message: &SignedSsvMessage,
+        micros: u64,
+    ) {
         let key = message_times::key(slot, &message.ssv_message.msg_id);
         let mut inner = self.lock();
-        if inner.times_of(key).is_some_and(|noted| noted.times.hear(message, micros)) {
+        if inner.times_of(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
             inner.unwritten.insert((slot, committee));
         }
     }
@@ -190,7 +196,7 @@ impl Ledger {
     /// Ends everything of a committee that runs; returns the slots of what ended.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
         let mut inner = self.lock();
-        let running = |entry: &&Entry| {
+        let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running
         };
         let entries = inner.slots.values().flatten().filter(running);
@@ -254,7 +260,11 @@ impl Ledger {
     }
 
     /// Looks at the duties of a slot, or changes them, as [`crate::ledger::inclusion`] does. `change` says whether it changed something.
-    pub(crate) fn review(&self, slot: Slot, mut change: impl FnMut(&mut Entry, &mut Figures) -> bool) {
+    pub(crate) fn visit_slot(
+        &self,
+        slot: Slot,
+        mut change: impl FnMut(&mut LedgerEntry, &mut Figures) -> bool,
+    ) {
         let inner = &mut *self.lock();
         for entry in inner.slots.get_mut(&slot).into_iter().flatten() {
             if change(entry, &mut inner.figures) {
@@ -266,7 +276,7 @@ impl Ledger {
     /// One of the records of a committee's vote.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.lock();
-        let is_vote = |entry: &&Entry| {
+        let is_vote = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee
                 && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
         };
@@ -316,27 +326,27 @@ impl Ledger {
         record
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, LedgerState> {
         // A panic elsewhere must not take the ledger with it: every change is complete before the lock is released.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Inner {
-    fn find(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole) -> Option<&mut Entry> {
+impl LedgerState {
+    fn find(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole) -> Option<&mut LedgerEntry> {
         let role = DutyRole::of(role)?;
         let mut entries = self.slots.get_mut(&slot)?.iter_mut();
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
     }
 
-    fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut Noted> {
+    fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
         has_room.then(|| self.message_times.entry(key).or_default())
     }
 
     /// A record with what was heard of its duty.
-    fn full_record(&self, entry: &Entry) -> DutyRecord {
+    fn full_record(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
         if let Some(noted) = message_times::keys_of(&record).find_map(|key| self.message_times.get(&key)) {
             noted.times.write_into(&mut record);
@@ -371,12 +381,12 @@ impl Inner {
         }
         self.figures.end_in(&record, write_off.is_some());
         if !matches!(end, End::NotSelected) {
-            self.measure(record);
+            self.record_timings(record);
         }
     }
 
     /// The first duty of a machine that ends brings its times into the figures.
-    fn measure(&mut self, mut record: DutyRecord) {
+    fn record_timings(&mut self, mut record: DutyRecord) {
         let found = message_times::keys_of(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
         if let Some(noted) = self.message_times.get_mut(&key)
@@ -388,13 +398,13 @@ impl Inner {
         }
     }
 
-    fn insert(&mut self, entry: Entry) {
+    fn insert(&mut self, entry: LedgerEntry) {
         self.records = self.records.saturating_add(1);
         self.slots.entry(entry.record.slot).or_default().push(entry);
     }
 
     /// Drops what is too old, once a slot, and what is too much.
-    fn make_room(&mut self) {
+    fn prune(&mut self) {
         let Some((newest, _)) = self.slots.last_key_value() else { return };
         let first_kept = newest.saturating_sub(Ledger::SLOTS);
         if first_kept > self.first_kept {
@@ -437,7 +447,7 @@ impl Inner {
     }
 }
 
-fn is_running(entries: &[Entry]) -> bool {
+fn is_running(entries: &[LedgerEntry]) -> bool {
     entries.iter().any(|entry| entry.record.outcome == Outcome::Running)
 }
 

@@ -1,6 +1,6 @@
 //! The last blocks of the canonical chain, as the heads told them one after the other.
 //!
-//! **Bound**: the blocks of [`CanonicalChain::KEEP`] slots; older ones leave.
+//! **Bound**: the blocks of [`CanonicalChain::KEPT_SLOTS`] slots; older ones leave.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +14,11 @@ pub(crate) struct CanonicalChain {
 
 /// What a block did to the window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Joined {
+pub(crate) enum InsertOutcome {
     /// It stands there already.
     Known,
     /// It came on top.
-    Grown,
+    Extended,
     /// It came on top of an older one; the blocks from this slot on are not of the chain any more.
     Reorganised {
         /// The first slot whose block left.
@@ -30,19 +30,19 @@ pub(crate) enum Joined {
 
 impl CanonicalChain {
     /// Slots whose blocks are kept: a vote and its target are at most two epochs old, and epochs have at most 32 slots.
-    pub(crate) const KEEP: u64 = 128;
+    pub(crate) const KEPT_SLOTS: u64 = 128;
 
     /// Adds a block on top of its parent.
-    pub(crate) fn join(&mut self, slot: Slot, root: Root, parent: Root) -> Joined {
+    pub(crate) fn join(&mut self, slot: Slot, root: Root, parent: Root) -> InsertOutcome {
         if self.blocks.get(&slot) == Some(&root) {
-            return Joined::Known;
+            return InsertOutcome::Known;
         }
         let below = self.blocks.range(..slot).rev().find(|(_, other)| **other == parent);
-        let Some(parent_slot) = below.map(|(slot, _)| *slot) else { return Joined::Orphan };
+        let Some(parent_slot) = below.map(|(slot, _)| *slot) else { return InsertOutcome::Orphan };
         let gone = self.blocks.split_off(&parent_slot.next());
         self.blocks.insert(slot, root);
-        self.blocks = self.blocks.split_off(&slot.saturating_sub(Self::KEEP));
-        gone.keys().next().map_or(Joined::Grown, |from| Joined::Reorganised { from: *from })
+        self.blocks = self.blocks.split_off(&slot.saturating_sub(Self::KEPT_SLOTS));
+        gone.keys().next().map_or(InsertOutcome::Extended, |from| InsertOutcome::Reorganised { from: *from })
     }
 
     /// Forgets everything and begins with this block.
@@ -51,7 +51,7 @@ impl CanonicalChain {
     }
 
     /// Whether this block is of the window.
-    pub(crate) fn holds(&self, root: Root) -> bool {
+    pub(crate) fn contains(&self, root: Root) -> bool {
         self.blocks.values().rev().any(|known| *known == root)
     }
 
@@ -87,8 +87,8 @@ mod tests {
     fn window() -> CanonicalChain {
         let mut window = CanonicalChain::default();
         window.restart(Slot(10), root(10));
-        assert_eq!(window.join(Slot(11), root(11), root(10)), Joined::Grown);
-        assert_eq!(window.join(Slot(13), root(13), root(11)), Joined::Grown);
+        assert_eq!(window.join(Slot(11), root(11), root(10)), InsertOutcome::Extended);
+        assert_eq!(window.join(Slot(13), root(13), root(11)), InsertOutcome::Extended);
         window
     }
 
@@ -109,12 +109,12 @@ mod tests {
     #[test]
     fn blocks_of_the_other_branch_leave() {
         let mut window = window();
-        assert_eq!(window.join(Slot(14), root(14), root(10)), Joined::Reorganised { from: Slot(11) });
+        assert_eq!(window.join(Slot(14), root(14), root(10)), InsertOutcome::Reorganised { from: Slot(11) });
         assert_eq!(window.block_at(Slot(13)), Some(root(10)));
-        assert_eq!(window.join(Slot(14), root(14), root(10)), Joined::Known);
-        assert_eq!(window.join(Slot(16), root(16), root(15)), Joined::Orphan);
+        assert_eq!(window.join(Slot(14), root(14), root(10)), InsertOutcome::Known);
+        assert_eq!(window.join(Slot(16), root(16), root(15)), InsertOutcome::Orphan);
         assert_eq!(window.tip(), Some(Slot(14)));
-        assert!(window.holds(root(14)) && !window.holds(root(13)));
+        assert!(window.contains(root(14)) && !window.contains(root(13)));
     }
 
     #[test]
@@ -124,11 +124,11 @@ mod tests {
         for slot in 2..=300_u64 {
             let of = |slot: u64| Root::left_padding_from(&slot.to_be_bytes());
             let parent = if slot == 2 { root(0) } else { of(slot - 1) };
-            assert_eq!(window.join(Slot(slot), of(slot), parent), Joined::Grown);
+            assert_eq!(window.join(Slot(slot), of(slot), parent), InsertOutcome::Extended);
         }
         assert!(
-            window.covers(Slot(300 - CanonicalChain::KEEP))
-                && !window.covers(Slot(299 - CanonicalChain::KEEP))
+            window.covers(Slot(300 - CanonicalChain::KEPT_SLOTS))
+                && !window.covers(Slot(299 - CanonicalChain::KEPT_SLOTS))
         );
     }
 }

@@ -16,7 +16,7 @@ use journal::{DutyRecord, DutyRole, Figures, Inclusion, Outcome};
 use types::beacon::AttestationData;
 use types::{CommitteeIndex, Root, Slot, ValidatorDuty, ValidatorIndex};
 
-use crate::ledger::Entry;
+use crate::ledger::LedgerEntry;
 use crate::ledger::canonical_chain::CanonicalChain;
 
 /// A block, as far as duties are concerned.
@@ -26,7 +26,7 @@ pub(crate) struct Block {
     pub slot: Slot,
     pub parent: Root,
     pub proposer: ValidatorIndex,
-    pub votes: Vec<Vote>,
+    pub votes: Vec<BlockAttestation>,
     /// The sync aggregate, by seat.
     pub sync_seats: Vec<bool>,
     /// Validators that leave by it.
@@ -35,7 +35,7 @@ pub(crate) struct Block {
 
 /// One aggregate of a block.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Vote {
+pub(crate) struct BlockAttestation {
     pub data: AttestationData,
     /// The beacon committees whose members' bits follow each other.
     pub committees: Vec<CommitteeIndex>,
@@ -47,30 +47,30 @@ pub(crate) type Committees = Vec<Vec<ValidatorIndex>>;
 
 /// Whether a vote holds a validator's bit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Held {
+enum BitLookup {
     Yes,
     No,
     /// Its place cannot be told, as the committees are not known or do not fit.
     Unknown,
     /// On the canonical chain the validator has another place: its duty was of a branch that lost.
-    Elsewhere,
+    Reassigned,
 }
 
-impl Vote {
-    fn holds(&self, duty: &ValidatorDuty, committees: Option<&Committees>) -> Held {
+impl BlockAttestation {
+    fn lookup_bit(&self, duty: &ValidatorDuty, committees: Option<&Committees>) -> BitLookup {
         if self.data.slot != duty.slot {
-            return Held::No;
+            return BitLookup::No;
         }
-        if committees.is_some_and(|committees| !is_seated(duty, committees)) {
-            return Held::Elsewhere;
+        if committees.is_some_and(|committees| !is_at_assigned_position(duty, committees)) {
+            return BitLookup::Reassigned;
         }
         let Some(place) = self.committees.iter().position(|index| *index == duty.committee_index) else {
-            return Held::No;
+            return BitLookup::No;
         };
-        let Some(offset) = self.offset(place, duty, committees) else { return Held::Unknown };
+        let Some(offset) = self.offset(place, duty, committees) else { return BitLookup::Unknown };
         match offset.checked_add(duty.validator_committee_index) {
-            Some(bit) if self.bit(bit) => Held::Yes,
-            Some(_) | None => Held::No,
+            Some(bit) if self.bit(bit) => BitLookup::Yes,
+            Some(_) | None => BitLookup::No,
         }
     }
 
@@ -105,7 +105,7 @@ fn members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<Valida
 }
 
 /// Whether the validator sits where its duty says.
-fn is_seated(duty: &ValidatorDuty, committees: &Committees) -> bool {
+fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> bool {
     let place = usize::try_from(duty.validator_committee_index).ok();
     let seated = members(committees, duty.committee_index).and_then(|members| members.get(place?));
     seated == Some(&duty.validator_index)
@@ -113,12 +113,12 @@ fn is_seated(duty: &ValidatorDuty, committees: &Committees) -> bool {
 
 /// What one block says about one duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Verdict {
+pub(crate) struct InclusionVerdict {
     pub included: Option<Inclusion>,
     pub warnings: Vec<Warning>,
 }
 
-impl Verdict {
+impl InclusionVerdict {
     /// Writes it down; `micros` after the start of the duty's slot the block was seen.
     pub(crate) fn write(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
@@ -130,7 +130,7 @@ impl Verdict {
 
 /// A block, the newest of the window, with what is needed to read it.
 #[derive(Clone, Copy)]
-pub(crate) struct Judge<'a> {
+pub(crate) struct InclusionCheck<'a> {
     pub block: &'a Block,
     pub window: &'a CanonicalChain,
     /// The beacon committees of the slot whose duties are judged, if they are known.
@@ -138,17 +138,19 @@ pub(crate) struct Judge<'a> {
     pub slots_per_epoch: u64,
 }
 
-impl Judge<'_> {
+impl InclusionCheck<'_> {
     /// What the block says about a duty; `None` if nothing new.
-    pub(crate) fn judge(&self, entry: &Entry) -> Option<Verdict> {
+    pub(crate) fn check(&self, entry: &LedgerEntry) -> Option<InclusionVerdict> {
         if entry.record.included.is_some() {
             return None;
         }
         match entry.record.role {
-            DutyRole::Attester => self.vote(&entry.duty),
-            DutyRole::SyncCommittee => self.sync_message(&entry.duty),
-            DutyRole::Proposer => self.proposal(&entry.duty),
-            DutyRole::VoluntaryExit => self.plainly(self.block.exits.contains(&entry.record.validator_index)),
+            DutyRole::Attester => self.check_attestation(&entry.duty),
+            DutyRole::SyncCommittee => self.check_sync_message(&entry.duty),
+            DutyRole::Proposer => self.check_proposal(&entry.duty),
+            DutyRole::VoluntaryExit => {
+                self.included_if(self.block.exits.contains(&entry.record.validator_index))
+            }
             DutyRole::Aggregator
             | DutyRole::SyncCommitteeContribution
             | DutyRole::ValidatorRegistration
@@ -157,20 +159,20 @@ impl Judge<'_> {
         }
     }
 
-    fn vote(&self, duty: &ValidatorDuty) -> Option<Verdict> {
+    fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let mut warning = None;
         for vote in &self.block.votes {
-            match vote.holds(duty, self.committees) {
-                Held::Yes => return Some(self.include_vote(&vote.data)),
-                Held::No => {}
-                Held::Unknown => warning = Some(Warning::NotChecked),
-                Held::Elsewhere => warning = Some(Warning::Reassigned),
+            match vote.lookup_bit(duty, self.committees) {
+                BitLookup::Yes => return Some(self.included_attestation(&vote.data)),
+                BitLookup::No => {}
+                BitLookup::Unknown => warning = Some(Warning::NotChecked),
+                BitLookup::Reassigned => warning = Some(Warning::Reassigned),
             }
         }
-        warning.map(|warning| Verdict { included: None, warnings: vec![warning] })
+        warning.map(|warning| InclusionVerdict { included: None, warnings: vec![warning] })
     }
 
-    fn include_vote(&self, data: &AttestationData) -> Verdict {
+    fn included_attestation(&self, data: &AttestationData) -> InclusionVerdict {
         let is_right = |slot: Slot, root: Root| self.window.block_at(slot).map(|right| right == root);
         let target_slot = Slot(data.target.epoch.get().saturating_mul(self.slots_per_epoch));
         let (head, target) =
@@ -182,10 +184,10 @@ impl Judge<'_> {
         ];
         let included = Inclusion { head, target, source: Some(true), ..in_block(self.block) };
         let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so).map(|(_, warning)| warning);
-        Verdict { included: Some(included), warnings: warnings.collect() }
+        InclusionVerdict { included: Some(included), warnings: warnings.collect() }
     }
 
-    fn sync_message(&self, duty: &ValidatorDuty) -> Option<Verdict> {
+    fn check_sync_message(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let sat = |seat: &u64| {
             let seat = usize::try_from(*seat).ok();
             seat.and_then(|seat| self.block.sync_seats.get(seat)).copied().unwrap_or_default()
@@ -194,15 +196,15 @@ impl Judge<'_> {
             self.block.slot == duty.slot.next() && duty.validator_sync_committee_indices.iter().all(sat);
         // The aggregate verifies against the block's parent, so whoever is in it signed the right head.
         let included = Inclusion { head: Some(true), ..in_block(self.block) };
-        is_in.then(|| Verdict { included: Some(included), warnings: Vec::new() })
+        is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
 
-    fn proposal(&self, duty: &ValidatorDuty) -> Option<Verdict> {
-        self.plainly(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
+    fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
+        self.included_if(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
-    fn plainly(&self, is_in: bool) -> Option<Verdict> {
-        is_in.then(|| Verdict { included: Some(in_block(self.block)), warnings: Vec::new() })
+    fn included_if(&self, is_in: bool) -> Option<InclusionVerdict> {
+        is_in.then(|| InclusionVerdict { included: Some(in_block(self.block)), warnings: Vec::new() })
     }
 }
 
@@ -211,7 +213,7 @@ const fn in_block(block: &Block) -> Inclusion {
 }
 
 /// Forgets inclusions in blocks that a reorg removed, from this slot on. True if there were any.
-pub(crate) fn withdraw(record: &mut DutyRecord, from: Slot) -> bool {
+pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     let is_gone = record.included.is_some_and(|included| included.slot >= from);
     if is_gone {
         record.included = None;
@@ -225,7 +227,7 @@ pub(crate) fn withdraw(record: &mut DutyRecord, from: Slot) -> bool {
 ///
 /// That something is missing is only said where the blocks of at least half of that epoch were looked at: a node without a beacon node
 /// sees nothing and knows nothing.
-pub(crate) fn close(
+pub(crate) fn finalize_record(
     record: &mut DutyRecord,
     window: &CanonicalChain,
     slots_per_epoch: u64,
@@ -240,7 +242,7 @@ pub(crate) fn close(
         // Nobody expects to see it; that it was never due on the chain that won may say why it failed.
         record.warnings.retain(|name| !is_of_chain(name) || name == Warning::Reassigned.name());
     } else if !record.warnings.iter().any(|name| is_of_chain(name))
-        && let Some(missing) = missing(record, window)
+        && let Some(missing) = not_included_warning(record, window)
     {
         let warning = if has_looked { missing } else { Warning::NotChecked };
         record.warnings.push(warning.name().to_owned());
@@ -257,7 +259,7 @@ fn is_of_chain(name: &str) -> bool {
 }
 
 /// What it is called that a submitted duty is not seen; `None` for what is never seen.
-fn missing(record: &DutyRecord, window: &CanonicalChain) -> Option<Warning> {
+fn not_included_warning(record: &DutyRecord, window: &CanonicalChain) -> Option<Warning> {
     let next = record.slot.next();
     match record.role {
         DutyRole::Attester | DutyRole::VoluntaryExit => Some(Warning::NotIncluded),

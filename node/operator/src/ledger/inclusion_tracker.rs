@@ -1,11 +1,11 @@
 //! Looks at every block of the chain for what came of our duties, and closes their accounts an epoch later.
 //!
-//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`BURIED`] blocks. Of one that is in
+//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`LOST_AFTER_BLOCKS`] blocks. Of one that is in
 //! the chain, [`payments`] checks whom it has paid.
 //!
 //! This is the first thing that is left out under load: blocks are looked at one at a time, and nobody waits for it. A tracker that
-//! falls behind walks back from the newest head; **bound**: [`DEPTH`] blocks. What lies further back is left out and counted, and the
-//! duties whose blocks were not seen say so. The beacon committees of the [`COMMITTEES`] slots that were asked for last are kept.
+//! falls behind walks back from the newest head; **bound**: [`MAX_WALK_BACK_BLOCKS`] blocks. What lies further back is left out and counted, and the
+//! duties whose blocks were not seen say so. The beacon committees of the [`CACHED_COMMITTEE_SLOTS`] slots that were asked for last are kept.
 
 mod payments;
 
@@ -25,24 +25,24 @@ use types::{Address, CommitteeId, CommitteeIndex, Root, Slot};
 use crate::clock::{SlotClock, unix_micros};
 use crate::drops::{DropReason, Drops};
 use crate::ledger::Ledger;
-use crate::ledger::canonical_chain::{CanonicalChain, Joined};
-use crate::ledger::inclusion::{self, Block, Committees, Judge, Vote};
+use crate::ledger::canonical_chain::{CanonicalChain, InsertOutcome};
+use crate::ledger::inclusion::{self, Block, BlockAttestation, Committees, InclusionCheck};
 use crate::ledger::journal_writer::JournalWriter;
 use crate::state::heads::SeenHead;
 
 /// Blocks that are fetched to come from a new head back to what is known.
-const DEPTH: usize = 16;
+const MAX_WALK_BACK_BLOCKS: usize = 16;
 /// Slots whose beacon committees are kept: on the main network each has 30,000 members.
-const COMMITTEES: usize = 8;
+const CACHED_COMMITTEE_SLOTS: usize = 8;
 /// Slots after which a duty's messages have been heard: what changes in its records then is written to the journal.
-const SETTLED: u64 = 2;
+const SETTLE_SLOTS: u64 = 2;
 /// The part of a slot that a new head is left alone: its votes begin at that moment, and need the beacon node and the processors.
-const VOTES_FIRST: u64 = 24;
+const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
 /// Later blocks that show a proposal to be lost. One is too few: the block that passed over ours may be the one that loses.
-const BURIED: usize = 2;
+const LOST_AFTER_BLOCKS: usize = 2;
 
 /// Where blocks come from. What it cannot give is left out.
-pub(crate) trait Blocks: Send + Sync + 'static {
+pub(crate) trait BlockSource: Send + Sync + 'static {
     /// The block with this root.
     fn block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
 
@@ -58,7 +58,7 @@ pub(crate) trait Blocks: Send + Sync + 'static {
     ) -> impl Future<Output = Option<Payout>> + Send;
 }
 
-impl Blocks for BeaconNodes {
+impl BlockSource for BeaconNodes {
     async fn block(&self, root: Root) -> Option<Block> {
         let votes = self.block_votes(root).await;
         votes
@@ -93,14 +93,14 @@ impl From<BlockVotes> for Block {
             slot: found.slot,
             parent: found.parent_root,
             proposer: found.proposer,
-            votes: found.attestations.into_iter().map(Vote::from).collect(),
+            votes: found.attestations.into_iter().map(BlockAttestation::from).collect(),
             sync_seats: found.sync_seats,
             exits: found.exits,
         }
     }
 }
 
-impl From<Aggregate> for Vote {
+impl From<Aggregate> for BlockAttestation {
     fn from(aggregate: Aggregate) -> Self {
         match aggregate {
             Aggregate::Phase0(vote) => Self {
@@ -108,15 +108,15 @@ impl From<Aggregate> for Vote {
                 committees: vec![vote.data.index],
                 bits: vote.aggregation_bits.iter().collect(),
             },
-            Aggregate::Electra(ByPreset::Mainnet(vote)) => of_electra(&vote),
-            Aggregate::Electra(ByPreset::Minimal(vote)) => of_electra(&vote),
+            Aggregate::Electra(ByPreset::Mainnet(vote)) => from_electra(&vote),
+            Aggregate::Electra(ByPreset::Minimal(vote)) => from_electra(&vote),
         }
     }
 }
 
-fn of_electra<P: Preset>(vote: &AttestationElectra<P>) -> Vote {
+fn from_electra<P: Preset>(vote: &AttestationElectra<P>) -> BlockAttestation {
     let committees = (0..).map(CommitteeIndex).zip(vote.committee_bits.iter()).filter(|(_, is_set)| *is_set);
-    Vote {
+    BlockAttestation {
         data: vote.data,
         committees: committees.map(|(index, _)| index).collect(),
         bits: vote.aggregation_bits.iter().collect(),
@@ -134,10 +134,10 @@ pub(crate) struct InclusionTracker<B> {
     committees: VecDeque<(Slot, Committees)>,
     /// Duties up to this slot are closed.
     closed: Option<Slot>,
-    unchecked: payments::Unchecked,
+    unchecked: payments::UncheckedPayments,
 }
 
-impl<B: Blocks> InclusionTracker<B> {
+impl<B: BlockSource> InclusionTracker<B> {
     pub(crate) fn new(ledger: Arc<Ledger>, clock: Arc<SlotClock>, drops: Drops, blocks: B) -> Self {
         Self {
             blocks,
@@ -147,7 +147,7 @@ impl<B: Blocks> InclusionTracker<B> {
             window: CanonicalChain::default(),
             committees: VecDeque::new(),
             closed: None,
-            unchecked: payments::Unchecked::new(),
+            unchecked: payments::UncheckedPayments::new(),
         }
     }
 
@@ -157,17 +157,17 @@ impl<B: Blocks> InclusionTracker<B> {
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 changed = heads.changed() => {
-                    tokio::time::sleep(Duration::from_millis(self.clock.rules().network.slot_millis() / VOTES_FIRST)).await;
+                    tokio::time::sleep(Duration::from_millis(self.clock.rules().network.slot_millis() / HEAD_DELAY_SLOT_DIVISOR)).await;
                     let newest = *heads.borrow_and_update();
                     match (changed, newest) {
-                        (Ok(()), Some(head)) => self.follow(head.slot, head.block).await,
+                        (Ok(()), Some(head)) => self.on_head(head.slot, head.block).await,
                         (Ok(()), None) => {}
                         (Err(_), _) => return,
                     }
                 }
                 _ = self.clock.try_sleep_until(next) => {
                     self.recheck_payments().await;
-                    for (slot, committee) in self.tick(self.clock.slot()) {
+                    for (slot, committee) in self.on_slot(self.clock.slot()) {
                         journal.write(slot, committee);
                     }
                 }
@@ -180,8 +180,8 @@ impl<B: Blocks> InclusionTracker<B> {
     }
 
     /// Looks at a new head, and at the blocks between it and what is known.
-    async fn follow(&mut self, slot: Slot, root: Root) {
-        if self.window.holds(root) {
+    async fn on_head(&mut self, slot: Slot, root: Root) {
+        if self.window.contains(root) {
             return;
         }
         let before = self.window.tip();
@@ -189,23 +189,23 @@ impl<B: Blocks> InclusionTracker<B> {
         let Some(oldest) = new.last() else {
             return self.drops.count(DropReason::BlockNotSeen, 1);
         };
-        if !self.window.holds(oldest.parent) {
+        if !self.window.contains(oldest.parent) {
             if let Some(before) = before {
                 let gap = slot.get().saturating_sub(before.get());
                 let seen = u64::try_from(new.len()).unwrap_or(u64::MAX);
                 self.drops.count(DropReason::BlockNotSeen, gap.saturating_sub(seen));
             }
             self.window.restart(oldest.slot, oldest.root);
-            self.look(oldest).await;
+            self.check_block(oldest).await;
         }
         for block in new.iter().rev() {
             match self.window.join(block.slot, block.root, block.parent) {
-                Joined::Grown => self.look(block).await,
-                Joined::Reorganised { from } => {
-                    self.withdraw(from);
-                    self.look(block).await;
+                InsertOutcome::Extended => self.check_block(block).await,
+                InsertOutcome::Reorganised { from } => {
+                    self.revert_inclusions(from);
+                    self.check_block(block).await;
                 }
-                Joined::Known | Joined::Orphan => {}
+                InsertOutcome::Known | InsertOutcome::Orphan => {}
             }
         }
     }
@@ -214,8 +214,8 @@ impl<B: Blocks> InclusionTracker<B> {
     async fn walk_back(&self, root: Root) -> Vec<Block> {
         let (mut new, mut wanted) = (Vec::<Block>::new(), root);
         // The first look at a chain begins with its head.
-        let depth = if self.window.tip().is_none() { 1 } else { DEPTH };
-        while new.len() < depth && !self.window.holds(wanted) {
+        let depth = if self.window.tip().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
+        while new.len() < depth && !self.window.contains(wanted) {
             let Some(block) = self.blocks.block(wanted).await else { break };
             wanted = block.parent;
             new.push(block);
@@ -224,8 +224,8 @@ impl<B: Blocks> InclusionTracker<B> {
     }
 
     /// Looks at one block, the newest of the window.
-    async fn look(&mut self, block: &Block) {
-        let recent = self.recent(block.slot);
+    async fn check_block(&mut self, block: &Block) {
+        let recent = self.includable_slots(block.slot);
         let voted = block.votes.iter().map(|vote| vote.data.slot.get());
         let mut slots: BTreeSet<u64> = voted.filter(|slot| recent.contains(slot)).collect();
         slots.extend([block.slot.get(), block.slot.get().saturating_sub(1)]);
@@ -235,8 +235,8 @@ impl<B: Blocks> InclusionTracker<B> {
         let seen = unix_micros();
         self.check_payment(block).await;
         for slot in slots.into_iter().map(Slot) {
-            self.learn_committees(slot, block).await;
-            let judge = Judge {
+            self.fetch_committees(slot, block).await;
+            let judge = InclusionCheck {
                 block,
                 window: &self.window,
                 committees: self.committees_of(slot),
@@ -244,7 +244,7 @@ impl<B: Blocks> InclusionTracker<B> {
             };
             let micros = self.clock.micros_into(slot, seen);
             self.ledger.visit_slot(slot, |entry, _| {
-                let verdict = judge.judge(entry);
+                let verdict = judge.check(entry);
                 let is_new = verdict.is_some();
                 if let Some(verdict) = verdict {
                     verdict.write(&mut entry.record, micros);
@@ -255,13 +255,13 @@ impl<B: Blocks> InclusionTracker<B> {
     }
 
     /// Slots whose duties a block may hold something of: votes of two epochs.
-    fn recent(&self, block: Slot) -> RangeInclusive<u64> {
+    fn includable_slots(&self, block: Slot) -> RangeInclusive<u64> {
         let first = block.saturating_sub(self.slots_per_epoch().saturating_mul(2));
         first.get()..=block.get()
     }
 
     /// Asks for the committees of a slot, where votes of several of them are to be read for a duty of ours.
-    async fn learn_committees(&mut self, slot: Slot, block: &Block) {
+    async fn fetch_committees(&mut self, slot: Slot, block: &Block) {
         let mut is_needed = block.votes.iter().any(|vote| vote.data.slot == slot && vote.needs_committees());
         is_needed &= self.committees_of(slot).is_none();
         if is_needed
@@ -269,7 +269,7 @@ impl<B: Blocks> InclusionTracker<B> {
             && let Some(committees) = self.blocks.committees(slot).await
         {
             // Not the oldest slot leaves: that may be the one which a late vote is of.
-            self.committees.truncate(COMMITTEES.saturating_sub(1));
+            self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
             self.committees.push_front((slot, committees));
         }
     }
@@ -279,68 +279,69 @@ impl<B: Blocks> InclusionTracker<B> {
     }
 
     /// Takes back what blocks that are not of the chain any more said.
-    fn withdraw(&mut self, from: Slot) {
+    fn revert_inclusions(&mut self, from: Slot) {
         // The other branch may have seated the validators in another way.
         self.committees.clear();
         let Some(tip) = self.window.tip() else { return };
         let first = from.saturating_sub(self.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
-            self.ledger.visit_slot(slot, |entry, _| inclusion::withdraw(&mut entry.record, from));
+            self.ledger.visit_slot(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
         }
     }
 
     /// Marks lost proposals, and closes what is an epoch old. Returns what is to be written to the journal.
-    fn tick(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
-        let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLED));
+    fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
+        let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLE_SLOTS));
         // A clock that was ahead has closed slots whose duties are still to come.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
             let (window, slots_per_epoch) = (&self.window, self.slots_per_epoch());
             self.ledger.visit_slot(slot, |entry, figures| {
-                let is_changed = inclusion::close(&mut entry.record, window, slots_per_epoch, figures);
-                if is_changed && is_lost(&entry.record) {
-                    tell_lost(&entry.record);
+                let is_changed =
+                    inclusion::finalize_record(&mut entry.record, window, slots_per_epoch, figures);
+                if is_changed && is_lost_proposal(&entry.record) {
+                    log_lost_proposal(&entry.record);
                 }
                 is_changed
             });
             self.closed = Some(slot);
         }
         for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_buried(*slot)) {
-            self.ledger.visit_slot(slot, |entry, _| mark_lost(&mut entry.record));
+            self.ledger.visit_slot(slot, |entry, _| flag_lost_proposal(&mut entry.record));
         }
-        let mut unwritten = self.ledger.unwritten(now.saturating_sub(SETTLED));
+        let mut unwritten = self.ledger.unwritten(now.saturating_sub(SETTLE_SLOTS));
         unwritten.retain(|(slot, committee)| !self.awaits_payment(*slot, *committee));
         unwritten
     }
 
-    /// Whether the chain was seen at this slot and for [`BURIED`] blocks after it.
+    /// Whether the chain was seen at this slot and for [`LOST_AFTER_BLOCKS`] blocks after it.
     fn is_buried(&self, slot: Slot) -> bool {
         let tip = self.window.tip().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
         let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));
-        self.window.covers(slot) && blocks.nth(BURIED - 1).is_some()
+        self.window.covers(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
     }
 }
 
-fn is_lost(record: &DutyRecord) -> bool {
+fn is_lost_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
 /// Warns of a block that was handed in and is not in the chain; true if that is news. A reorganisation that brings it back takes the
 /// warning away.
-fn mark_lost(record: &mut DutyRecord) -> bool {
+fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
         && record.included.is_none()
-        && !is_lost(record);
+        && !is_lost_proposal(record);
     if is_news {
         record.warnings.push(Warning::NotCanonical.name().to_owned());
-        tell_lost(record);
+        log_lost_proposal(record);
     }
     is_news
 }
 
-fn tell_lost(record: &DutyRecord) {
+fn log_lost_proposal(record: &DutyRecord) {
     tracing::error!(
         slot = %record.slot, validator = %record.public_key, index = %record.validator_index,
         "proposal lost: the block was submitted but is not in the canonical chain; `capstan duty` shows the timing, then check the relay and the beacon node"

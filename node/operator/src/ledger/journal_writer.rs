@@ -1,12 +1,12 @@
 //! Copies of the ledger into the journal, off the paths of duties.
 //!
-//! A committee's duties end one after the other within moments, so what is to be written is collected, and written at the [`TWELFTHS`] of a slot:
+//! A committee's duties end one after the other within moments, so what is to be written is collected, and written at the [`WRITE_AT_TWELFTHS`] of a slot:
 //! three commits, however many committees there are.
 //!
 //! What the journal does not take waits for the next write: a record that it holds as running is one that the next start ends as failed.
 //! A record over which the writing fails by a defect is left out and counted, so that it does not stand in the way of all others.
 //!
-//! **Bound**: [`QUEUE`] committees' slots wait to be written; beyond it a write is left out and counted. The next write of the same duty
+//! **Bound**: [`MAX_QUEUED_WRITES`] committees' slots wait to be written; beyond it a write is left out and counted. The next write of the same duty
 //! brings the journal up to date; a lost last one costs that record, as the journal may.
 
 use std::collections::BTreeSet;
@@ -23,23 +23,23 @@ use crate::clock::unix_millis;
 use crate::ledger::Ledger;
 
 /// Writes that wait.
-const QUEUE: usize = 4096;
+const MAX_QUEUED_WRITES: usize = 4096;
 /// Committees' slots written in one commit.
-const BATCH: usize = 1024;
+const MAX_WRITES_PER_COMMIT: usize = 1024;
 /// When in a slot records are written: shortly after its duties are scheduled, its votes are due, and its aggregates are due.
-const TWELFTHS: [u64; 3] = [1, 5, 9];
+const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
 /// How long writes are collected without a clock.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The same on a machine that is short of processor time: most records are then written once, not at each of their steps.
 const LONG_PAUSE: Duration = Duration::from_secs(12);
 
 /// Where records are written.
-pub(crate) trait Log: Clone + Send + Sync + 'static {
+pub(crate) trait RecordSink: Clone + Send + Sync + 'static {
     /// Writes records, replacing older ones of the same duties. Nothing is written when it fails.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError>;
 }
 
-impl Log for DutyLog {
+impl RecordSink for DutyLog {
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
         Self::write(self, records)
     }
@@ -50,24 +50,24 @@ type Wakeup = Option<oneshot::Sender<()>>;
 
 /// What is to be written, each once.
 #[derive(Default)]
-struct Waiting {
+struct PendingWrites {
     keys: Mutex<BTreeSet<(Slot, CommitteeId)>>,
-    left_out: AtomicU64,
-    is_held_back: AtomicBool,
+    dropped_writes: AtomicU64,
+    is_throttled: AtomicBool,
 }
 
-impl Waiting {
+impl PendingWrites {
     fn add(&self, key: (Slot, CommitteeId)) {
         let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
-        if keys.len() < QUEUE || keys.contains(&key) {
+        if keys.len() < MAX_QUEUED_WRITES || keys.contains(&key) {
             keys.insert(key);
         } else {
-            self.leave_out(1);
+            self.count_dropped(1);
         }
     }
 
-    fn leave_out(&self, count: usize) {
-        self.left_out.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
+    fn count_dropped(&self, count: usize) {
+        self.dropped_writes.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     fn take(&self) -> Vec<(Slot, CommitteeId)> {
@@ -78,22 +78,25 @@ impl Waiting {
 /// A handle to the task that writes.
 #[derive(Clone)]
 pub(crate) struct JournalWriter {
-    waiting: Arc<Waiting>,
+    waiting: Arc<PendingWrites>,
     wake: mpsc::Sender<Wakeup>,
 }
 
 impl JournalWriter {
     /// Starts the task; it ends with the last of the returned handles, when it has written what they left.
-    pub(crate) fn start(ledger: Arc<Ledger>, log: impl Log) -> Self {
+    pub(crate) fn start(ledger: Arc<Ledger>, log: impl RecordSink) -> Self {
         let (wake, mut wakeups) = mpsc::channel::<Wakeup>(1);
-        let waiting = Arc::new(Waiting::default());
+        let waiting = Arc::new(PendingWrites::default());
         let collected = Arc::clone(&waiting);
         tokio::spawn(async move {
             while let Some(mut asked) = wakeups.recv().await {
                 if asked.is_none() {
-                    let is_held_back = collected.is_held_back.load(Ordering::Relaxed);
-                    asked =
-                        collect(&mut wakeups, if is_held_back { LONG_PAUSE } else { pause(&ledger) }).await;
+                    let is_throttled = collected.is_throttled.load(Ordering::Relaxed);
+                    asked = wait_for_flush_request(
+                        &mut wakeups,
+                        if is_throttled { LONG_PAUSE } else { time_to_next_write(&ledger) },
+                    )
+                    .await;
                 }
                 if !write(&ledger, &log, &collected).await {
                     return;
@@ -124,31 +127,32 @@ impl JournalWriter {
     }
 
     /// Whether writes are to leave the processor to duties.
-    pub(crate) fn set_throttled(&self, is_held_back: bool) {
-        self.waiting.is_held_back.store(is_held_back, Ordering::Relaxed);
+    pub(crate) fn set_throttled(&self, is_throttled: bool) {
+        self.waiting.is_throttled.store(is_throttled, Ordering::Relaxed);
     }
 
     /// Writes that were left out.
-    pub(crate) fn left_out(&self) -> u64 {
-        self.waiting.left_out.load(Ordering::Relaxed)
+    pub(crate) fn dropped_writes(&self) -> u64 {
+        self.waiting.dropped_writes.load(Ordering::Relaxed)
     }
 }
 
 /// Until the next time to write.
-fn pause(ledger: &Ledger) -> Duration {
+fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return PAUSE };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
     Duration::from_millis(millis_to_write(into_slot, clock.rules().network.slot_millis()))
 }
 
 fn millis_to_write(into_slot: u64, slot_millis: u64) -> u64 {
-    let of_two_slots = TWELFTHS.into_iter().chain(TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
+    let of_two_slots =
+        WRITE_AT_TWELFTHS.into_iter().chain(WRITE_AT_TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
     let mut times = of_two_slots.map(|twelfth| slot_millis.saturating_mul(twelfth) / 12);
     times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
 }
 
 /// Lets a pause pass, unless somebody waits for the write.
-async fn collect(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeup {
+async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeup {
     let end = Instant::now() + pause;
     loop {
         match timeout_at(end, wakeups.recv()).await {
@@ -160,9 +164,9 @@ async fn collect(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeu
 }
 
 /// Writes the present records of what waits. False if the node is stopping.
-async fn write(ledger: &Ledger, log: &impl Log, waiting: &Waiting) -> bool {
+async fn write(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
     let keys = waiting.take();
-    let mut batches = keys.chunks(BATCH);
+    let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
     while let Some(batch) = batches.next() {
         let records = batch.iter().flat_map(|(slot, committee)| ledger.of_committee(*slot, *committee));
         let (records, log): (Vec<_>, _) = (records.collect(), log.clone());
@@ -176,11 +180,11 @@ async fn write(ledger: &Ledger, log: &impl Log, waiting: &Waiting) -> bool {
             }
             Ok(Err(error @ (LogError::Encode(_) | LogError::Decode { .. }))) => {
                 tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
-                waiting.leave_out(batch.len());
+                waiting.count_dropped(batch.len());
             }
             Err(error) if error.is_panic() => {
                 tracing::error!(%error, "duties are missing from the journal: this is a bug, please report it with the log");
-                waiting.leave_out(batch.len());
+                waiting.count_dropped(batch.len());
             }
             Err(_) => return false,
         }
@@ -207,7 +211,7 @@ mod tests {
         writes: Arc<AtomicU64>,
     }
 
-    impl Log for Faulty {
+    impl RecordSink for Faulty {
         fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
             if self.writes.fetch_add(1, Ordering::Relaxed) == 0 {
                 return Err((self.fails)());
@@ -276,7 +280,7 @@ mod tests {
 
     #[test]
     fn the_same_is_written_once_and_what_is_too_much_is_counted() {
-        let waiting = Waiting::default();
+        let waiting = PendingWrites::default();
         for _ in 0..3 {
             waiting.add((Slot(1), COMMITTEE));
         }
@@ -285,7 +289,7 @@ mod tests {
             waiting.add((Slot(slot), COMMITTEE));
         }
         waiting.add((Slot(0), COMMITTEE));
-        assert_eq!(waiting.left_out.load(Ordering::Relaxed), 4);
-        assert_eq!(waiting.take().len(), QUEUE);
+        assert_eq!(waiting.dropped_writes.load(Ordering::Relaxed), 4);
+        assert_eq!(waiting.take().len(), MAX_QUEUED_WRITES);
     }
 }

@@ -4,7 +4,7 @@
 //! when is a fact of its own. One set of times serves all records of its machine, so that a message costs the same whether the committee
 //! has one validator or a thousand.
 //!
-//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`ROUNDS`] rounds a machine.
+//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`MAX_ROUNDS`] rounds a machine.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use types::{
 };
 
 /// Rounds of one machine; no role has more.
-const ROUNDS: usize = 16;
+const MAX_ROUNDS: usize = 16;
 
 /// Which machine: that of a slot, a role, and a committee or validator, whatever the domain.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
@@ -62,8 +62,8 @@ struct RoundTimes {
 
 impl MessageTimes {
     /// Notes a message. True if it told something new.
-    pub(crate) fn hear(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
-        let Some(step) = Step::of(message) else { return false };
+    pub(crate) fn record_message(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
+        let Some(step) = DutyStep::of(message) else { return false };
         let Some(times) = self.times_of(step) else { return false };
         let mut is_new = false;
         for operator in &message.operator_ids {
@@ -83,18 +83,18 @@ impl MessageTimes {
     }
 
     fn round(&mut self, round: Round) -> Option<&mut RoundTimes> {
-        let has_room = self.rounds.len() < ROUNDS || self.rounds.contains_key(&round);
+        let has_room = self.rounds.len() < MAX_ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())
     }
 
-    fn times_of(&mut self, step: Step) -> Option<&mut Times> {
+    fn times_of(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
-            Step::Proposal(round) => &mut self.round(round)?.heard.proposals,
-            Step::Prepare(round) => &mut self.round(round)?.heard.prepares,
-            Step::Commit(round) => &mut self.round(round)?.heard.commits,
-            Step::RoundChange(round) => &mut self.round(round)?.heard.round_changes,
-            Step::PreSignature => &mut self.pre_signatures,
-            Step::PostSignature => &mut self.post_signatures,
+            DutyStep::Proposal(round) => &mut self.round(round)?.heard.proposals,
+            DutyStep::Prepare(round) => &mut self.round(round)?.heard.prepares,
+            DutyStep::Commit(round) => &mut self.round(round)?.heard.commits,
+            DutyStep::RoundChange(round) => &mut self.round(round)?.heard.round_changes,
+            DutyStep::PreSignature => &mut self.pre_signatures,
+            DutyStep::PostSignature => &mut self.post_signatures,
         })
     }
 
@@ -136,7 +136,7 @@ impl MessageTimes {
 
 /// The step of a duty that a message belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Step {
+enum DutyStep {
     Proposal(Round),
     Prepare(Round),
     Commit(Round),
@@ -145,7 +145,7 @@ enum Step {
     PostSignature,
 }
 
-impl Step {
+impl DutyStep {
     /// Both payloads begin with fixed numbers, so nothing is decoded that the duty's machine decodes anyway.
     fn of(message: &SignedSsvMessage) -> Option<Self> {
         let data: &[u8] = &message.ssv_message.data;
@@ -261,13 +261,13 @@ mod tests {
     fn the_deciding_round_is_told_and_the_first_word_counts() {
         use QbftMessageType::{Commit, Prepare, Proposal, RoundChange};
         let mut times = MessageTimes::default();
-        assert!(times.hear(&consensus(Proposal, 1, &[2]), 10));
-        assert!(times.hear(&consensus(Prepare, 1, &[1]), 11));
-        assert!(times.hear(&consensus(RoundChange, 2, &[3]), 20));
-        assert!(times.hear(&consensus(Prepare, 2, &[1]), 21));
-        assert!(!times.hear(&consensus(Prepare, 2, &[1]), 22), "a second time tells nothing");
-        assert!(times.hear(&consensus(Prepare, 2, &[4]), 23));
-        assert!(times.hear(&consensus(Commit, 2, &[1, 3, 4]), 30), "a decided message");
+        assert!(times.record_message(&consensus(Proposal, 1, &[2]), 10));
+        assert!(times.record_message(&consensus(Prepare, 1, &[1]), 11));
+        assert!(times.record_message(&consensus(RoundChange, 2, &[3]), 20));
+        assert!(times.record_message(&consensus(Prepare, 2, &[1]), 21));
+        assert!(!times.record_message(&consensus(Prepare, 2, &[1]), 22), "a second time tells nothing");
+        assert!(times.record_message(&consensus(Prepare, 2, &[4]), 23));
+        assert!(times.record_message(&consensus(Commit, 2, &[1, 3, 4]), 30), "a decided message");
         let mut record = record(BeaconRole::Attester);
         record.round = Some(Round(2));
         times.write_into(&mut record);
@@ -295,7 +295,7 @@ mod tests {
         times.enter(Round(1), span(1, 5));
         times.enter(Round(2), span(5, 9));
         times.enter(Round(2), span(6, 9));
-        times.hear(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
+        times.record_message(&consensus(QbftMessageType::RoundChange, 3, &[1]), 8);
         let mut record = record(BeaconRole::Attester);
         times.write_into(&mut record);
         assert_eq!(record.heard.round, Some(Round(2)));
@@ -305,9 +305,9 @@ mod tests {
     #[test]
     fn partial_signatures_are_of_two_stages() {
         let mut times = MessageTimes::default();
-        assert!(times.hear(&partial(PartialSignatureType::Randao, 1), 5));
-        assert!(times.hear(&partial(PartialSignatureType::PostConsensus, 1), 6));
-        assert!(!times.hear(&partial(PartialSignatureType::Other(10), 2), 7));
+        assert!(times.record_message(&partial(PartialSignatureType::Randao, 1), 5));
+        assert!(times.record_message(&partial(PartialSignatureType::PostConsensus, 1), 6));
+        assert!(!times.record_message(&partial(PartialSignatureType::Other(10), 2), 7));
         let mut record = record(BeaconRole::Proposer);
         times.write_into(&mut record);
         assert_eq!(who(&record.heard.pre_signatures), [(1, 5)]);
@@ -318,17 +318,17 @@ mod tests {
     fn operators_and_rounds_are_bounded_and_nonsense_is_not_noted() {
         let mut times = MessageTimes::default();
         for operator in 1..=20 {
-            times.hear(&consensus(QbftMessageType::Prepare, 1, &[operator]), operator);
+            times.record_message(&consensus(QbftMessageType::Prepare, 1, &[operator]), operator);
         }
         for round in 2..=40 {
-            times.hear(&consensus(QbftMessageType::Prepare, round, &[1]), round);
+            times.record_message(&consensus(QbftMessageType::Prepare, round, &[1]), round);
         }
-        assert_eq!(times.rounds.len(), ROUNDS);
+        assert_eq!(times.rounds.len(), MAX_ROUNDS);
         assert_eq!(times.rounds[&Round(1)].heard.prepares.len(), MAX_OPERATORS);
         let mut short = consensus(QbftMessageType::Prepare, 1, &[1]);
         short.ssv_message.data = ByteList::try_from(vec![1_u8; 12]).unwrap();
-        assert!(!times.hear(&short, 1));
-        assert!(!times.hear(&consensus(QbftMessageType::Other(9), 1, &[1]), 1));
+        assert!(!times.record_message(&short, 1));
+        assert!(!times.record_message(&consensus(QbftMessageType::Other(9), 1, &[1]), 1));
     }
 
     #[test]

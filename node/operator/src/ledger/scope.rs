@@ -16,11 +16,11 @@ pub(crate) struct Scope {
 impl Scope {
     pub(crate) fn covers(&self, record: &DutyRecord) -> bool {
         record.committee_id == self.committee
-            && self.runs(record.role)
+            && self.includes_role(record.role)
             && self.validator.is_none_or(|validator| validator == record.validator_index)
     }
 
-    const fn runs(&self, role: DutyRole) -> bool {
+    const fn includes_role(&self, role: DutyRole) -> bool {
         match self.role {
             RunnerRole::Committee => matches!(role, DutyRole::Attester | DutyRole::SyncCommittee),
             RunnerRole::AggregatorCommittee => {

@@ -25,7 +25,7 @@ fn window() -> CanonicalChain {
 }
 
 /// Place 2 of beacon committee 1, which has 4 members; seats 3 and 5 of the sync committee.
-fn entry(slot: u64, role: BeaconRole) -> Entry {
+fn entry(slot: u64, role: BeaconRole) -> LedgerEntry {
     let duty = ValidatorDuty {
         role,
         public_key: PublicKeyBytes([1; 48]),
@@ -39,11 +39,11 @@ fn entry(slot: u64, role: BeaconRole) -> Entry {
     };
     let mut record = DutyRecord::open(Epoch(slot / SLOTS_PER_EPOCH), CommitteeId([2; 32]), &duty).unwrap();
     record.outcome = Outcome::Submitted;
-    Entry { record, duty }
+    LedgerEntry { record, duty }
 }
 
 /// A vote of slot 10 for the right head and target, with these bits set.
-fn vote(committees: &[u64], length: usize, set: &[usize]) -> Vote {
+fn vote(committees: &[u64], length: usize, set: &[usize]) -> BlockAttestation {
     let checkpoint = |epoch, root| Checkpoint { epoch: Epoch(epoch), root };
     let data = AttestationData {
         slot: Slot(10),
@@ -52,19 +52,23 @@ fn vote(committees: &[u64], length: usize, set: &[usize]) -> Vote {
         source: checkpoint(0, root(1)),
         target: checkpoint(1, root(8)),
     };
-    Vote {
+    BlockAttestation {
         data,
         committees: committees.iter().map(|index| CommitteeIndex(*index)).collect(),
         bits: (0..length).map(|place| set.contains(&place)).collect(),
     }
 }
 
-fn block(slot: u64, votes: Vec<Vote>) -> Block {
+fn block(slot: u64, votes: Vec<BlockAttestation>) -> Block {
     Block { root: root(slot), slot: Slot(slot), parent: root(slot - 1), votes, ..Block::default() }
 }
 
-fn judge_with(entry: &Entry, block: &Block, committees: Option<&Committees>) -> Option<Verdict> {
-    Judge { block, window: &window(), committees, slots_per_epoch: SLOTS_PER_EPOCH }.judge(entry)
+fn judge_with(
+    entry: &LedgerEntry,
+    block: &Block,
+    committees: Option<&Committees>,
+) -> Option<InclusionVerdict> {
+    InclusionCheck { block, window: &window(), committees, slots_per_epoch: SLOTS_PER_EPOCH }.check(entry)
 }
 
 /// Committees of these lengths; our validator sits in its place of committee 1.
@@ -75,7 +79,7 @@ fn committees(lengths: &[usize]) -> Committees {
     committees
 }
 
-fn judge(entry: &Entry, block: &Block) -> Option<Verdict> {
+fn check(entry: &LedgerEntry, block: &Block) -> Option<InclusionVerdict> {
     judge_with(entry, block, Some(&committees(&[3, 4, 5])))
 }
 
@@ -90,7 +94,7 @@ fn a_vote_in_the_next_block_with_the_right_head_and_target() {
         target: Some(true),
         source: Some(true),
     };
-    assert_eq!(verdict, Verdict { included: Some(right), warnings: vec![] });
+    assert_eq!(verdict, InclusionVerdict { included: Some(right), warnings: vec![] });
     let mut record = entry.record;
     verdict.write(&mut record, 3_200_000);
     assert_eq!((record.micros.included, record.included), (Some(3_200_000), Some(right)));
@@ -99,12 +103,12 @@ fn a_vote_in_the_next_block_with_the_right_head_and_target() {
 #[test]
 fn the_bits_of_committees_follow_each_other() {
     let entry = entry(10, BeaconRole::Attester);
-    let in_vote = |vote: Vote| judge(&entry, &block(11, vec![vote])).is_some();
+    let in_vote = |vote: BlockAttestation| judge(&entry, &block(11, vec![vote])).is_some();
     assert!(in_vote(vote(&[0, 1, 2], 12, &[5])), "three of committee 0, then its place");
     assert!(!in_vote(vote(&[0, 1, 2], 12, &[2, 4, 6])));
     assert!(in_vote(vote(&[1, 2], 9, &[2])));
     assert!(!in_vote(vote(&[0, 2], 8, &[0, 1, 2, 3, 4, 5, 6, 7])), "its committee is not among them");
-    assert!(!in_vote(Vote {
+    assert!(!in_vote(BlockAttestation {
         data: AttestationData { slot: Slot(9), ..vote(&[1], 4, &[]).data },
         ..vote(&[1], 4, &[2])
     }));
@@ -114,7 +118,7 @@ fn the_bits_of_committees_follow_each_other() {
 fn bits_that_cannot_be_placed_are_not_guessed() {
     let mut entry = entry(10, BeaconRole::Attester);
     let together = block(11, vec![vote(&[0, 1, 2], 12, &[5])]);
-    let verdict = Verdict { included: None, warnings: vec![Warning::NotChecked] };
+    let verdict = InclusionVerdict { included: None, warnings: vec![Warning::NotChecked] };
     let unknown = Some(verdict.clone());
     assert_eq!(judge_with(&entry, &together, None), unknown);
     assert_eq!(judge_with(&entry, &together, Some(&committees(&[3, 4]))), unknown, "a committee is missing");
@@ -136,11 +140,11 @@ fn a_duty_of_the_branch_that_lost_is_not_read_from_another_validators_bit() {
     others[1][2] = ValidatorIndex(8);
     let block = block(11, vec![vote(&[0, 1, 2], 12, &[5])]);
     let verdict = judge_with(&entry, &block, Some(&others)).unwrap();
-    assert_eq!(verdict, Verdict { included: None, warnings: vec![Warning::Reassigned] });
+    assert_eq!(verdict, InclusionVerdict { included: None, warnings: vec![Warning::Reassigned] });
     let mut record = entry.record;
     verdict.write(&mut record, 1);
     record.outcome = Outcome::Failed;
-    assert!(!close(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
+    assert!(!finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
     assert_eq!(record.warnings, ["reassigned"], "it says why the beacon nodes refused");
 }
 
@@ -169,8 +173,9 @@ fn what_is_older_than_the_window_is_not_judged() {
     let mut window = CanonicalChain::default();
     window.restart(Slot(11), root(11));
     let block = block(11, vec![vote(&[1], 4, &[2])]);
-    let judge = Judge { block: &block, window: &window, committees: None, slots_per_epoch: SLOTS_PER_EPOCH };
-    let verdict = judge.judge(&entry).unwrap();
+    let judge =
+        InclusionCheck { block: &block, window: &window, committees: None, slots_per_epoch: SLOTS_PER_EPOCH };
+    let verdict = judge.check(&entry).unwrap();
     let included = verdict.included.unwrap();
     assert_eq!((included.head, included.target), (None, None));
     assert!(verdict.warnings.is_empty());
@@ -215,7 +220,7 @@ fn aggregates_are_not_looked_for() {
     let aggregate = entry(10, BeaconRole::Aggregator);
     assert_eq!(judge(&aggregate, &block(11, vec![vote(&[1], 4, &[2])])), None);
     let mut record = aggregate.record;
-    assert!(!close(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
+    assert!(!finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
     assert!(record.warnings.is_empty());
 }
 
@@ -224,23 +229,27 @@ fn an_account_is_closed_with_what_is_missing() {
     let closed = |role, slot: u64, change: &dyn Fn(&mut DutyRecord)| {
         let (mut record, mut figures) = (entry(slot, role).record, Figures::default());
         change(&mut record);
-        let changed = close(&mut record, &window(), SLOTS_PER_EPOCH, &mut figures);
+        let changed = finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut figures);
         let counted: u64 = figures.warned.values().chain(figures.included.values()).sum();
         (changed, record.warnings.join(","), counted)
     };
     let as_is = |_: &mut DutyRecord| {};
     let missing = |name: &str| (true, name.to_owned(), 1);
-    assert_eq!(closed(BeaconRole::Attester, 10, &as_is), missing("not_included"));
-    assert_eq!(closed(BeaconRole::Attester, 7, &as_is), missing("not_checked"), "before the window");
+    assert_eq!(closed(BeaconRole::Attester, 10, &as_is), not_included_warning("not_included"));
+    assert_eq!(
+        closed(BeaconRole::Attester, 7, &as_is),
+        not_included_warning("not_checked"),
+        "before the window"
+    );
     assert_eq!(
         closed(BeaconRole::Attester, 15, &as_is),
-        missing("not_checked"),
+        not_included_warning("not_checked"),
         "the chain is not far enough"
     );
-    assert_eq!(closed(BeaconRole::VoluntaryExit, 10, &as_is), missing("not_included"));
-    assert_eq!(closed(BeaconRole::SyncCommittee, 10, &as_is), missing("not_included"));
-    assert_eq!(closed(BeaconRole::SyncCommittee, 11, &as_is), missing("no_next_block"));
-    assert_eq!(closed(BeaconRole::Proposer, 12, &as_is), missing("not_canonical"));
+    assert_eq!(closed(BeaconRole::VoluntaryExit, 10, &as_is), not_included_warning("not_included"));
+    assert_eq!(closed(BeaconRole::SyncCommittee, 10, &as_is), not_included_warning("not_included"));
+    assert_eq!(closed(BeaconRole::SyncCommittee, 11, &as_is), not_included_warning("no_next_block"));
+    assert_eq!(closed(BeaconRole::Proposer, 12, &as_is), not_included_warning("not_canonical"));
     let failed = |record: &mut DutyRecord| {
         record.outcome = Outcome::Failed;
         record.warnings = vec!["not_checked".to_owned()];
@@ -262,15 +271,15 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
     let verdict = judge(&entry, &block(13, vec![vote(&[1], 4, &[2])])).unwrap();
     verdict.write(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, ["clock_off", "included_late"]);
-    Verdict { included: None, warnings: Vec::new() }.write(&mut entry.record, 5);
+    InclusionVerdict { included: None, warnings: Vec::new() }.write(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, own());
 
     // Nor does it stand for what the chain would say.
     let mut figures = Figures::default();
-    assert!(close(&mut entry.record, &window(), SLOTS_PER_EPOCH, &mut figures));
+    assert!(finalize_record(&mut entry.record, &window(), SLOTS_PER_EPOCH, &mut figures));
     assert_eq!(entry.record.warnings, ["clock_off", "not_included"]);
     entry.record.outcome = Outcome::Failed;
-    assert!(close(&mut entry.record, &window(), SLOTS_PER_EPOCH, &mut figures));
+    assert!(finalize_record(&mut entry.record, &window(), SLOTS_PER_EPOCH, &mut figures));
     assert_eq!(entry.record.warnings, own());
 }
 
@@ -280,9 +289,9 @@ fn what_a_block_said_goes_with_the_block() {
     let mut wrong = vote(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
     judge(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write(&mut record, 1);
-    assert!(!withdraw(&mut record, Slot(14)));
+    assert!(!revert_inclusions(&mut record, Slot(14)));
     record.warnings.push("clock_off".to_owned());
-    assert!(withdraw(&mut record, Slot(13)));
+    assert!(revert_inclusions(&mut record, Slot(13)));
     assert!(record.included.is_none() && record.micros.included.is_none());
     assert_eq!(record.warnings, ["clock_off"]);
 }

@@ -1,6 +1,6 @@
 //! Whether an own block that is in the chain has paid its owner. Only its payload shows that, which nobody sees before signing a builder's block.
 //!
-//! **Bound**: one block for each slot, asked for [`ATTEMPTS`] times.
+//! **Bound**: one block for each slot, asked for [`MAX_ATTEMPTS`] times.
 
 use std::collections::BTreeMap;
 
@@ -8,16 +8,16 @@ use beacon::{Paid, Payout};
 use journal::{BlockFault, DutyRecord, DutyRole, Flaw, Origin, Outcome};
 use types::{Address, CommitteeId, Root, Round, RunnerRole, Slot, ValidatorIndex};
 
-use super::{Blocks, InclusionTracker};
+use super::{BlockSource, InclusionTracker};
 use crate::ledger::inclusion::Block;
 use crate::ledger::scope::Scope;
 
 /// How often a payment is looked for: when its block is seen, and then once in a slot.
-pub(super) const ATTEMPTS: u64 = 8;
+pub(super) const MAX_ATTEMPTS: u64 = 8;
 
 /// An own block whose payment is not known yet.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Open {
+pub(super) struct UncheckedPayment {
     root: Root,
     proposer: ValidatorIndex,
     committee: CommitteeId,
@@ -25,10 +25,10 @@ pub(super) struct Open {
 }
 
 /// Those by their slot.
-pub(super) type Unchecked = BTreeMap<Slot, Open>;
+pub(super) type UncheckedPayments = BTreeMap<Slot, UncheckedPayment>;
 
 /// What one look has brought.
-enum Finding {
+enum PaymentCheck {
     /// Paid, reported before signing, or not to be judged by this node.
     Nothing,
     NotKnown,
@@ -36,7 +36,7 @@ enum Finding {
     Unpaid(Address),
 }
 
-impl<B: Blocks> InclusionTracker<B> {
+impl<B: BlockSource> InclusionTracker<B> {
     /// Checks a block that has joined the chain, if it is of a validator of ours.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
@@ -47,9 +47,9 @@ impl<B: Blocks> InclusionTracker<B> {
             false
         });
         if let Some(committee) = committee {
-            self.attempt(
+            self.try_payment_check(
                 block.slot,
-                Open { root: block.root, proposer: block.proposer, committee, attempts: 0 },
+                UncheckedPayment { root: block.root, proposer: block.proposer, committee, attempts: 0 },
             )
             .await;
         }
@@ -58,8 +58,8 @@ impl<B: Blocks> InclusionTracker<B> {
     /// Looks again for the payments that are not known, of blocks that are still in the chain.
     pub(super) async fn recheck_payments(&mut self) {
         for (slot, open) in std::mem::take(&mut self.unchecked) {
-            if self.window.holds(open.root) {
-                self.attempt(slot, open).await;
+            if self.window.contains(open.root) {
+                self.try_payment_check(slot, open).await;
             }
         }
     }
@@ -69,20 +69,20 @@ impl<B: Blocks> InclusionTracker<B> {
         self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
     }
 
-    async fn attempt(&mut self, slot: Slot, open: Open) {
+    async fn try_payment_check(&mut self, slot: Slot, open: UncheckedPayment) {
         let mut records = self.ledger.of_slot(slot).into_iter().flatten();
         let Some(record) = records.find(|record| is_proposal_of(record, open.proposer)) else { return };
         let attempts = open.attempts.saturating_add(1);
         match self.find(&record, open.root).await {
-            Finding::Nothing => {}
-            Finding::NotKnown if attempts < ATTEMPTS => {
-                self.unchecked.insert(slot, Open { attempts, ..open });
+            PaymentCheck::Nothing => {}
+            PaymentCheck::NotKnown if attempts < MAX_ATTEMPTS => {
+                self.unchecked.insert(slot, UncheckedPayment { attempts, ..open });
             }
-            Finding::NotKnown => tracing::warn!(
+            PaymentCheck::NotKnown => tracing::warn!(
                 %slot, validator = %open.proposer,
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
-            Finding::Unpaid(paid) => {
+            PaymentCheck::Unpaid(paid) => {
                 // The second round's leader stands in where this node has heard only its decision.
                 let (fork, round) =
                     (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
@@ -102,35 +102,38 @@ impl<B: Blocks> InclusionTracker<B> {
         }
     }
 
-    async fn find(&self, record: &DutyRecord, root: Root) -> Finding {
+    async fn find(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
         // The other operators may have published the block before this one has heard of the decision.
-        let undecided = if record.outcome == Outcome::Running { Finding::NotKnown } else { Finding::Nothing };
+        let undecided =
+            if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
         let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
             return undecided;
         };
         let is_reported =
             block.faults.iter().any(|fault| fault.flaw == Flaw::FeeRecipient && fault.was_signed);
         if is_reported || block.root.is_some_and(|signed| signed != root) {
-            return Finding::Nothing;
+            return PaymentCheck::Nothing;
         }
         let has_bid = self.clock.rules().forks_at(record.slot).beacon.is_gloas();
         let is_owed = block.fee_recipient.is_some_and(|named| block.owed_to.contains(&named));
         match (has_bid, block.origin) {
-            (false, _) | (true, Some(Origin::Builder)) if is_owed => return Finding::Nothing,
+            (false, _) | (true, Some(Origin::Builder)) if is_owed => return PaymentCheck::Nothing,
             // The protocol pays whom a builder's bid names.
-            (true, Some(Origin::Builder)) => return Finding::Unpaid(block.fee_recipient.unwrap_or_default()),
+            (true, Some(Origin::Builder)) => {
+                return PaymentCheck::Unpaid(block.fee_recipient.unwrap_or_default());
+            }
             (true, None) => return undecided,
             // Nothing holds a self-built payload to what its bid names.
             (false, _) | (true, Some(Origin::Local)) => {}
         }
         match self.blocks.payout(root, record.slot, &block.owed_to).await {
-            None => Finding::NotKnown,
-            Some(Payout { paid: Paid::No, fee_recipient }) => Finding::Unpaid(fee_recipient),
+            None => PaymentCheck::NotKnown,
+            Some(Payout { paid: Paid::No, fee_recipient }) => PaymentCheck::Unpaid(fee_recipient),
             Some(Payout { paid: Paid::Perhaps, .. }) => {
                 tracing::info!(slot = %record.slot, validator = %record.validator_index, "payment not checked: the builder seems to pay through a contract");
-                Finding::Nothing
+                PaymentCheck::Nothing
             }
-            Some(Payout { paid: Paid::Yes, .. }) => Finding::Nothing,
+            Some(Payout { paid: Paid::Yes, .. }) => PaymentCheck::Nothing,
         }
     }
 }

@@ -32,7 +32,7 @@ struct Shelf {
     asked: Mutex<Vec<String>>,
 }
 
-impl Blocks for Arc<Shelf> {
+impl BlockSource for Arc<Shelf> {
     async fn block(&self, root: Root) -> Option<Block> {
         let found = self.blocks.get(&root).cloned();
         self.asked.lock().unwrap().push(format!("block {}", found.as_ref()?.slot));
@@ -102,7 +102,7 @@ fn with_vote(block: Block, committees: &[u64]) -> Block {
     let committees: Vec<_> = committees.iter().map(|index| CommitteeIndex(*index)).collect();
     let mut bits = vec![false; committees.len() * 2];
     bits[1] = true;
-    Block { votes: vec![Vote { data, committees, bits }], ..block }
+    Block { votes: vec![BlockAttestation { data, committees, bits }], ..block }
 }
 
 /// A ledger with a submitted attestation for each of these slots.
@@ -150,13 +150,13 @@ fn chain(last: u64) -> Vec<Block> {
 async fn each_head_is_looked_at_once_with_the_blocks_that_were_skipped() {
     let ledger = ledger(100..=104);
     let mut tracker = tracker(&ledger, chain(105), None);
-    tracker.follow(Slot(101), root('a', 101)).await;
+    tracker.on_head(Slot(101), root('a', 101)).await;
     assert_eq!(asked(&tracker), ["block 101"], "the first look begins with the head");
     assert_eq!((included(&ledger, 100), included(&ledger, 101)), (Some(101), None));
-    tracker.follow(Slot(104), root('a', 104)).await;
+    tracker.on_head(Slot(104), root('a', 104)).await;
     assert_eq!(asked(&tracker), ["block 104", "block 103", "block 102"]);
     assert_eq!((included(&ledger, 102), included(&ledger, 103)), (Some(103), Some(104)));
-    tracker.follow(Slot(104), root('a', 104)).await;
+    tracker.on_head(Slot(104), root('a', 104)).await;
     assert!(asked(&tracker).is_empty());
     assert_eq!(unseen(&tracker), 0);
     let record = &ledger.of_slot(Slot(103)).unwrap()[0];
@@ -168,13 +168,13 @@ async fn each_head_is_looked_at_once_with_the_blocks_that_were_skipped() {
 async fn a_tracker_that_is_too_far_behind_leaves_blocks_out_and_counts_them() {
     let ledger = ledger(100..=139);
     let mut tracker = tracker(&ledger, chain(140), None);
-    tracker.follow(Slot(101), root('a', 101)).await;
-    tracker.follow(Slot(140), root('a', 140)).await;
-    assert_eq!(asked(&tracker).len(), 1 + DEPTH);
+    tracker.on_head(Slot(101), root('a', 101)).await;
+    tracker.on_head(Slot(140), root('a', 140)).await;
+    assert_eq!(asked(&tracker).len(), 1 + MAX_WALK_BACK_BLOCKS);
     assert_eq!(unseen(&tracker), 23, "102 to 124");
     assert_eq!((included(&ledger, 123), included(&ledger, 124)), (None, Some(125)));
     for now in 100..=150 {
-        tracker.tick(Slot(now));
+        tracker.on_slot(Slot(now));
     }
     assert_eq!((warnings(&ledger, 123).as_str(), warnings(&ledger, 124).as_str()), ("not_checked", ""));
 }
@@ -183,10 +183,10 @@ async fn a_tracker_that_is_too_far_behind_leaves_blocks_out_and_counts_them() {
 async fn a_block_that_nobody_gives_is_counted_and_looked_for_with_the_next_head() {
     let ledger = ledger(100..=102);
     let mut tracker = tracker(&ledger, chain(103), None);
-    tracker.follow(Slot(101), root('a', 101)).await;
-    tracker.follow(Slot(102), root('x', 102)).await;
+    tracker.on_head(Slot(101), root('a', 101)).await;
+    tracker.on_head(Slot(102), root('x', 102)).await;
     assert_eq!(unseen(&tracker), 1);
-    tracker.follow(Slot(103), root('a', 103)).await;
+    tracker.on_head(Slot(103), root('a', 103)).await;
     assert_eq!((included(&ledger, 101), included(&ledger, 102)), (Some(102), Some(103)));
 }
 
@@ -198,10 +198,10 @@ async fn after_a_reorganisation_the_other_branch_counts() {
     blocks.push(block('b', 104, root('b', 102)));
     let mut tracker = tracker(&ledger, blocks, None);
     for slot in 101..=103 {
-        tracker.follow(Slot(slot), root('a', slot)).await;
+        tracker.on_head(Slot(slot), root('a', slot)).await;
     }
     assert_eq!((included(&ledger, 100), included(&ledger, 101)), (Some(101), Some(102)));
-    tracker.follow(Slot(104), root('b', 104)).await;
+    tracker.on_head(Slot(104), root('b', 104)).await;
     assert_eq!(
         (included(&ledger, 100), included(&ledger, 101), included(&ledger, 102)),
         (Some(101), None, None)
@@ -218,7 +218,7 @@ async fn committees_are_asked_for_where_several_are_together_and_one_is_waited_f
         Some(vec![vec![ValidatorIndex(1), VALIDATOR], vec![ValidatorIndex(2); 2]]),
     );
     for slot in 100..=104 {
-        tracker.follow(Slot(slot), root('a', slot)).await;
+        tracker.on_head(Slot(slot), root('a', slot)).await;
     }
     let questions = asked(&tracker).into_iter().filter(|question| question.starts_with("committees"));
     assert_eq!(questions.collect::<Vec<_>>(), ["committees 101"]);
@@ -233,15 +233,15 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     let mut tracker = tracker(&ledger, blocks, None);
     ledger.visit_slot(Slot(90), |_, _| true);
     for slot in 100..=112 {
-        tracker.follow(Slot(slot), root('a', slot)).await;
+        tracker.on_head(Slot(slot), root('a', slot)).await;
     }
-    let to_write = tracker.tick(Slot(112));
+    let to_write = tracker.on_slot(Slot(112));
     assert_eq!(to_write.first(), Some(&(Slot(100), COMMITTEE)));
     assert_eq!(to_write.last(), Some(&(Slot(110), COMMITTEE)), "what may still change waits");
     let _ = ledger.of_committee(Slot(100), COMMITTEE);
-    assert_eq!(tracker.tick(Slot(112)).first(), Some(&(Slot(101), COMMITTEE)), "written");
+    assert_eq!(tracker.on_slot(Slot(112)).first(), Some(&(Slot(101), COMMITTEE)), "written");
     assert_eq!(warnings(&ledger, 104), "", "slot 104 is not an epoch old");
-    tracker.tick(Slot(115));
+    tracker.on_slot(Slot(115));
     assert_eq!((warnings(&ledger, 104).as_str(), included(&ledger, 103)), ("not_included", Some(104)));
     let figures = ledger.figures();
     let role = journal::DutyRole::Attester;
@@ -263,11 +263,11 @@ async fn the_committees_of_an_old_slot_stay_while_it_is_judged() {
     let other = vec![ValidatorIndex(1), ValidatorIndex(2)];
     let mut tracker = tracker(&ledger, blocks, Some(vec![vec![ValidatorIndex(0), VALIDATOR], other]));
     for slot in 103..=110 {
-        tracker.follow(Slot(slot), root('a', slot)).await;
+        tracker.on_head(Slot(slot), root('a', slot)).await;
         assert_eq!(included(&ledger, slot - 1), Some(slot));
     }
     asked(&tracker);
-    tracker.follow(Slot(111), root('a', 111)).await;
+    tracker.on_head(Slot(111), root('a', 111)).await;
     assert_eq!(asked(&tracker), ["block 111", "committees 101"]);
     assert_eq!(included(&ledger, 101), Some(111));
 }
@@ -277,7 +277,7 @@ fn accounts_are_closed_after_a_clock_that_was_ahead_is_corrected() {
     let ledger = ledger(100..=110);
     let mut tracker = tracker(&ledger, Vec::new(), None);
     for now in [9_000, 100, 115] {
-        tracker.tick(Slot(now));
+        tracker.on_slot(Slot(now));
     }
     assert_eq!(warnings(&ledger, 104), "not_checked");
 }
@@ -309,8 +309,8 @@ async fn a_proposal_is_lost_two_blocks_later_and_back_with_its_branch() {
     for (branch, slot, expected) in
         [('a', 101, ""), ('a', 103, ""), ('a', 105, "not_canonical"), ('b', 106, ""), ('b', 107, "")]
     {
-        tracker.follow(Slot(slot), root(branch, slot)).await;
-        let to_write = tracker.tick(Slot(slot + 1));
+        tracker.on_head(Slot(slot), root(branch, slot)).await;
+        let to_write = tracker.on_slot(Slot(slot + 1));
         assert_eq!(warnings(&ledger, 102), expected, "after slot {slot}");
         assert!(expected.is_empty() || to_write == [(Slot(102), COMMITTEE)]);
     }
@@ -321,10 +321,10 @@ async fn a_proposal_that_is_reorganised_away_is_lost_and_counted_once() {
     let ledger = proposed(End::Submitted);
     let mut tracker = tracker(&ledger, two_branches(), None);
     for (branch, slot) in [('a', 101), ('b', 102), ('a', 105)] {
-        tracker.follow(Slot(slot), root(branch, slot)).await;
+        tracker.on_head(Slot(slot), root(branch, slot)).await;
     }
     for now in 106..=120 {
-        tracker.tick(Slot(now));
+        tracker.on_slot(Slot(now));
         assert_eq!(warnings(&ledger, 102), "not_canonical");
     }
     assert_eq!(ledger.figures().warned, [((DutyRole::Proposer, "not_canonical".to_owned()), 1)].into());
@@ -338,9 +338,9 @@ async fn no_proposal_is_lost_that_failed_or_whose_slot_was_not_seen() {
         let ledger = proposed(end);
         let mut tracker = tracker(&ledger, two_branches(), None);
         for slot in heads {
-            tracker.follow(Slot(*slot), root('a', *slot)).await;
+            tracker.on_head(Slot(*slot), root('a', *slot)).await;
         }
-        tracker.tick(Slot(106));
+        tracker.on_slot(Slot(106));
         assert_eq!(warnings(&ledger, 102), "");
     }
 }
@@ -380,8 +380,8 @@ async fn has_seen(
     decide(&ledger, block);
     let mut tracker = InclusionTracker { clock, ..tracker(&ledger, two_branches(), None) };
     *tracker.blocks.paid.lock().unwrap() = paid;
-    tracker.follow(Slot(101), root('a', 101)).await;
-    tracker.follow(Slot(102), root('b', 102)).await;
+    tracker.on_head(Slot(101), root('a', 101)).await;
+    tracker.on_head(Slot(102), root('b', 102)).await;
     assert_eq!(included(&ledger, 102), Some(102));
     tracker
 }
@@ -408,7 +408,7 @@ async fn a_block_that_has_not_paid_names_its_leader_once() {
         assert_eq!(faults(&tracker.ledger), expected, "{block:?}, {paid:?}");
         tracker.recheck_payments().await;
         assert_eq!(payloads_asked(&tracker), questions);
-        assert_eq!(tracker.tick(Slot(104)), [(Slot(102), COMMITTEE)]);
+        assert_eq!(tracker.on_slot(Slot(104)), [(Slot(102), COMMITTEE)]);
     }
 }
 
@@ -431,26 +431,26 @@ async fn from_gloas_on_a_bid_is_judged_by_whom_it_names_and_an_own_payload_is_re
 async fn a_payload_that_comes_late_is_checked_before_the_inclusion_is_written() {
     let mut tracker = has_seen(clock(), signed(), None).await;
     tracker.recheck_payments().await;
-    assert!(tracker.tick(Slot(104)).is_empty() && faults(&tracker.ledger).is_empty());
+    assert!(tracker.on_slot(Slot(104)).is_empty() && faults(&tracker.ledger).is_empty());
     *tracker.blocks.paid.lock().unwrap() = Some(Paid::No);
     tracker.recheck_payments().await;
     assert_eq!(
-        (tracker.tick(Slot(105)), faults(&tracker.ledger)),
+        (tracker.on_slot(Slot(105)), faults(&tracker.ledger)),
         (vec![(Slot(102), COMMITTEE)], vec![UNPAID])
     );
 }
 
 #[tokio::test]
 async fn a_payload_that_never_comes_or_leaves_the_chain_is_given_up_without_an_alarm() {
-    for (head, questions) in [(('b', 106), payments::ATTEMPTS), (('a', 105), 1)] {
+    for (head, questions) in [(('b', 106), payments::MAX_ATTEMPTS), (('a', 105), 1)] {
         let mut tracker = has_seen(clock(), signed(), None).await;
-        tracker.follow(Slot(head.1), root(head.0, head.1)).await;
-        for _ in 0..2 * payments::ATTEMPTS {
+        tracker.on_head(Slot(head.1), root(head.0, head.1)).await;
+        for _ in 0..2 * payments::MAX_ATTEMPTS {
             tracker.recheck_payments().await;
         }
         assert_eq!(payloads_asked(&tracker), usize::try_from(questions).unwrap());
         assert_eq!(
-            (tracker.tick(Slot(107)), faults(&tracker.ledger)),
+            (tracker.on_slot(Slot(107)), faults(&tracker.ledger)),
             (vec![(Slot(102), COMMITTEE)], vec![])
         );
     }
@@ -462,7 +462,7 @@ async fn a_block_that_is_seen_before_its_decision_is_checked_after_it() {
     ledger.schedule(Epoch(102 / EPOCH), COMMITTEE, &[duty(102, BeaconRole::Proposer)]);
     let mut tracker = tracker(&ledger, two_branches(), None);
     *tracker.blocks.paid.lock().unwrap() = Some(Paid::No);
-    tracker.follow(Slot(102), root('b', 102)).await;
+    tracker.on_head(Slot(102), root('b', 102)).await;
     decide(&ledger, signed());
     tracker.recheck_payments().await;
     assert_eq!(faults(&ledger), [UNPAID]);
