@@ -4,7 +4,7 @@
 //! follow from events of the contract, which operators may see one after the other: their messages wait whatever is prepared.
 //!
 //! **Bounds**: each operator has a [`QUOTA`]; what comes beyond it is for the caller to count. For messages of registrations and exits it has
-//! [`EVENT_QUOTA`] beside it, one for each validator that a committee can have; there its oldest leaves, since other operators may register validators
+//! [`EVENT_QUOTA`] beside it, one for each validator that a committee can have; there its oldest should_take, since other operators may register validators
 //! that this one does not. Messages leave with their slot's epoch. The names of the last [`MAX_ENDED_DUTIES`] registrations and exits that ended are
 //! remembered, because late messages of them would take places.
 
@@ -28,9 +28,9 @@ const MAX_ENDED_DUTIES: usize = 2 * MAX_VALIDATORS;
 
 /// The messages of one committee's duties to come.
 pub(crate) struct EarlyMessages {
-    messages: Held,
+    messages: MessageQueue,
     /// Those of registrations and exits.
-    following: Held,
+    contract_triggered: MessageQueue,
     /// The slot whose duties were prepared last. It goes back with the clock.
     prepared: Option<Slot>,
     /// In the order of their slots.
@@ -38,22 +38,22 @@ pub(crate) struct EarlyMessages {
 }
 
 /// Messages in the order of their arrival, and whose they are.
-struct Held {
+struct MessageQueue {
     messages: VecDeque<(RunId, SignedSsvMessage)>,
     quotas: Quotas,
 }
 
-impl Held {
+impl MessageQueue {
     const fn of(quota: Quota) -> Self {
         Self { messages: VecDeque::new(), quotas: Quotas::of(quota) }
     }
 
     fn keep(&mut self, id: RunId, message: SignedSsvMessage) -> bool {
-        let has_place = self.quotas.take(&message);
-        if has_place {
+        let has_room = self.quotas.take(&message);
+        if has_room {
             self.messages.push_back((id, message));
         }
-        has_place
+        has_room
     }
 
     /// Makes room for a message of an operator whose quota is full.
@@ -64,10 +64,10 @@ impl Held {
         }
     }
 
-    /// Takes out what `leaves`, in the order in which it came.
-    fn take(&mut self, leaves: impl Fn(&RunId) -> bool) -> Vec<(RunId, SignedSsvMessage)> {
+    /// Takes out what `should_take`, in the order in which it came.
+    fn take(&mut self, should_take: impl Fn(&RunId) -> bool) -> Vec<(RunId, SignedSsvMessage)> {
         let held = std::mem::take(&mut self.messages).into_iter();
-        let (taken, rest): (Vec<_>, Vec<_>) = held.partition(|(id, _)| leaves(id));
+        let (taken, rest): (Vec<_>, Vec<_>) = held.partition(|(id, _)| should_take(id));
         self.messages = rest.into();
         taken.iter().for_each(|(_, message)| self.quotas.give_back(message));
         taken
@@ -77,8 +77,8 @@ impl Held {
 impl Default for EarlyMessages {
     fn default() -> Self {
         Self {
-            messages: Held::of(QUOTA),
-            following: Held::of(EVENT_QUOTA),
+            messages: MessageQueue::of(QUOTA),
+            contract_triggered: MessageQueue::of(EVENT_QUOTA),
             prepared: None,
             ended: BTreeSet::new(),
         }
@@ -88,43 +88,43 @@ impl Default for EarlyMessages {
 impl EarlyMessages {
     /// Holds a message of a duty that is not there. False if this one or an older one was dropped for lack of room; a message that helps nobody needs none.
     pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
-        let helps_nobody = if is_contract_triggered(&id) {
+        let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
             // A clock that has jumped ahead may come back before the slots between are prepared.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
-        if helps_nobody {
+        if is_useless {
             return true;
         }
         if !is_contract_triggered(&id) {
             return self.messages.keep(id, message);
         }
-        if !self.following.keep(id, message.clone()) {
-            self.following.drop_oldest_of_signers(&message);
-            self.following.keep(id, message);
+        if !self.contract_triggered.keep(id, message.clone()) {
+            self.contract_triggered.drop_oldest_of_signers(&message);
+            self.contract_triggered.keep(id, message);
             return false;
         }
         true
     }
 
-    /// The duties of `slot` are there, those that `is_there` names: their messages in the order in which they came.
+    /// The duties of `slot` are there, those that `is_prepared` names: their messages in the order in which they came.
     pub(crate) fn take(
         &mut self,
         slot: Slot,
-        is_there: impl Fn(&RunId) -> bool,
+        is_prepared: impl Fn(&RunId) -> bool,
     ) -> Vec<(RunId, SignedSsvMessage)> {
         self.prepared = Some(slot);
-        let mut ready = self.messages.take(&is_there);
+        let mut ready = self.messages.take(&is_prepared);
         // All duties up to this slot are prepared: the rest is nobody's.
         self.messages.take(|id| id.slot <= slot);
-        ready.extend(self.following.take(&is_there));
+        ready.extend(self.contract_triggered.take(&is_prepared));
         ready
     }
 
     /// A duty ended.
-    pub(crate) fn ended(&mut self, id: RunId) {
+    pub(crate) fn note_ended(&mut self, id: RunId) {
         if !is_contract_triggered(&id) {
             return;
         }
@@ -135,14 +135,14 @@ impl EarlyMessages {
     }
 
     /// Messages of slots before this one leave.
-    pub(crate) fn forget(&mut self, before: Slot) {
+    pub(crate) fn drop_before(&mut self, before: Slot) {
         self.messages.take(|id| id.slot < before);
-        self.following.take(|id| id.slot < before);
+        self.contract_triggered.take(|id| id.slot < before);
     }
 
     #[cfg(test)]
     pub(crate) fn len(&self) -> usize {
-        self.messages.messages.len().saturating_add(self.following.messages.len())
+        self.messages.messages.len().saturating_add(self.contract_triggered.messages.len())
     }
 }
 
@@ -214,11 +214,11 @@ mod tests {
         keep(&mut early, exit);
         assert!(early.take(Slot(10), |_| false).is_empty());
         assert_eq!(early.take(Slot(11), |id| *id == exit).len(), 1);
-        early.ended(exit);
+        early.note_ended(exit);
         keep(&mut early, exit);
         assert_eq!(early.len(), 0);
         keep(&mut early, id(7, RunnerRole::VoluntaryExit, 2));
-        early.forget(Slot(8));
+        early.drop_before(Slot(8));
         assert_eq!(early.len(), 0);
     }
 
