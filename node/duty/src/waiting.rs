@@ -4,7 +4,7 @@
 //! node began. The reference refuses such messages with a code that means "not yet" (57, 55, 2, 43, 44, 47); here
 //! they wait inside the machine.
 //!
-//! **Bound**: each operator has a quota ([`Quotas`]) of [`MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`] in a committee's vote or [`MAX_OTHER_DUTY_BYTES`] in a
+//! **Bound**: each operator has a quota ([`Quotas`]) of [`MAX_MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`] in a committee's vote or [`MAX_OTHER_DUTY_BYTES`] in a
 //! duty whose value may be a block. Beyond it its newest message is dropped and counted. Full data that mean nothing do not wait.
 
 use std::collections::VecDeque;
@@ -15,7 +15,7 @@ use crate::quotas::{Quota, Quotas};
 use crate::refusal::Refusal;
 
 /// How many messages of one operator wait for one duty: an honest one sends at most four in each of twelve rounds.
-const MESSAGES: usize = 48;
+const MAX_MESSAGES: usize = 48;
 /// How many bytes of one operator wait for a committee's vote: the largest bundle (5,048 signatures are 727 kB) and small messages.
 const MAX_COMMITTEE_DUTY_BYTES: usize = 1 << 20;
 /// How many bytes of one operator wait for any other duty: a block with its blobs, and the messages about it.
@@ -41,7 +41,7 @@ impl EarlyMessages {
     }
 
     const fn with_quota(bytes: usize) -> Self {
-        let quotas = Quotas::of(Quota { messages: MESSAGES, bytes });
+        let quotas = Quotas::of(Quota { messages: MAX_MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }
 
@@ -98,10 +98,10 @@ mod tests {
     #[test]
     fn the_newest_of_an_operator_is_dropped_and_counted() {
         let mut waiting = EarlyMessages::for_committee_duty();
-        assert!((0..MESSAGES).all(|_| waiting.keep(message(1, 0))));
+        assert!((0..MAX_MESSAGES).all(|_| waiting.keep(message(1, 0))));
         assert!(!waiting.keep(message(1, 0)));
         assert!(waiting.keep(message(2, 0)));
-        assert_eq!((waiting.take().len(), waiting.dropped()), (MESSAGES + 1, 1));
+        assert_eq!((waiting.take().len(), waiting.dropped()), (MAX_MESSAGES + 1, 1));
         assert!(waiting.keep(message(1, 0)), "what was taken out has left its place");
     }
 

@@ -40,8 +40,8 @@ pub const GO_SWITCHES: &[Switch] = &[
     },
     Switch {
         file: "duty/src/runner/accept.rs",
-        capstan: "self.shows_consensus(&message)",
-        go: "self.plan.role() != RunnerRole::Proposer && self.shows_consensus(&message)",
+        capstan: "self.proves_consensus_started(&message)",
+        go: "self.plan.role() != RunnerRole::Proposer && self.proves_consensus_started(&message)",
     },
 ];
 
@@ -90,7 +90,7 @@ pub const PROBES: &[Probe] = &[
     Probe {
         file: "duty/src/waiting.rs",
         after: "self.messages.push_back(message);",
-        call: "messages_wait(\"a duty\", self.messages.iter(), MESSAGES)",
+        call: "messages_wait(\"a duty\", self.messages.iter(), MAX_MESSAGES)",
     },
     Probe {
         file: "operator/src/committee/messages/early.rs",

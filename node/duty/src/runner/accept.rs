@@ -112,7 +112,7 @@ impl Runner {
         // A block needs the RANDAO reveal only where it is built. After a quorum that did not verify, the reference waits for one that does.
         let takes_part =
             self.asked || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
-        if takes_part && self.consensus.may_start() && self.shows_consensus(&message) {
+        if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
             self.join(out)?;
         }
         let step = self.consensus.on_message(message, self.is_running(), self.begun)?;
@@ -140,7 +140,7 @@ impl Runner {
 
     /// Whether others are at consensus for certain: the leader of a round proposes what can be accepted, which after the first round a quorum has asked
     /// for, or f + 1 operators, one of whom is honest, have seen a round pass. Less must not start our timer.
-    fn shows_consensus(&mut self, message: &ProcessingMessage) -> bool {
+    fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.committee;
         if message.qbft().height != self.plan.slot() || !committee.contains(signer) {
