@@ -13,7 +13,7 @@ use common::files;
 use crypto::rsa::OperatorPublicKey;
 use journal::DutyLog;
 use network::Network;
-use operator::{Armory, ChainWitness, Justified, SlotClock};
+use operator::{JustifiedEpoch, ShareArmer, SlotClock, TimeEvidence};
 use registry::{Armer, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
 use staking::chain::beacon::Beacon;
 use standby::Election;
@@ -180,7 +180,7 @@ async fn start_tasks(
         slashings::watch::run(Arc::clone(&view), clock.clone(), stop)
     });
 
-    let justified = Justified::default();
+    let justified = JustifiedEpoch::default();
     if stop.run_until_cancelled(justified.refresh(&beacon)).await.is_none() {
         return Ok(());
     }
@@ -190,23 +190,23 @@ async fn start_tasks(
         prepared?;
     }
     let nodes = beacon.clone();
-    let witness = move || ChainWitness::of(&nodes.status());
+    let witness = move || TimeEvidence::of(&nodes.status());
     let signing = signing.map(|(key, vault)| {
-        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness)
+        let armer = ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, witness)
             .with_registry_max_age(setup.safety().registry_max_age);
-        (key, vault, Arc::new(armory))
+        (key, vault, Arc::new(armer))
     });
     let decryptor: Arc<dyn ShareOpener> = match (signer.clone(), setup.operator_key.clone()) {
         (Some(signer), _) => signer,
         (None, Some(key)) => key,
         (None, None) => Arc::new(Nobody),
     };
-    let armory: Arc<dyn Armer> = match signing.clone() {
-        Some((_, _, armory)) => armory,
+    let armer: Arc<dyn Armer> = match signing.clone() {
+        Some((_, _, armer)) => armer,
         None => Arc::new(Nobody),
     };
     let config = registry_config(&setup, execution_urls.borrow_and_update().clone());
-    let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
+    let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armer)).await??;
     // At 12 s, until a second after votes are due.
     let busy = Duration::from_millis(setup.rules.slot_millis()).saturating_mul(5) / 12;
     let follower = follower.with_changing_urls(execution_urls.clone()).giving_way_for(busy);
@@ -294,8 +294,8 @@ async fn start_tasks(
             Ok(())
         }
     });
-    if let Some((_, _, armory)) = &signing {
-        let follow = Arc::clone(armory).follow(beacon.clone());
+    if let Some((_, _, armer)) = &signing {
+        let follow = Arc::clone(armer).follow(beacon.clone());
         tasks.open("slashing protection database", STOP_TIMEOUT, |stop| async move {
             // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
             stop.run_until_cancelled(follow).await.map_or(Ok(()), |error| Err(anyhow::anyhow!("{error}")))
@@ -309,7 +309,7 @@ async fn start_tasks(
             Ok(())
         }
     });
-    let Some((key, vault, armory)) = signing else {
+    let Some((key, vault, armer)) = signing else {
         let dry_run = setup.trial.as_ref().map(|trial| Arc::clone(&trial.dry_run));
         let observing = Observing { chain, selection, beacon, network, events, registry, log, dry_run };
         tasks.open("observer", STOP_TIMEOUT, |stop| observing.run(overview, stop));
@@ -324,7 +324,7 @@ async fn start_tasks(
     }
     let election = member.clone().map(|member| {
         let (clock, peer_id) = (SlotClock::new(Arc::clone(&chain)), network.peer_id().to_string());
-        let candidate = Arc::new(Candidate { view: Arc::clone(&view), armory: Arc::clone(&armory) });
+        let candidate = Arc::new(Candidate { view: Arc::clone(&view), armer: Arc::clone(&armer) });
         Election::new(member, Arc::clone(&vault), candidate, clock, peer_id)
     });
     let safety = setup.safety();
@@ -334,7 +334,7 @@ async fn start_tasks(
         key,
         beacon,
         vault,
-        armory,
+        armer,
         network,
         events,
         stranger,

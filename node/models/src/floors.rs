@@ -1,6 +1,6 @@
 //! Floors in a standby group: one share, two machines, etcd, and a copy of the operator that runs while the group pauses.
 //!
-//! [`share`] has the vault's steps. Those here are of `standby::{election, replica, term, founding}` and of `Armory`.
+//! [`share`] has the vault's steps. Those here are of `standby::{election, replica, term, founding}` and of `ShareArmer`.
 
 mod replay;
 mod share;
@@ -166,7 +166,7 @@ impl State {
         Floor::now(epoch(self.epoch), Slot(0), self.justified(knows))
     }
 
-    /// What `Armory::arm` gives to the vault, without the watermark for blocks.
+    /// What `ShareArmer::arm` gives to the vault, without the watermark for blocks.
     fn arming(&self, name: Name, knows: Knows) -> (Floor, Arming) {
         let (since, now) = (epoch(REGISTERED), network().first_slot(epoch(self.epoch)));
         let (floor, arming) = match (self.machine(name).is_assigned, knows) {
@@ -229,7 +229,7 @@ impl Floors {
         Some(())
     }
 
-    /// `Election::raise_after_pause` and `Armory::raise_to_present`.
+    /// `Election::raise_after_pause` and `ShareArmer::raise_to_present`.
     fn prepare(&self, state: &mut State, name: Name, is_long_pause: bool, before: Before) -> Option<()> {
         let (etcd, old) = (state.etcd?, *state);
         let Machine { share, stage, .. } = &mut state.machines[name as usize];

@@ -37,7 +37,7 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::{ChainWitness, reach};
+use crate::safety::clock_check::{TimeEvidence, reach};
 use crate::safety::doppelganger::Watch;
 use crate::safety::duplicate_instance::{DuplicateInstance, Presence};
 use crate::safety::freshness::Freshness;
@@ -165,7 +165,7 @@ impl Conductor {
         }
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
         let status = beacon.status();
-        let witness = ChainWitness::of(&status).without_minority_clocks(status.nodes.len());
+        let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
         // What was said under a clock that was ahead is not another copy's.
         let spoken = vault.last_consensus_within(reach(&rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
         let used = if identity.own_slots().is_some() {
@@ -195,7 +195,7 @@ impl Conductor {
         let guards = Arc::new(Guards::new(watch.clone()));
         let nodes = beacon.clone();
         let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age)
-            .with_newest_block(move || ChainWitness::of(&nodes.status()).newest_block);
+            .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
         let signer = Signer::new(vault, Arc::clone(&clock), watch, freshness.clone())
             .with_time_of(beacon.clone())
             .with_owners_of(Arc::clone(&directory))

@@ -32,7 +32,7 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::ChainWitness;
+use crate::safety::clock_check::TimeEvidence;
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::Monitors;
 use crate::safety::lag;
@@ -86,7 +86,7 @@ impl Observer {
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
         ledger.resume_after(&log);
         let nodes = beacon.clone();
-        let newest_block = move || ChainWitness::of(&nodes.status()).newest_block;
+        let newest_block = move || TimeEvidence::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
             clock: Arc::clone(&clock),
             directory: Arc::clone(&directory),

@@ -218,7 +218,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "no-floor-after-restore",
         rule: "slashing",
         file: "daemon/src/tasks/takeover.rs",
-        sound: "armory.raise_to_present()",
+        sound: "armer.raise_to_present()",
         broken: "Ok(())",
         is_masked: false,
     },

@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Armory, Conductor, CryptoPool, Directory, DuplicateInstance, Identity, Lease, OperatorKey, Overview,
-    Parts, Proposals, Safety, Surveyor,
+    Conductor, CryptoPool, Directory, DuplicateInstance, Identity, Lease, OperatorKey, Overview, Parts,
+    Proposals, Safety, ShareArmer, Surveyor,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -32,7 +32,7 @@ pub(crate) struct OperatorParts {
     pub vault: Arc<Vault>,
     /// The lease of the standby group, if there is one.
     pub lease: Option<Arc<dyn Lease>>,
-    pub armory: Arc<Armory>,
+    pub armer: Arc<ShareArmer>,
     pub network: NetworkHandle,
     pub events: mpsc::Receiver<NetworkEvent>,
     /// The network under a temporary peer id, for the search for a duplicate instance.
@@ -93,7 +93,7 @@ async fn follow_registry(
     let Some(id) = registered(sets).await else { return Ok(()) };
     tracing::info!(operator = %id, "this operator is registered");
     let takeover = match parts.lease {
-        None => Takeover::begin(Arc::clone(&parts.vault), parts.armory, &parts.chain).await?,
+        None => Takeover::begin(Arc::clone(&parts.vault), parts.armer, &parts.chain).await?,
         // The shared history is complete. A standby does not search, so it must not declare a restored history complete by itself.
         Some(_) => None,
     };

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use common::time::{unix_millis, unix_seconds};
-use operator::{Armory, Overview};
+use operator::{Overview, ShareArmer};
 use tokio::task::spawn_blocking;
 use types::ChainRules;
 use vault::{HistoryBackup, Vault, interchange};
@@ -38,7 +38,7 @@ fn refuse_future_import(vault: &Vault) -> anyhow::Result<()> {
 #[derive(Clone)]
 pub(crate) struct Takeover {
     vault: Arc<Vault>,
-    armory: Arc<Armory>,
+    armer: Arc<ShareArmer>,
     slot: Duration,
 }
 
@@ -46,7 +46,7 @@ impl Takeover {
     /// Raises the watermarks of a provisional or long unused history to the present; `None` for any other. Call before any duty can begin.
     pub(crate) async fn begin(
         vault: Arc<Vault>,
-        armory: Arc<Armory>,
+        armer: Arc<ShareArmer>,
         chain: &ChainRules,
     ) -> anyhow::Result<Option<Self>> {
         let asked = Arc::clone(&vault);
@@ -60,7 +60,7 @@ impl Takeover {
         if !is_provisional && silent_for < LONG_ABSENCE_MILLIS {
             return Ok(None);
         }
-        let takeover = Self { vault, armory, slot: Duration::from_millis(chain.network.slot_millis()) };
+        let takeover = Self { vault, armer, slot: Duration::from_millis(chain.network.slot_millis()) };
         while let Err(error) = takeover.raise().await {
             tracing::warn!(
                 "duties are paused until the slashing protection watermarks can be raised to the current slot: {error:#}"
@@ -88,14 +88,14 @@ impl Takeover {
     }
 
     async fn raise(&self) -> anyhow::Result<()> {
-        let armory = Arc::clone(&self.armory);
-        spawn_blocking(move || armory.raise_to_present()).await?.map_err(anyhow::Error::from_boxed)
+        let armer = Arc::clone(&self.armer);
+        spawn_blocking(move || armer.raise_to_present()).await?.map_err(anyhow::Error::from_boxed)
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use operator::{Justified, SlotClock};
+    use operator::{JustifiedEpoch, SlotClock};
     use store::HistoryDb;
     use test_support::rules::{chain_rules, mainnet};
     use types::{CommitteeId, Root, RunnerRole};
@@ -113,13 +113,13 @@ mod tests {
             Arc::new(Vault::open(HistoryDb::open(folder.path()).unwrap(), Arc::clone(&chain)).unwrap());
         let clock = SlotClock::new(Arc::clone(&chain));
         let now = clock.slot();
-        let armory = Arc::new(Armory::new(
+        let armer = Arc::new(ShareArmer::new(
             Arc::clone(&vault),
             clock,
-            Justified::default(),
-            operator::ChainWitness::default,
+            JustifiedEpoch::default(),
+            operator::TimeEvidence::default,
         ));
-        let start = async || Takeover::begin(Arc::clone(&vault), Arc::clone(&armory), &chain).await.unwrap();
+        let start = async || Takeover::begin(Arc::clone(&vault), Arc::clone(&armer), &chain).await.unwrap();
         let speak =
             |slot| vault.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], slot).unwrap();
 

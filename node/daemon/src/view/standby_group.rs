@@ -5,7 +5,7 @@ use std::sync::Arc;
 use api::{Standby, StandbyMachine};
 use health::Reason;
 use journal::Outcome;
-use operator::Armory;
+use operator::ShareArmer;
 use standby::{Fitness, Machine, MachineReport, Member};
 use types::Slot;
 
@@ -14,7 +14,7 @@ use super::View;
 /// This node, as the election of its group sees it.
 pub(crate) struct Candidate {
     pub view: Arc<View>,
-    pub armory: Arc<Armory>,
+    pub armer: Arc<ShareArmer>,
 }
 
 impl Machine for Candidate {
@@ -23,7 +23,7 @@ impl Machine for Candidate {
     }
 
     fn raise_to_present(&self) -> Result<(), String> {
-        self.armory.raise_to_present().map_err(|error| error.to_string())
+        self.armer.raise_to_present().map_err(|error| error.to_string())
     }
 
     fn is_busy(&self, slot: Slot) -> bool {

@@ -14,7 +14,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ChainWitness, ClockDoubt, current_slot, is_plausible};
+use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
 use crate::state::exits;
 
 /// No justified epoch is known.
@@ -22,15 +22,15 @@ const UNKNOWN: u64 = u64::MAX;
 
 /// The justified epoch of a synced beacon node of ours, as of a moment ago.
 #[derive(Debug, Clone)]
-pub struct Justified(Arc<AtomicU64>);
+pub struct JustifiedEpoch(Arc<AtomicU64>);
 
-impl Default for Justified {
+impl Default for JustifiedEpoch {
     fn default() -> Self {
         Self(Arc::new(AtomicU64::new(UNKNOWN)))
     }
 }
 
-impl Justified {
+impl JustifiedEpoch {
     /// The epoch, if one is known.
     #[must_use]
     pub fn get(&self) -> Option<Epoch> {
@@ -47,23 +47,23 @@ impl Justified {
 }
 
 /// Arms and disarms shares as the registry says, and keeps what their owners ask for.
-pub struct Armory {
+pub struct ShareArmer {
     vault: Arc<Vault>,
     clock: SlotClock,
-    justified: Justified,
-    witness: Box<dyn Fn() -> ChainWitness + Send + Sync>,
+    justified: JustifiedEpoch,
+    witness: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
     /// Slots without a block after which the clock is in doubt.
     gap: u64,
 }
 
-impl Armory {
-    /// An armory for this vault. `witness` tells what the beacon nodes say of the time whenever it is asked.
+impl ShareArmer {
+    /// An armer for this vault. `witness` tells what the beacon nodes say of the time whenever it is asked.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,
         clock: SlotClock,
-        justified: Justified,
-        witness: impl Fn() -> ChainWitness + Send + Sync + 'static,
+        justified: JustifiedEpoch,
+        witness: impl Fn() -> TimeEvidence + Send + Sync + 'static,
     ) -> Self {
         Self { vault, clock, justified, witness: Box::new(witness), gap: 0 }
     }
@@ -97,8 +97,8 @@ impl Armory {
         // Apart, so that a beacon node that hangs does not hold up the recovery of the history.
         let looking = async {
             loop {
-                let armory = Arc::clone(&self);
-                let looked = tokio::task::spawn_blocking(move || armory.look()).await;
+                let armer = Arc::clone(&self);
+                let looked = tokio::task::spawn_blocking(move || armer.retry_pending()).await;
                 if let Some(error) = looked.ok().and_then(Result::err).and_then(lasting) {
                     return error;
                 }
@@ -115,7 +115,7 @@ impl Armory {
     ///
     /// # Errors
     /// The history fails.
-    pub fn look(&self) -> Result<(), HistoryError> {
+    pub fn retry_pending(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
         let is_waiting = self.vault.open_floors(Certainty::OpenTime) > 0;
         let now = is_waiting.then(|| self.present(None).ok()).flatten();
@@ -198,7 +198,7 @@ const fn signer(place: &SharePlace) -> Signer {
     Signer { validator: place.validator, share: place.share }
 }
 
-impl Armer for Armory {
+impl Armer for ShareArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(signer).collect();
         let foreign = self.for_writing().claim(&signers)?;

@@ -52,7 +52,7 @@ pub(crate) enum ClockDoubt {
 
 /// What the beacon nodes say of the time.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ChainWitness {
+pub struct TimeEvidence {
     /// The slot of the newest block that one of them knows.
     pub newest_block: Option<Slot>,
     /// The slot that all of them have reached.
@@ -61,7 +61,7 @@ pub struct ChainWitness {
     pub clocks: Vec<ClockOffset>,
 }
 
-impl ChainWitness {
+impl TimeEvidence {
     /// Those of our chain, as they are now.
     #[must_use]
     pub fn of(status: &Status) -> Self {
@@ -98,7 +98,7 @@ impl ChainWitness {
 }
 
 /// The slot of our clock (`now`, Unix milliseconds); if that is certainly behind the beacon nodes' clocks, the latest slot that theirs may show.
-pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Slot {
+pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
     let dates = ClockState::default().after(&witness.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
     let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
@@ -106,13 +106,13 @@ pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &ChainWitness) -
 }
 
 /// The latest slot of which a record counts: [`REACH_EPOCHS`] after the latest time that anybody tells.
-pub(crate) fn reach(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Slot {
+pub(crate) fn reach(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
     let told = dated_slot(rules, now, witness).max(witness.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
 /// Whether a block of this time, in Unix seconds, can have been made by now, by our clock or by the beacon nodes' newest block.
-pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witness: &ChainWitness) -> bool {
+pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witness: &TimeEvidence) -> bool {
     let known = rules.slot_at(now).max(witness.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
@@ -127,7 +127,7 @@ pub(crate) struct SigningHorizon {
 impl SigningHorizon {
     /// The slot of our clock (`now`, Unix milliseconds). If that is certainly ahead of the beacon nodes' clocks, no later than what the floor
     /// after a restore would cover: the chain's epoch, and the block after its slot.
-    pub(crate) fn at(rules: &ChainRules, now: u64, witness: &ChainWitness) -> Self {
+    pub(crate) fn at(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
         let dates = ClockState::default().after(&witness.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
@@ -154,7 +154,7 @@ pub(crate) fn current_slot(
     rules: &ChainRules,
     now: u64,
     last_block: Option<u64>,
-    witness: &ChainWitness,
+    witness: &TimeEvidence,
     gap: u64,
 ) -> Result<Slot, ClockDoubt> {
     let head = witness.newest_block.ok_or(ClockDoubt::NoWitness)?;

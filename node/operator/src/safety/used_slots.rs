@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{ChainRules, Slot};
 
-use crate::safety::clock_check::{ChainWitness, REACH_EPOCHS, dated_slot};
+use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, dated_slot};
 
 /// Shared by its clones. By default it has no slots, for a standby group, whose claims do this job.
 #[derive(Clone, Default)]
@@ -22,7 +22,7 @@ impl UsedSlots {
     pub(crate) fn at_start(
         rules: &ChainRules,
         now: u64,
-        witness: &ChainWitness,
+        witness: &TimeEvidence,
         recorded: Option<Slot>,
     ) -> Self {
         let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
@@ -78,7 +78,7 @@ mod tests {
     fn start(head: u64, ahead_seconds: i64, recorded: u64) -> UsedSlots {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
         let (rules, witness) =
-            (chain(), ChainWitness { newest_block: Some(Slot(head)), clocks, common_block: None });
+            (chain(), TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None });
         UsedSlots::at_start(&rules, rules.slot_start_millis(NOW) + 6_000, &witness, Some(Slot(recorded)))
     }
 
@@ -106,7 +106,7 @@ mod tests {
     fn one_fast_clock_among_three_beacon_nodes_costs_no_slot() {
         let (rules, fast) = (chain(), ClockOffset { ahead_micros: -600_000_000, error_micros: 5_000 });
         let last = |nodes| {
-            let witness = ChainWitness { newest_block: None, clocks: vec![fast], common_block: None };
+            let witness = TimeEvidence { newest_block: None, clocks: vec![fast], common_block: None };
             let witness = witness.without_minority_clocks(nodes);
             UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW)
         };
@@ -116,7 +116,7 @@ mod tests {
     #[test]
     fn a_block_of_the_future_at_one_of_two_beacon_nodes_costs_no_slot() {
         let (rules, newest_block) = (chain(), Some(Slot(1_040)));
-        let witness = ChainWitness { newest_block, common_block: Some(NOW), clocks: Vec::new() };
+        let witness = TimeEvidence { newest_block, common_block: Some(NOW), clocks: Vec::new() };
         assert_eq!(
             UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW),
             Some(NOW)
@@ -125,7 +125,7 @@ mod tests {
 
     #[test]
     fn nothing_is_used_before_genesis() {
-        let witness = ChainWitness { newest_block: Some(Slot(0)), ..ChainWitness::default() };
+        let witness = TimeEvidence { newest_block: Some(Slot(0)), ..TimeEvidence::default() };
         assert!(!UsedSlots::at_start(&chain(), 0, &witness, None).contains(Slot(0)));
     }
 }

@@ -5,7 +5,7 @@
 //!                                                                                             ─> removed from the history
 //! ```
 //!
-//! * The event is seen once, so the registry has a request written down before it goes past its block ([`crate::Armory`]). What is told here
+//! * The event is seen once, so the registry has a request written down before it goes past its block ([`crate::ShareArmer`]). What is told here
 //!   is a word to look there.
 //! * The duty's slot is the same at every operator: four slots after the block of the event (ssv `operator/duties/voluntary_exit.go`). A node that
 //!   restarts begins the duty anew under that slot.

@@ -19,7 +19,7 @@ use crate::doubles::registry::{
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::operator::{Armory, Directory, Surveyor};
+use crate::product::operator::{Directory, ShareArmer, Surveyor};
 use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
 use crate::product::word::{UnprovenShares, Word};
@@ -42,7 +42,7 @@ pub struct Follower {
     rules: Arc<ChainRules>,
     operator: u64,
     has_remote_signer: bool,
-    armory: Arc<Armory>,
+    armer: Arc<ShareArmer>,
     surveyor: Surveyor,
     /// The slot in which blocks were last applied.
     applied: u64,
@@ -81,7 +81,7 @@ fn checkpoint_now() -> Option<(Lie, Proofs, bool, bool)> {
 
 impl Follower {
     /// Arms the current host's shares, as at the start of a node.
-    pub fn open(vault: &Vault, armory: Arc<Armory>) -> Result<Self, ArmFailed> {
+    pub fn open(vault: &Vault, armer: Arc<ShareArmer>) -> Result<Self, ArmFailed> {
         let (scenario, rules) = with(|world| (Rc::clone(&world.scenario), Arc::clone(&world.rules)));
         let (operator, stored) = with(|world| (world.operator(), world.here().registry_slot));
         let slot = stored.unwrap_or_else(now_slot);
@@ -91,7 +91,7 @@ impl Follower {
             exits: broadcast::Sender::new(4),
             recipient_changes: broadcast::Sender::new(4),
             has_remote_signer: with(|world| world.is_equipped_with(Choice::RemoteSigner)),
-            armory,
+            armer,
             surveyor: Surveyor::default(),
             applied: slot,
             unsettled: BTreeSet::new(),
@@ -106,11 +106,11 @@ impl Follower {
         if now() == 0 {
             follower.arm_long_ago(vault, shares)?;
         } else if stored.is_some() {
-            follower.armory.arm(shares.collect(), Arming::Resume)?;
+            follower.armer.arm(shares.collect(), Arming::Resume)?;
         } else {
             let shares: Vec<_> = shares.collect();
-            follower.armory.claim(&shares.iter().map(|share| share.place).collect::<Vec<_>>())?;
-            follower.armory.arm(shares, Arming::Anew)?;
+            follower.armer.claim(&shares.iter().map(|share| share.place).collect::<Vec<_>>())?;
+            follower.armer.arm(shares, Arming::Anew)?;
             follower.keep_exits(0, slot)?;
         }
         follower.publish_set(slot);
@@ -139,11 +139,11 @@ impl Follower {
         // The signing history is told of the shares that are proven, and then of those that need no proof.
         let firsts = search.receipts.firsts().into_iter().filter(|(_, first)| *first != NO_VALIDATOR);
         let firsts: Vec<_> = firsts.map(|(share, validator)| SharePlace { validator, share }).collect();
-        self.armory.claim(&firsts)?.iter().for_each(|place| search.receipts.refuse(place.share));
+        self.armer.claim(&firsts)?.iter().for_each(|place| search.receipts.refuse(place.share));
         word.firsts = search.receipts.firsts();
         let given: Vec<_> =
             offer.given(self.operator).filter(|place| trusts || word.is_proven(place)).collect();
-        let foreign = self.armory.claim(&given)?;
+        let foreign = self.armer.claim(&given)?;
         self.checkpoint = Some(Checkpoint { lie, word, time, recipient, foreign });
         Ok(())
     }
@@ -158,9 +158,8 @@ impl Follower {
             shares(self).into_iter().partition(|share| gone.contains(&share.place));
         gone.retain(|place| kept.iter().all(|share| share.place != *place));
         let rebound = self.rebind(&gone);
-        let armed = rebound
-            .and_then(|()| self.armory.arm(new, Arming::Anew))
-            .and_then(|()| self.armory.disarm(&gone));
+        let armed =
+            rebound.and_then(|()| self.armer.arm(new, Arming::Anew)).and_then(|()| self.armer.disarm(&gone));
         match armed {
             Ok(()) => self.publish_set(slot),
             Err(_) => self.checkpoint = checkpoint,
@@ -171,9 +170,9 @@ impl Follower {
     /// Tells the signing history whose the first shares are. It must not take one that is `gone` for a false validator's any more.
     fn rebind(&self, gone: &[SharePlace]) -> Result<(), ArmFailed> {
         let firsts: Vec<_> = (0..VALIDATORS).filter_map(|validator| self.place(validator, 0)).collect();
-        self.armory.rebind(&firsts)?;
+        self.armer.rebind(&firsts)?;
         let lies: Vec<_> = gone.iter().filter(|place| !firsts.contains(place)).copied().collect();
-        let refused = self.armory.claim(&lies)?;
+        let refused = self.armer.claim(&lies)?;
         require!(refused == lies, Invariant::NoSlashing, "a share stays a false validator's after the audit");
         Ok(())
     }
@@ -232,15 +231,15 @@ impl Follower {
             }
             self.unsettled.insert(validator);
             if let Some(ShareToArm { place, .. }) = self.share(validator, self.applied) {
-                self.armory.disarm(&[place])?;
-                self.armory.remove_exits(&[place.validator])?;
+                self.armer.disarm(&[place])?;
+                self.armer.remove_exits(&[place.validator])?;
             }
             if let Some(share) = self.share(validator, slot) {
                 // No block gives the share that a reorganisation brings back.
                 let is_new = change.is_some_and(|change| change.slot > self.last_common_block(slot));
                 let since = share.since.filter(|_| is_new);
-                self.armory.claim(&[share.place])?;
-                let armed = self.armory.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
+                self.armer.claim(&[share.place])?;
+                let armed = self.armer.arm(vec![ShareToArm { since, ..share }], Arming::Anew);
                 // Only a block of the node's future, or a share without a block, leaves no floor to store.
                 let may_fail =
                     with(|world| world.here().disk.has_failed() || world.wall_clock() < world.true_clock());
@@ -279,7 +278,7 @@ impl Follower {
                     block: block(asked),
                     timestamp: self.time(asked.cast_signed()),
                 };
-                self.armory.keep_exits(&[request])?;
+                self.armer.keep_exits(&[request])?;
                 let _ = self.exits.send(request);
             }
         }

@@ -11,7 +11,7 @@ use types::Epoch;
 use super::{World, now_ms, with};
 use crate::doubles::tokio::task::spawn_blocking;
 use crate::executor::{Host, draw, host, now, sleep_until};
-use crate::product::operator::{Armory, Lease, SlotClaim, SlotClock};
+use crate::product::operator::{Lease, ShareArmer, SlotClaim, SlotClock};
 use crate::product::vault::Vault;
 use crate::product::vault::group::{self, Fence, Position, SharedRow};
 use crate::scenario::{Fault, Incident, SLOT_MS};
@@ -125,7 +125,7 @@ impl Member {
     }
 
     /// Keeps the lease or takes a free one, for as long as the process runs.
-    pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armory: Arc<Armory>, clock: SlotClock) {
+    pub async fn elect(self: Arc<Self>, vault: Arc<Vault>, armer: Arc<ShareArmer>, clock: SlotClock) {
         // The first machine has the lease when the history begins.
         sleep_until(now() + if host() == 0 { 0 } else { POLL_MS * 500 }).await;
         loop {
@@ -135,7 +135,7 @@ impl Member {
                 self.known().term = None;
                 if !is_barred {
                     self.known().claim = with(|world| world.etcd.claim);
-                    self.take_over(&vault, &armory, &clock).await;
+                    self.take_over(&vault, &armer, &clock).await;
                 }
             }
             sleep_until(now() + POLL_MS * 1_000).await;
@@ -143,7 +143,7 @@ impl Member {
     }
 
     /// The process can be frozen or killed between any two steps.
-    async fn take_over(&self, vault: &Arc<Vault>, armory: &Armory, clock: &SlotClock) -> Option<()> {
+    async fn take_over(&self, vault: &Arc<Vault>, armer: &ShareArmer, clock: &SlotClock) -> Option<()> {
         let position = with(|world| world.etcd.begin_term())?;
         let (slot, network) = (clock.slot(), &clock.rules().network);
         let claim = with(|world| world.etcd.claim);
@@ -152,7 +152,7 @@ impl Member {
                 && network.epoch_of(last.slot) != network.epoch_of(slot)
         });
         let raise = || {
-            armory.raise_to_present().ok()?;
+            armer.raise_to_present().ok()?;
             with(|world| world.etcd.resumed = Some(network.epoch_of(slot)));
             Some(())
         };

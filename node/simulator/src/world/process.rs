@@ -19,8 +19,8 @@ use crate::doubles::store::HistoryDb;
 use crate::executor::{self, host};
 use crate::invariants::{Invariant, violate};
 use crate::product::operator::{
-    Armory, ChainWitness, Conductor, CryptoPool, DuplicateInstance, Identity, Justified, Ledger, OperatorKey,
-    Overview, Parts, Safety, SlotClock,
+    Conductor, CryptoPool, DuplicateInstance, Identity, JustifiedEpoch, Ledger, OperatorKey, Overview, Parts,
+    Safety, ShareArmer, SlotClock, TimeEvidence,
 };
 use crate::product::takeover::Takeover;
 use crate::product::vault::{HistoryBackup, Vault};
@@ -141,11 +141,11 @@ fn wire() -> Option<()> {
         .clone()
         .map_or_else(|| Arc::new(OperatorPrivateKey(operator)).into(), |client| OperatorKey::Remote(client));
     let (beacon, justified, clock) =
-        (BeaconNodes::new(), Justified::default(), SlotClock::new(Arc::clone(&rules)));
+        (BeaconNodes::new(), JustifiedEpoch::default(), SlotClock::new(Arc::clone(&rules)));
     justified.refresh(&beacon).now_or_never().expect("a node that starts has its answer at once");
-    let witness = || ChainWitness::of(&with(|world| world.beacon_status()));
-    let armory = Arc::new(Armory::new(Arc::clone(&vault), clock.clone(), justified, witness));
-    let follower = Follower::open(&vault, Arc::clone(&armory)).ok()?;
+    let witness = || TimeEvidence::of(&with(|world| world.beacon_status()));
+    let armer = Arc::new(ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, witness));
+    let follower = Follower::open(&vault, Arc::clone(&armer)).ok()?;
     let (inbox, events) = mpsc::channel(EVENT_QUEUE);
     // At the start of the history the nodes are taken to have been at work for long.
     let second_copy = scenario.has(Choice::SecondCopySearch) && executor::now() > 0;
@@ -173,7 +173,7 @@ fn wire() -> Option<()> {
         recipient_changes: follower.recipient_changes.subscribe(),
     };
     if takes_over {
-        let work = take_over(parts, Arc::clone(&armory), inbox, remote_signer.clone());
+        let work = take_over(parts, Arc::clone(&armer), inbox, remote_signer.clone());
         executor::spawn(work.map(|done| done.unwrap_or_else(exit)));
     } else {
         conduct(parts, inbox, remote_signer.clone())?;
@@ -181,12 +181,12 @@ fn wire() -> Option<()> {
     executor::spawn(follower.run());
     // Every failure of a simulated disk passes, so nothing may end the process.
     executor::spawn(
-        Arc::clone(&armory)
+        Arc::clone(&armer)
             .follow(beacon)
             .map(|error| violate(Invariant::Liveness, format!("the node gave up: {error}"))),
     );
     if let Some(member) = member {
-        executor::spawn(member.elect(vault, armory, clock));
+        executor::spawn(member.elect(vault, armer, clock));
     }
     if let Some(client) = remote_signer {
         executor::spawn(client.maintain());
@@ -211,13 +211,13 @@ fn conduct(
 /// The same after a restore: once the watermarks are at the present, where they stay until the search for a duplicate instance is over.
 async fn take_over(
     parts: Parts,
-    armory: Arc<Armory>,
+    armer: Arc<ShareArmer>,
     inbox: mpsc::Sender<NetworkEvent>,
     remote_signer: Option<Arc<Client>>,
 ) -> Option<()> {
     // The client hears of blocks while the node waits to be sure of the time.
     let heads = parts.beacon.subscribe();
-    let takeover = Takeover::begin(Arc::clone(&parts.vault), armory, &parts.rules).await.ok()?;
+    let takeover = Takeover::begin(Arc::clone(&parts.vault), armer, &parts.rules).await.ok()?;
     drop(heads);
     let overview = conduct(parts, inbox, remote_signer)?;
     takeover.expect("the history is restored").finish(&overview).await.ok()

@@ -2,7 +2,7 @@ use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
 use health::{ClockOffset, Code, Reason};
-use operator::{Armory, ChainWitness, Justified, Lease as _, SlotClaim, SlotClock};
+use operator::{JustifiedEpoch, Lease as _, ShareArmer, SlotClaim, SlotClock, TimeEvidence};
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -216,8 +216,10 @@ async fn the_floor_after_a_pause_reaches_shares_that_a_failed_write_has_stopped(
     assert_eq!(vote(&vault, (0, 1), 1), Err(Refused::Stopped));
     is_broken.store(false, Ordering::SeqCst);
     let (epoch, head) = (clock.epoch(), Some(clock.slot()));
-    let witness = move || ChainWitness { newest_block: head, common_block: head, ..ChainWitness::default() };
-    Armory::new(Arc::clone(&vault), clock, Justified::default(), witness).raise_to_present().unwrap();
+    let witness = move || TimeEvidence { newest_block: head, common_block: head, ..TimeEvidence::default() };
+    ShareArmer::new(Arc::clone(&vault), clock, JustifiedEpoch::default(), witness)
+        .raise_to_present()
+        .unwrap();
     vault.recover().unwrap();
     assert!(!vault.has_share_below(epoch).unwrap());
 }

@@ -13,7 +13,7 @@ use types::{Address, OperatorId, Root, Round, Slot, Thresholds};
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::committee::context::Context;
-use crate::safety::clock_check::ChainWitness;
+use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::Parent;
 
@@ -104,7 +104,7 @@ impl Context {
         members: &[OperatorId],
         votes: &DecidedAttestations,
     ) -> bool {
-        let Some(newest) = ChainWitness::of(&self.beacon.status()).newest_block else { return false };
+        let Some(newest) = TimeEvidence::of(&self.beacon.status()).newest_block else { return false };
         let network = &self.clock.rules().network;
         let beyond = votes.heads().into_iter().filter(|(slot, head)| *slot > newest && *head != parent);
         let leaders: BTreeSet<_> = beyond

@@ -17,7 +17,7 @@ use vault::{
 
 use crate::clock::{SlotClock, unix_millis};
 use crate::pool::{CryptoPool, Priority};
-use crate::safety::clock_check::{self, ChainWitness, REACH_EPOCHS, SigningHorizon};
+use crate::safety::clock_check::{self, REACH_EPOCHS, SigningHorizon, TimeEvidence};
 use crate::safety::doppelganger::{Watch, guarded};
 use crate::safety::freshness::Freshness;
 use crate::safety::handover::Handovers;
@@ -112,8 +112,8 @@ impl Signer {
         Self { pool, ..self }
     }
 
-    fn witness(&self) -> ChainWitness {
-        self.beacon.as_ref().map(|beacon| ChainWitness::of(&beacon.status())).unwrap_or_default()
+    fn witness(&self) -> TimeEvidence {
+        self.beacon.as_ref().map(|beacon| TimeEvidence::of(&beacon.status())).unwrap_or_default()
     }
 
     pub(crate) fn horizon(&self) -> SigningHorizon {

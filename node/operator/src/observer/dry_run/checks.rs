@@ -21,7 +21,7 @@ use super::{Judge, Sheet, lock};
 use crate::clock::unix_millis;
 use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 use crate::observer::pending::has_waited;
-use crate::safety::clock_check::{ChainWitness, SigningHorizon};
+use crate::safety::clock_check::{SigningHorizon, TimeEvidence};
 use crate::safety::registration_mismatch::Difference;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::Plan;
@@ -146,7 +146,7 @@ impl Judge {
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
             return Err(Why::new(Outcome::Refused, "unknown_fork", fork.to_string()));
         }
-        if !SigningHorizon::at(rules, unix_millis(), &ChainWitness::of(&self.beacon.status())).includes(slot)
+        if !SigningHorizon::at(rules, unix_millis(), &TimeEvidence::of(&self.beacon.status())).includes(slot)
         {
             return Err(Why::new(
                 Outcome::Refused,

@@ -13,7 +13,7 @@ struct World {
     clock: SlotClock,
     vault: Arc<Vault>,
     head: Arc<AtomicU64>,
-    armory: Armory,
+    armer: ShareArmer,
     is_disk_broken: Arc<AtomicBool>,
 }
 
@@ -29,22 +29,22 @@ impl World {
         let clock = SlotClock::new(Arc::new(rules));
         let (vault, is_disk_broken) = Vault::on_faulty_disk(Arc::clone(clock.rules())).unwrap();
         let (vault, head) = (Arc::new(vault), Arc::new(AtomicU64::new(clock.slot().get())));
-        let justified = Justified::default();
+        let justified = JustifiedEpoch::default();
         justified.0.store(clock.epoch().get().saturating_sub(1), Ordering::Relaxed);
         let seen = Arc::clone(&head);
         let witness = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
-            ChainWitness { newest_block, ..ChainWitness::default() }
+            TimeEvidence { newest_block, ..TimeEvidence::default() }
         };
-        let armory = Armory::new(Arc::clone(&vault), clock.clone(), justified, witness);
-        Self { clock, vault, head, armory, is_disk_broken }
+        let armer = ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, witness);
+        Self { clock, vault, head, armer, is_disk_broken }
     }
 
     fn arm(&self, number: u8, since: Option<u64>, arming: Arming) -> Result<(), ArmFailed> {
         let secret = SecretKey::from_be_bytes(&[number; 32]).unwrap();
         let share = secret.public_key().to_bytes();
         let place = SharePlace { validator: PublicKeyBytes([number; 48]), share };
-        self.armory.arm(vec![ShareToArm { place, secret: ShareKey::Plain(secret), since }], arming)
+        self.armer.arm(vec![ShareToArm { place, secret: ShareKey::Plain(secret), since }], arming)
     }
 
     fn watermarks(&self, number: u8) -> Option<Watermarks> {
@@ -100,14 +100,14 @@ fn nothing_is_armed_by_a_clock_that_contradicts_the_chain() {
 
     world.head.store(now.get() - 600, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).expect("the registry goes on");
-    world.armory.look().unwrap();
+    world.armer.retry_pending().unwrap();
     assert_eq!(
         (world.vault.ready(), world.watermarks(1).unwrap().target),
         (1, Epoch(1)),
         "the share waits alone"
     );
     world.head.store(now.get(), Ordering::Relaxed);
-    world.armory.look().unwrap();
+    world.armer.retry_pending().unwrap();
     assert_eq!((world.vault.ready(), world.watermarks(1).unwrap().target), (2, network.epoch_of(now)));
 }
 
@@ -126,10 +126,10 @@ fn a_waiting_period_that_is_not_known_is_not_stored() {
 #[test]
 fn one_failed_question_for_the_justified_epoch_silences_no_share() {
     let world = World::new();
-    world.armory.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    world.armer.justified.0.store(UNKNOWN, Ordering::Relaxed);
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
-    world.armory.justified.0.store(5, Ordering::Relaxed);
-    world.armory.look().unwrap();
+    world.armer.justified.0.store(5, Ordering::Relaxed);
+    world.armer.retry_pending().unwrap();
     assert_eq!(world.watermarks(1).unwrap().source, Epoch(5));
 }
 
@@ -168,7 +168,7 @@ fn a_takeover_leaves_out_the_next_block_too() {
     let world = World::new();
     world.arm(1, world.time_of(Slot(3)), Arming::Anew).unwrap();
     let floor = world.watermarks(1).unwrap().slot;
-    world.armory.raise_to_present().unwrap();
+    world.armer.raise_to_present().unwrap();
     assert!(world.watermarks(1).unwrap().slot > floor);
 }
 
@@ -176,7 +176,7 @@ fn a_takeover_leaves_out_the_next_block_too() {
 fn a_node_that_starts_before_genesis_may_sign_the_first_block() {
     let world = World::with_genesis(unix_millis() / 1_000 + 3_600);
     world.arm(1, None, Arming::Resume).unwrap();
-    world.armory.raise_to_present().unwrap();
+    world.armer.raise_to_present().unwrap();
     assert_eq!(world.watermarks(1).unwrap().slot, Slot(0));
 }
 
@@ -196,7 +196,7 @@ fn a_node_that_starts_in_the_first_slot_leaves_out_the_next_block() {
 fn who_signs_for_longer_without_a_block_is_armed_for_as_long() {
     let ready = [None, Some(Duration::from_secs(100 * 12))].map(|age| {
         let world = World::new();
-        let world = World { armory: world.armory.with_registry_max_age(age), ..world };
+        let world = World { armer: world.armer.with_registry_max_age(age), ..world };
         world.head.fetch_sub(50, Ordering::Relaxed);
         world.arm(1, None, Arming::Resume).unwrap();
         world.vault.ready()
@@ -208,7 +208,7 @@ fn who_signs_for_longer_without_a_block_is_armed_for_as_long() {
 fn a_look_does_not_judge_the_clock_unless_a_share_waits_for_it() {
     let (world, log) = (World::new(), Log::start());
     world.head.fetch_add(64, Ordering::Relaxed);
-    world.armory.look().unwrap();
+    world.armer.retry_pending().unwrap();
     assert_eq!(log.count("several slots behind"), 0);
 }
 
@@ -224,7 +224,7 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     let vote = vault::AttestationRequest { signer: signer(&place(1)), data };
     assert!(world.vault.permit_attestations(data.slot, &[vote])[0].is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
-    world.armory.raise_to_present().unwrap();
+    world.armer.raise_to_present().unwrap();
     assert!(world.watermarks(1).unwrap().slot > floor.slot);
 }
 
@@ -232,10 +232,10 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
 fn a_share_belongs_to_its_first_validator_also_when_that_is_gone() {
     let world = World::new();
     world.arm(1, None, Arming::Resume).unwrap();
-    world.armory.disarm(&[place(1)]).unwrap();
+    world.armer.disarm(&[place(1)]).unwrap();
     assert_eq!(world.vault.ready(), 0);
     let other = SharePlace { validator: PublicKeyBytes([9; 48]), ..place(1) };
-    assert_eq!(world.armory.claim(&[place(1), other]).unwrap(), [other]);
+    assert_eq!(world.armer.claim(&[place(1), other]).unwrap(), [other]);
 }
 
 #[test]
@@ -243,9 +243,9 @@ fn a_request_to_exit_is_told_once_and_kept_until_its_validator_is_removed() {
     let (world, log, validator) = (World::new(), Log::start(), place(1).validator);
     let block = registry::BlockRef { number: 7, hash: types::Root::ZERO };
     let request = ExitRequest { validator, own: true, block, timestamp: world.time_of(Slot(3)).unwrap() };
-    world.armory.keep_exits(&[request, request]).unwrap();
+    world.armer.keep_exits(&[request, request]).unwrap();
     assert_eq!((world.vault.pending_exits().unwrap().len(), log.count("requested a voluntary exit")), (1, 1));
-    world.armory.remove_exits(&[validator]).unwrap();
+    world.armer.remove_exits(&[validator]).unwrap();
     assert_eq!(world.vault.pending_exits().unwrap(), []);
 }
 
@@ -258,25 +258,25 @@ async fn without_finality() -> BeaconNodes {
     BeaconNodes::connect(&settings, beacon::Expectations::default()).await.unwrap().0
 }
 
-/// Lets the armory follow until something holds. It must not end before.
-async fn follow_until(armory: Armory, holds: impl Fn() -> bool) {
+/// Lets the armer follow until something holds. It must not end before.
+async fn follow_until(armer: ShareArmer, holds: impl Fn() -> bool) {
     tokio::select! {
-        error = Arc::new(armory).follow(without_finality().await) => panic!("{error}"),
-        () = until("the armory has looked", async || holds()) => {}
+        error = Arc::new(armer).follow(without_finality().await) => panic!("{error}"),
+        () = until("the armer has looked", async || holds()) => {}
     }
 }
 
 #[tokio::test]
 async fn an_unknown_justified_epoch_is_a_warning_only_if_a_share_needs_it() {
     let (world, log) = (World::new(), Log::start());
-    let justified = world.armory.justified.clone();
-    follow_until(world.armory, || justified.get().is_none()).await;
+    let justified = world.armer.justified.clone();
+    follow_until(world.armer, || justified.get().is_none()).await;
     assert_eq!(log.count("newly activated shares cannot attest"), 0);
 
     let (world, log) = (World::new(), Log::start());
-    world.armory.justified.0.store(UNKNOWN, Ordering::Relaxed);
+    world.armer.justified.0.store(UNKNOWN, Ordering::Relaxed);
     world.arm(1, None, Arming::Resume).unwrap();
-    follow_until(world.armory, || log.count("the justified epoch is not known") > 0).await;
+    follow_until(world.armer, || log.count("the justified epoch is not known") > 0).await;
     assert_eq!(log.count("newly activated shares cannot attest"), 1);
 }
 
@@ -285,7 +285,7 @@ async fn the_armory_outlasts_a_failing_disk() {
     let (world, log) = (World::new(), Log::start());
     world.is_disk_broken.store(true, Ordering::Relaxed);
     assert!(world.arm(1, None, Arming::Resume).is_err());
-    follow_until(world.armory, || log.count("still failing") > 0).await;
+    follow_until(world.armer, || log.count("still failing") > 0).await;
 }
 
 #[test]

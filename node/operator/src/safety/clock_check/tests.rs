@@ -7,7 +7,7 @@ const GENESIS: u64 = 1_000;
 fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockDoubt> {
     let rules = crate::schedule::plan::tests::chain();
     let offset = |ahead: i64| ClockOffset { ahead_micros: ahead * 1_000, error_micros: 5_000 };
-    let witness = ChainWitness {
+    let witness = TimeEvidence {
         newest_block: head.map(Slot),
         clocks: ahead.map(offset).into_iter().collect(),
         common_block: None,
@@ -77,7 +77,7 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
     // One second into the first slot of an epoch.
     let horizon = |head, ahead_seconds: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
-        let witness = ChainWitness { newest_block: Some(Slot(head)), clocks, common_block: None };
+        let witness = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
         let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &witness);
         (horizon.attestations.get(), horizon.blocks.get())
     };
@@ -96,7 +96,7 @@ fn an_epoch_without_a_block_puts_the_clock_in_doubt_unless_the_operator_allows_m
     );
     let (rules, witness) = (
         crate::schedule::plan::tests::chain(),
-        ChainWitness { newest_block: Some(Slot(1_000)), ..ChainWitness::default() },
+        TimeEvidence { newest_block: Some(Slot(1_000)), ..TimeEvidence::default() },
     );
     let is_sure =
         |now| current_slot(&rules, rules.slot_start_millis(Slot(now)), None, &witness, u64::MAX).is_ok();
@@ -114,7 +114,7 @@ fn nothing_is_said_in_a_slot_that_is_certainly_far_ahead() {
     let rules = crate::schedule::plan::tests::chain();
     let speaks = |head, ahead_millis: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: 5_000 }];
-        let witness = ChainWitness { newest_block: Some(Slot(head)), clocks, common_block: None };
+        let witness = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
         SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)), &witness).includes(Slot(1_024))
     };
     assert!(speaks(1_000, 300), "a little ahead, as an epoch begins");
@@ -126,7 +126,7 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
     let rules = crate::schedule::plan::tests::chain();
     let (synced, syncing, lost) = (Some(false), Some(true), None);
     let slot = |heads: [(u64, Option<bool>); 2]| {
-        let witness = ChainWitness::of_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
+        let witness = TimeEvidence::of_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
         current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &witness, 0).map(Slot::get)
     };
     let disputed = Err(ClockDoubt::Disputed { now: Slot(1_000), said: Slot(1_200) });

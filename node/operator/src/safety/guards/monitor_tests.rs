@@ -13,7 +13,7 @@ use types::{Address, Epoch, ValidatorIndex};
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::clock_check::ChainWitness;
+use crate::safety::clock_check::TimeEvidence;
 use crate::safety::freshness::tests::read_until;
 use crate::safety::tests::log::Log;
 use crate::safety::tests::watches::{COMMITTEE, directory};
@@ -61,7 +61,7 @@ async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStat
 #[tokio::test]
 async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let (monitors, _node, _registry) = monitors(3).await;
-    let witness = ChainWitness::of(&monitors.beacon.status());
+    let witness = TimeEvidence::of(&monitors.beacon.status());
     assert_eq!((witness.newest_block, witness.clocks.len()), (Some(Slot(97)), 1));
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);

@@ -6,7 +6,7 @@ use beacon::ClockOffset;
 use types::Slot;
 
 use super::log::Log;
-use crate::safety::clock_check::{ChainWitness, SigningHorizon, current_slot, reach};
+use crate::safety::clock_check::{SigningHorizon, TimeEvidence, current_slot, reach};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::plan::tests::chain;
@@ -22,8 +22,8 @@ fn offset(ahead_millis: i64, error_millis: u64) -> [ClockOffset; 1] {
     [ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: error_millis * 1_000 }]
 }
 
-fn head(slot: u64) -> ChainWitness {
-    ChainWitness { newest_block: Some(Slot(slot)), ..ChainWitness::default() }
+fn head(slot: u64) -> TimeEvidence {
+    TimeEvidence { newest_block: Some(Slot(slot)), ..TimeEvidence::default() }
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn an_offset_that_is_no_longer_known_has_no_error() {
 
 #[test]
 fn a_clock_that_is_behind_may_sign_for_its_own_slot() {
-    let witness = ChainWitness { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
+    let witness = TimeEvidence { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
     assert_eq!(
         SigningHorizon::at(&chain(), now(), &witness),
         SigningHorizon { attestations: NOW, blocks: NOW }

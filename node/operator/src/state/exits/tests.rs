@@ -8,8 +8,8 @@ use types::rules::ChainRules;
 
 use super::*;
 use crate::clock::unix_millis;
-use crate::safety::arming::{Armory, Justified};
-use crate::safety::clock_check::ChainWitness;
+use crate::safety::arming::{JustifiedEpoch, ShareArmer};
+use crate::safety::clock_check::TimeEvidence;
 
 /// A local chain that is a thousand slots of three seconds old.
 fn clock() -> Arc<SlotClock> {
@@ -25,8 +25,8 @@ fn sound(clock: &SlotClock) -> Arc<Vault> {
 }
 
 /// The way by which requests come from the registry into the history.
-fn door(vault: &Arc<Vault>, clock: &SlotClock) -> Armory {
-    Armory::new(Arc::clone(vault), clock.clone(), Justified::default(), ChainWitness::default)
+fn door(vault: &Arc<Vault>, clock: &SlotClock) -> ShareArmer {
+    ShareArmer::new(Arc::clone(vault), clock.clone(), JustifiedEpoch::default(), TimeEvidence::default)
 }
 
 /// Nobody asks for anything.
