@@ -19,9 +19,9 @@ use types::ChainRules;
 use types::rules::ForkLifecycle;
 use validation::SeenState;
 
-use self::dry_run::{DryRun, Judge};
-use self::gossip::Listener;
-use self::pending::Pending;
+use self::dry_run::{DryRun, DryRunTask};
+use self::gossip::GossipHandler;
+use self::pending::PendingDuties;
 use crate::clock::SlotClock;
 use crate::conductor::StartError;
 use crate::drops::Drops;
@@ -119,8 +119,8 @@ impl Observer {
             guards: Arc::clone(&node.guards),
             heads,
         };
-        let pending = Arc::new(Pending::new(Arc::clone(&node)));
-        let listener = Listener {
+        let pending = Arc::new(PendingDuties::new(Arc::clone(&node)));
+        let listener = GossipHandler {
             node: Arc::clone(&node),
             network: network.clone(),
             registry_view: Arc::clone(&duties.registry_view),
@@ -142,7 +142,7 @@ impl Observer {
         let mut tasks = Tasks::default();
         tasks.start(
             "registry follower",
-            follow(Arc::clone(&node), network.clone(), wake_fetcher, directories),
+            follow_registry(Arc::clone(&node), network.clone(), wake_fetcher, directories),
         );
         tasks.start("duty fetcher", duties.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
@@ -153,7 +153,7 @@ impl Observer {
         );
         tasks.start("gossip intake", handle_all(listener, pool, network, events));
         if let Some(dry_run) = dry_run {
-            let judge = Judge::new(dry_run, Arc::clone(&node), beacon.clone(), seen_heads.clone());
+            let judge = DryRunTask::new(dry_run, Arc::clone(&node), beacon.clone(), seen_heads.clone());
             tasks.start("dry run", judge.run());
         }
         tasks.start("schedule", pending.run(beacon));
@@ -181,7 +181,7 @@ impl Observer {
 }
 
 /// Keeps the directory and the topics up to date.
-async fn follow(
+async fn follow_registry(
     node: Arc<Overview>,
     network: NetworkHandle,
     wake_fetcher: Arc<Notify>,

@@ -1,7 +1,7 @@
 //! An observer in an operator's place: it plans that operator's duties, asks the beacon nodes what they need, and checks each decided value as if
 //! it had to sign (`decisions/0141-trial.md`). It has no key, and tells the beacon nodes nothing.
 //!
-//! **Bound**: the slot to come, the present one and [`DryRun::PATIENCE_SLOTS`] before it, each with `AT_ONCE` decisions in work.
+//! **Bound**: the slot to come, the present one and [`DryRun::PATIENCE_SLOTS`] before it, each with `MAX_CONCURRENT_CHECKS` decisions in work.
 
 mod checks;
 mod hearing;
@@ -22,10 +22,10 @@ use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Th
 use validation::Candidate;
 
 use self::checks::Watermarks;
-use self::hearing::{Decision, Hearing};
-use self::questions::{Asked, OwnVote};
+use self::hearing::{Decision, DecisionCollector};
+use self::questions::{AggregateRequest, OwnBeaconVote};
 pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
-use self::tally::{Ending, Why};
+use self::tally::{DutyFailure, DutyResult};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
@@ -34,7 +34,7 @@ use crate::state::directory::Directory;
 use crate::state::heads::SeenHead;
 
 /// Decisions of one slot that are checked at once. The others wait in their queue.
-const AT_ONCE: usize = 256;
+const MAX_CONCURRENT_CHECKS: usize = 256;
 
 /// What a dry run is told, and what it has found.
 pub struct DryRun {
@@ -42,7 +42,7 @@ pub struct DryRun {
     proposals: Proposals,
     asks_block: bool,
     slots: Mutex<Range<Slot>>,
-    hearing: Mutex<Hearing>,
+    hearing: Mutex<DecisionCollector>,
     tally: Mutex<Tally>,
 }
 
@@ -58,7 +58,7 @@ impl DryRun {
             proposals,
             asks_block,
             slots: Mutex::new(Slot(0)..Slot(0)),
-            hearing: Mutex::new(Hearing::new(operator)),
+            hearing: Mutex::new(DecisionCollector::new(operator)),
             tally: Mutex::default(),
         }
     }
@@ -75,17 +75,17 @@ impl DryRun {
     }
 
     /// Takes an accepted message of one of the operator's committees, `micros` into its slot.
-    pub(super) fn hear(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
+    pub(super) fn on_message(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
             let Candidate { message, content, committee, .. } = candidate;
-            lock(&self.hearing).hear((message, content), (*committee, quorum), micros / 1_000);
+            lock(&self.hearing).on_message((message, content), (*committee, quorum), micros / 1_000);
         }
     }
 }
 
 /// The task.
-pub(super) struct Judge {
+pub(super) struct DryRunTask {
     run: Arc<DryRun>,
     node: Arc<Overview>,
     beacon: BeaconNodes,
@@ -96,16 +96,16 @@ pub(super) struct Judge {
 }
 
 /// One slot in work.
-struct Sheet {
+struct SlotState {
     slot: Slot,
     directory: Arc<Directory>,
     plans: BTreeMap<CommitteeId, Plan>,
-    own_vote: OnceCell<OwnVote>,
+    own_beacon_vote: OnceCell<OwnBeaconVote>,
     /// Aggregates and contributions that were asked for.
-    asked: Mutex<BTreeSet<Asked>>,
+    asked: Mutex<BTreeSet<AggregateRequest>>,
 }
 
-impl Judge {
+impl DryRunTask {
     pub(super) fn new(
         run: Arc<DryRun>,
         node: Arc<Overview>,
@@ -142,27 +142,27 @@ impl Judge {
     }
 
     async fn slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
-        let sheet = self.sheet(slot);
-        let own_vote = async {
-            if sheet.plans.values().any(|plan| !plan.votes.is_empty()) {
-                self.own_vote(&sheet).await;
+        let state = self.plan_slot(slot);
+        let own_beacon_vote = async {
+            if state.plans.values().any(|plan| !plan.votes.is_empty()) {
+                self.own_beacon_vote(&state).await;
             }
         };
         let (decided, ..) = tokio::join!(
-            self.check_decisions(&sheet, decisions),
-            own_vote,
-            self.ask_block(&sheet),
-            self.ask_about_payload(&sheet),
+            self.check_decisions(&state, decisions),
+            own_beacon_vote,
+            self.request_block(&state),
+            self.check_payload_attestations(&state),
         );
         let heard = lock(&self.run.hearing).close(slot);
-        self.end_undecided(&sheet, &decided);
-        self.compare_votes(&sheet, &heard.voters);
-        self.compare_statements(&sheet, &heard.statements);
+        self.end_undecided(&state, &decided);
+        self.compare_attesters(&state, &heard.voters);
+        self.compare_signing_roots(&state, &heard.signing_roots);
         let mut tally = lock(&self.run.tally);
         tally.slots = tally.slots.saturating_add(1);
     }
 
-    fn sheet(&self, slot: Slot) -> Sheet {
+    fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
         lock(&self.watermarks).retain(|key, _| directory.own(key).is_some());
         let known = Known {
@@ -181,26 +181,26 @@ impl Judge {
         for (committee, plan) in plan::plan_preferences(&known, &proposals) {
             plans.entry(committee).or_default().add(plan);
         }
-        Sheet { slot, directory, plans, own_vote: OnceCell::new(), asked: Mutex::default() }
+        SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }
     }
 
     /// Checks what is decided until patience ends, and returns who decided in which role.
     async fn check_decisions(
         &self,
-        sheet: &Sheet,
+        state: &SlotState,
         mut decisions: mpsc::Receiver<Decision>,
     ) -> HashSet<(CommitteeId, RunnerRole)> {
         let clock = &self.node.clock;
-        let end = clock.start_of(sheet.slot.saturating_add(DryRun::PATIENCE_SLOTS));
+        let end = clock.start_of(state.slot.saturating_add(DryRun::PATIENCE_SLOTS));
         let mut is_over = std::pin::pin!(clock.sleep_until(end));
         let (mut decided, mut checks) = (HashSet::new(), FuturesUnordered::new());
         loop {
             tokio::select! {
                 biased;
                 Some(()) = checks.next() => {}
-                Some(decision) = decisions.recv(), if checks.len() < AT_ONCE => {
+                Some(decision) = decisions.recv(), if checks.len() < MAX_CONCURRENT_CHECKS => {
                     decided.insert((decision.committee, decision.id.role()));
-                    checks.push(Box::pin(self.check(sheet, decision)));
+                    checks.push(Box::pin(self.check(state, decision)));
                 }
                 () = &mut is_over, if checks.is_empty() => return decided,
             }
@@ -208,41 +208,41 @@ impl Judge {
     }
 
     /// A vote or block without a decision is missed if the chain has it: then the committee decided, and this node did not hear of it.
-    fn end_undecided(&self, sheet: &Sheet, decided: &HashSet<(CommitteeId, RunnerRole)>) {
-        let records = self.node.ledger.of_slot(sheet.slot).unwrap_or_default();
+    fn end_undecided(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
+        let records = self.node.ledger.of_slot(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());
         let done: HashSet<_> = done.map(|record| (record.validator_index, record.role)).collect();
-        for (committee, plan) in &sheet.plans {
+        for (committee, plan) in &state.plans {
             let roles = [(RunnerRole::Committee, &plan.votes), (RunnerRole::Proposer, &plan.proposals)];
             let undecided = roles.into_iter().filter(|(role, _)| !decided.contains(&(*committee, *role)));
             for duty in undecided.flat_map(|(_, duties)| duties) {
                 let Some(role) = DutyRole::of(duty.role) else { continue };
                 let why = if done.contains(&(duty.validator_index, role)) {
                     let detail = "the duty is on chain, but the committee's decision did not reach this node";
-                    Why::new(Outcome::Missed, "decision_not_heard", detail)
+                    DutyFailure::new(Outcome::Missed, "decision_not_heard", detail)
                 } else {
                     let detail =
                         "no decision was received, and the duty is not in the blocks of the next two slots";
-                    Why::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
+                    DutyFailure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
-                self.end(sheet.slot, Some(duty.validator_index), role, Err(why));
+                self.end(state.slot, Some(duty.validator_index), role, Err(why));
             }
         }
     }
 
     /// Holds the validators that the running node voted for against those that were planned.
-    fn compare_votes(&self, sheet: &Sheet, voters: &BTreeSet<ValidatorIndex>) {
-        let planned = sheet.plans.values().flat_map(|plan| &plan.votes);
+    fn compare_attesters(&self, state: &SlotState, voters: &BTreeSet<ValidatorIndex>) {
+        let planned = state.plans.values().flat_map(|plan| &plan.votes);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in voters.difference(&planned) {
-            self.end(sheet.slot, Some(*validator), DutyRole::Attester, Err(Why::not_scheduled()));
+            self.end(state.slot, Some(*validator), DutyRole::Attester, Err(DutyFailure::not_scheduled()));
         }
         let mut tally = lock(&self.run.tally);
         tally.voters = tally.voters.saturating_add(planned.len());
         tally.voters_signed = tally.voters_signed.saturating_add(voters.intersection(&planned).count());
     }
 
-    fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: Ending) {
+    fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
         lock(&self.run.tally).end(slot, validator, role, ending);
     }
 }

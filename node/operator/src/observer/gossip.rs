@@ -8,7 +8,7 @@ use types::{MessageId, RunnerRole};
 use validation::SeenState;
 
 use super::dry_run::DryRun;
-use super::pending::Pending;
+use super::pending::PendingDuties;
 use crate::clock::unix_micros;
 use crate::intake::probe::Probe;
 use crate::intake::{MessageHandler, ReachedBound, validate};
@@ -16,16 +16,16 @@ use crate::overview::Overview;
 use crate::state::duty_view::DutyCacheView;
 use crate::state::registry_view::DirectoryView;
 
-pub(super) struct Listener {
+pub(super) struct GossipHandler {
     pub node: Arc<Overview>,
     pub network: NetworkHandle,
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     pub seen: Mutex<SeenState>,
-    pub pending: Arc<Pending>,
+    pub pending: Arc<PendingDuties>,
     pub dry_run: Option<Arc<DryRun>>,
 }
 
-impl MessageHandler for Listener {
+impl MessageHandler for GossipHandler {
     type Message = InboundMessage;
 
     fn is_own(&self, about: &MessageId) -> bool {
@@ -54,11 +54,11 @@ impl MessageHandler for Listener {
         guards.quorums.hear_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
-            dry_run.hear(&candidate, &directory.load(), micros);
+            dry_run.on_message(&candidate, &directory.load(), micros);
         }
         if matches!(id.role(), RunnerRole::Committee | RunnerRole::Proposer) {
             ledger.record_message(slot, candidate.committee, message, micros);
-            self.pending.hear(&candidate);
+            self.pending.on_message(&candidate);
         }
     }
 

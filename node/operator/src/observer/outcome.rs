@@ -5,7 +5,7 @@ use journal::{DutyRecord, DutyRole, quorum_time};
 use types::Slot;
 
 /// Slots after which a block or a sync committee message is in the chain or never will be, with one for looking.
-const SOON: u64 = 3;
+const INCLUSION_TIMEOUT_SLOTS: u64 = 3;
 
 /// Fills in the steps that follow from what was heard. `signers` operators signed for this very validator.
 pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
@@ -27,7 +27,11 @@ pub(super) fn of(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option
     if record.included.is_some() || micros.post_quorum.is_some() {
         return Some(End::Submitted);
     }
-    let patience = if record.role == DutyRole::Attester { slots_per_epoch.saturating_add(1) } else { SOON };
+    let timeout_slots = if record.role == DutyRole::Attester {
+        slots_per_epoch.saturating_add(1)
+    } else {
+        INCLUSION_TIMEOUT_SLOTS
+    };
     let reason = if micros.decided.is_some() {
         FailureReason::PartialSignaturesMissing
     } else if micros.proposal.is_some() {
@@ -37,7 +41,7 @@ pub(super) fn of(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option
     } else {
         FailureReason::NoProposal
     };
-    (now >= record.slot.saturating_add(patience)).then_some(End::Failed(reason))
+    (now >= record.slot.saturating_add(timeout_slots)).then_some(End::Failed(reason))
 }
 
 #[cfg(test)]

@@ -23,13 +23,13 @@ use crate::state::directory::Directory;
 const WAITING_EPOCHS: u64 = 2;
 
 /// Slots after which a vote without a decision speaks against its committee.
-const LATE: u64 = 2;
+const UNDECIDED_AFTER_SLOTS: u64 = 2;
 
 /// Slots in which the blocks of an outage are looked at, before any duty is called missed.
-const CATCHING_UP: u64 = 2;
+const CATCH_UP_SLOTS: u64 = 2;
 
 /// Whether a validator's waiting period is over in an epoch.
-pub(super) fn has_waited(
+pub(super) fn is_past_waiting_period(
     directory: &Directory,
     rules: &ChainRules,
     key: &PublicKeyBytes,
@@ -39,44 +39,44 @@ pub(super) fn has_waited(
     joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
 }
 
-struct Duty {
+struct PendingDuty {
     committee: CommitteeId,
     role: BeaconRole,
     /// Who sent a post-consensus signature for this validator.
     signers: BTreeSet<OperatorId>,
 }
 
-type Duties = BTreeMap<(Slot, ValidatorIndex, DutyRole), Duty>;
+type Duties = BTreeMap<(Slot, ValidatorIndex, DutyRole), PendingDuty>;
 
-pub(super) struct Pending {
+pub(super) struct PendingDuties {
     node: Arc<Overview>,
     duties: Mutex<Duties>,
 }
 
-impl Pending {
+impl PendingDuties {
     pub(super) fn new(node: Arc<Overview>) -> Self {
         Self { node, duties: Mutex::default() }
     }
 
     /// Runs for ever, slot by slot.
     pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
-        let (clock, mut seeing) = (&self.node.clock, CATCHING_UP);
+        let (clock, mut ready_slots) = (&self.node.clock, CATCH_UP_SLOTS);
         loop {
             let next = clock.next_slot();
             clock.try_sleep_until(clock.start_of(next)).await;
             // Without blocks an observer cannot tell a missed duty from one that it has not heard of.
-            seeing = if beacon.status().is_ready() { seeing.saturating_add(1) } else { 0 };
-            if seeing > CATCHING_UP && clock.now() == Some(next) {
-                self.enter(next);
+            ready_slots = if beacon.status().is_ready() { ready_slots.saturating_add(1) } else { 0 };
+            if ready_slots > CATCH_UP_SLOTS && clock.now() == Some(next) {
+                self.schedule_slot(next);
             }
-            if seeing > CATCHING_UP {
-                self.settle(clock.slot());
+            if ready_slots > CATCH_UP_SLOTS {
+                self.end_finished(clock.slot());
             }
         }
     }
 
     /// Notes for which validators an operator has signed.
-    pub(super) fn hear(&self, candidate: &Candidate) {
+    pub(super) fn on_message(&self, candidate: &Candidate) {
         let Content::PartialSignatures(bundle) = &candidate.content else { return };
         if bundle.msg_type != PartialSignatureType::PostConsensus {
             return;
@@ -95,11 +95,11 @@ impl Pending {
         }
     }
 
-    fn enter(&self, slot: Slot) {
+    fn schedule_slot(&self, slot: Slot) {
         let node = &self.node;
         let (rules, directory) = (node.clock.rules(), node.directory.load_full());
         let epoch = rules.network.epoch_of(slot);
-        let has_waited = |key, epoch| has_waited(&directory, rules, &key, epoch);
+        let is_past_waiting_period = |key, epoch| is_past_waiting_period(&directory, rules, &key, epoch);
         let known = Known {
             rules,
             directory: &directory,
@@ -107,25 +107,26 @@ impl Pending {
             duty_cache: &node.duty_cache,
             proposals: &Proposals { builder: false, ..Proposals::default() },
             // A vote of the first epoch has its source for its target, which no operator signs.
-            may_vote: &|key, epoch| epoch > Epoch(0) && has_waited(key, epoch),
-            may_propose: &|key, _| has_waited(key, epoch),
+            may_vote: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
+            may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
         for (committee, plan) in plan::plan(&known, slot) {
             if !plan.votes.is_empty() {
                 node.guards.quorums.has_duty(committee, slot);
             }
-            let blocks = plan.proposals.into_iter().filter(|duty| has_waited(duty.public_key, epoch));
+            let blocks =
+                plan.proposals.into_iter().filter(|duty| is_past_waiting_period(duty.public_key, epoch));
             let duties: Vec<_> = plan.votes.into_iter().chain(blocks).collect();
             node.ledger.schedule(epoch, committee, &duties);
             self.lock().extend(duties.iter().filter_map(|duty| {
                 let key = (slot, duty.validator_index, DutyRole::of(duty.role)?);
-                Some((key, Duty { committee, role: duty.role, signers: BTreeSet::new() }))
+                Some((key, PendingDuty { committee, role: duty.role, signers: BTreeSet::new() }))
             }));
         }
     }
 
     /// Ends the duties whose outcome is known in slot `now`.
-    fn settle(&self, now: Slot) {
+    fn end_finished(&self, now: Slot) {
         let Overview { ledger, journal, clock, .. } = &*self.node;
         let slots_per_epoch = clock.rules().network.slots_per_epoch();
         let slots: BTreeSet<_> =
@@ -138,7 +139,10 @@ impl Pending {
             };
             outcome::note_steps(&mut record, signers);
             let is_open = record.micros.decided.is_none() && record.included.is_none();
-            if is_open && record.role != DutyRole::Proposer && slot.saturating_add(LATE) == now {
+            if is_open
+                && record.role != DutyRole::Proposer
+                && slot.saturating_add(UNDECIDED_AFTER_SLOTS) == now
+            {
                 self.node.guards.quorums.has_not_decided(record.committee_id, slot);
             }
             let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };

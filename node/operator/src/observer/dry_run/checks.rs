@@ -15,12 +15,12 @@ use types::{
     TreeHash, ValidatorDuty,
 };
 
-use super::hearing::{Decision, Statements};
-use super::tally::{Ending, Outcome, Why};
-use super::{Judge, Sheet, lock};
+use super::hearing::{Decision, SigningRoots};
+use super::tally::{DutyFailure, DutyResult, Outcome};
+use super::{DryRunTask, SlotState, lock};
 use crate::clock::unix_millis;
 use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
-use crate::observer::pending::has_waited;
+use crate::observer::pending::is_past_waiting_period;
 use crate::safety::clock_check::{SigningHorizon, TimeEvidence};
 use crate::safety::registration_mismatch::Difference;
 use crate::schedule::assign::RunnerFactory;
@@ -33,56 +33,58 @@ pub(super) struct Watermarks {
     block: Option<Slot>,
 }
 
-impl Judge {
+impl DryRunTask {
     /// Ends the duties that a decision is about.
-    pub(super) async fn check(&self, sheet: &Sheet, decision: Decision) {
-        let (plan, role) = (sheet.plans.get(&decision.committee), decision.id.role());
+    pub(super) async fn check(&self, state: &SlotState, decision: Decision) {
+        let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
             // What is not planned shows in the running node's signatures.
             if let Some(plan) = plan.filter(|plan| !plan.votes.is_empty()) {
-                self.check_vote(sheet, plan, &decision).await;
+                self.check_committee_duty(state, plan, &decision).await;
             }
             return;
         }
         let Some(duty_role) = role_of(role).and_then(DutyRole::of) else { return };
-        let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, sheet.slot, &decision)?)));
+        let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
-            return self.end(sheet.slot, None, duty_role, Err(Why::not_scheduled()));
+            return self.end(state.slot, None, duty_role, Err(DutyFailure::not_scheduled()));
         };
-        let tasks = match self.tasks_of(sheet, (plan, &runner_plan), &decision) {
+        let tasks = match self.tasks_of(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
-                return self.end(sheet.slot, validator.map(|duty| duty.validator_index), duty_role, Err(why));
+                return self.end(state.slot, validator.map(|duty| duty.validator_index), duty_role, Err(why));
             }
         };
         let mut ended = BTreeSet::new();
         for (task, role) in &tasks {
             if let Some(role) = DutyRole::of(*role).filter(|role| ended.insert((task.validator, *role))) {
-                let ending = self.sign(sheet, task, role).and_then(|()| self.in_time(sheet.slot, &decision));
-                self.end(sheet.slot, Some(task.validator), role, ending);
+                let ending = self
+                    .simulate_signing(state, task, role)
+                    .and_then(|()| self.check_in_time(state.slot, &decision));
+                self.end(state.slot, Some(task.validator), role, ending);
             }
         }
-        self.ask_for_aggregates(sheet, plan, &tasks).await;
+        self.request_aggregates(state, plan, &tasks).await;
     }
 
-    async fn check_vote(&self, sheet: &Sheet, plan: &Plan, decision: &Decision) {
-        let (slot, own) = (sheet.slot, self.own_vote(sheet).await);
+    async fn check_committee_duty(&self, state: &SlotState, plan: &Plan, decision: &Decision) {
+        let (slot, own) = (state.slot, self.own_beacon_vote(state).await);
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
-            Some(vote) => self.verified([vote.block_root, vote.target.root]).await,
+            Some(vote) => self.wait_until_verified([vote.block_root, vote.target.root]).await,
             // The check of the value tells.
             None => Ok(()),
         };
-        let view = self.takes_part(slot).and(verified).and_then(|()| own.view.clone());
+        let view = self.check_slot_guards(slot).and(verified).and_then(|()| own.view.clone());
         for duty in &plan.votes {
             let Some(role) = DutyRole::of(duty.role) else { continue };
             let (key, is_slashable) = (duty.public_key, role == DutyRole::Attester);
-            let sign = || -> Ending {
+            let sign = || -> DutyResult {
                 let mut view = view.clone()?;
                 if is_slashable {
-                    self.covers(sheet, &key)?;
+                    self.check_slashable_guards(state, &key)?;
                     view.watermarks
                         .extend(lock(&self.watermarks).get(&key).and_then(|watermarks| watermarks.vote));
                 }
@@ -92,7 +94,7 @@ impl Judge {
                     lock(&self.watermarks).entry(key).or_default().vote = Some(watermark);
                 }
                 own.in_time.clone()?;
-                self.in_time(slot, decision)
+                self.check_in_time(slot, decision)
             };
             self.end(slot, Some(duty.validator_index), role, sign());
         }
@@ -101,16 +103,19 @@ impl Judge {
     /// What would be signed of a decided block, aggregate or contribution.
     fn tasks_of(
         &self,
-        sheet: &Sheet,
+        state: &SlotState,
         (plan, runner_plan): (&Plan, &RunnerPlan),
         decision: &Decision,
-    ) -> Result<Vec<(ShareTask, BeaconRole)>, Why> {
-        self.takes_part(sheet.slot)?;
+    ) -> Result<Vec<(ShareTask, BeaconRole)>, DutyFailure> {
+        self.check_slot_guards(state.slot)?;
         let factory = RunnerFactory {
             rules: self.node.clock.rules(),
             own: self.run.operator,
-            committee: sheet.directory.committee(decision.committee).ok_or_else(Why::not_scheduled)?,
-            slot: sheet.slot,
+            committee: state
+                .directory
+                .committee(decision.committee)
+                .ok_or_else(DutyFailure::not_scheduled)?,
+            slot: state.slot,
             highest_block: &|_| Slot(0),
         };
         let entries = runner_plan.entries().iter();
@@ -120,35 +125,35 @@ impl Judge {
         let watermarks =
             lock(&self.watermarks).get(&decision.id.validator_key()).copied().unwrap_or_default();
         let setup =
-            factory.runner_setup(runner_plan.role(), sheet.slot, Arc::new(keys.collect()), watermarks.block);
+            factory.runner_setup(runner_plan.role(), state.slot, Arc::new(keys.collect()), watermarks.block);
         let checked = setup.value_check(runner_plan).check(&decision.value);
-        checked.map_err(|refusal| Why::value_refused(refusal.reason))?;
+        checked.map_err(|refusal| DutyFailure::value_refused(refusal.reason))?;
         setup
             .tasks_of(runner_plan, &decision.value)
-            .map_err(|refusal| Why::value_refused(refusal.to_string()))
+            .map_err(|refusal| DutyFailure::value_refused(refusal.to_string()))
     }
 
-    fn sign(&self, sheet: &Sheet, task: &ShareTask, role: DutyRole) -> Ending {
+    fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
-            return Err(Why::guard(FailureReason::HeadUnverified));
+            return Err(DutyFailure::guard(FailureReason::HeadUnverified));
         }
         if role == DutyRole::Proposer {
-            self.covers(sheet, &task.public_key)?;
-            lock(&self.watermarks).entry(task.public_key).or_default().block = Some(sheet.slot);
+            self.check_slashable_guards(state, &task.public_key)?;
+            lock(&self.watermarks).entry(task.public_key).or_default().block = Some(state.slot);
         }
         Ok(())
     }
 
     /// The guards that stop all duties of a slot.
-    pub(super) fn takes_part(&self, slot: Slot) -> Ending {
+    pub(super) fn check_slot_guards(&self, slot: Slot) -> DutyResult {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
-            return Err(Why::new(Outcome::Refused, "unknown_fork", fork.to_string()));
+            return Err(DutyFailure::new(Outcome::Refused, "unknown_fork", fork.to_string()));
         }
         if !SigningHorizon::at(rules, unix_millis(), &TimeEvidence::of(&self.beacon.status())).includes(slot)
         {
-            return Err(Why::new(
+            return Err(DutyFailure::new(
                 Outcome::Refused,
                 "clock_ahead",
                 "this machine's clock is ahead of the chain",
@@ -158,20 +163,20 @@ impl Judge {
     }
 
     /// The guards of what can be slashed.
-    fn covers(&self, sheet: &Sheet, validator: &PublicKeyBytes) -> Ending {
+    fn check_slashable_guards(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
-        if !has_waited(&sheet.directory, rules, validator, rules.network.epoch_of(sheet.slot)) {
+        if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
-            return Err(Why::new(Outcome::Excused, "waiting_period", detail));
+            return Err(DutyFailure::new(Outcome::Excused, "waiting_period", detail));
         }
-        if !self.node.freshness.covers_validator(sheet.slot, validator) {
-            return Err(Why::guard(FailureReason::RegistryTooOld));
+        if !self.node.freshness.covers_validator(state.slot, validator) {
+            return Err(DutyFailure::guard(FailureReason::RegistryTooOld));
         }
         Ok(())
     }
 
     /// Waits for the blocks of a vote to be verified, as long as a signer does.
-    async fn verified(&self, blocks: [Root; 2]) -> Ending {
+    async fn wait_until_verified(&self, blocks: [Root; 2]) -> DutyResult {
         let pause = Duration::from_millis(
             self.node.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT,
         );
@@ -181,11 +186,11 @@ impl Judge {
             }
             tokio::time::sleep(pause).await;
         }
-        Err(Why::guard(FailureReason::HeadUnverified))
+        Err(DutyFailure::guard(FailureReason::HeadUnverified))
     }
 
     /// When a round ends, after the start of the slot. Those of a block are timed from a moment that only a participant has, so its slot counts.
-    pub(super) fn round_end(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
+    pub(super) fn round_end_ms(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
         let rules = self.node.clock.rules();
         match rules.round_end(slot, role, round) {
             Some(RoundEnd::SinceSlotStart(millis)) => millis,
@@ -193,29 +198,29 @@ impl Judge {
         }
     }
 
-    fn in_time(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> Ending {
-        let end = self.round_end(slot, id.role(), *round);
+    fn check_in_time(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> DutyResult {
+        let end = self.round_end_ms(slot, id.role(), *round);
         if *millis <= end {
             return Ok(());
         }
         let detail =
             format!("the decision of round {round} came {millis} ms into the slot; it was due by {end} ms");
-        Err(Why::new(Outcome::Late, "decision_late", detail))
+        Err(DutyFailure::new(Outcome::Late, "decision_late", detail))
     }
 
     /// Registrations and preferences have no consensus, and a quorum must sign the same: so they are held against the running node's.
-    pub(super) fn compare_statements(&self, sheet: &Sheet, statements: &Statements) {
+    pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
-            let own = sheet.directory.own(&duty.public_key);
-            self.node.guards.guess(self.node.clock.rules(), own, domain, sheet.slot)
+            let own = state.directory.own(&duty.public_key);
+            self.node.guards.guess(self.node.clock.rules(), own, domain, state.slot)
         };
-        for plan in sheet.plans.values() {
+        for plan in state.plans.values() {
             let compare =
                 |duty: &ValidatorDuty, role, ours: Root, difference: &dyn Fn(Root) -> Difference| {
-                    if let Some(theirs) = statements.get(&(duty.validator_index, role)) {
+                    if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                         let difference = (*theirs != ours).then(|| difference(*theirs));
-                        let ending = agrees(difference, plan.follows_gas_limit);
-                        self.end(sheet.slot, Some(duty.validator_index), role, ending);
+                        let ending = check_difference(difference, plan.follows_gas_limit);
+                        self.end(state.slot, Some(duty.validator_index), role, ending);
                     }
                 };
             for (duty, ours) in &plan.registrations {
@@ -235,12 +240,12 @@ impl Judge {
     }
 }
 
-fn check_value(view: &LocalAttestationData, value: &[u8]) -> Ending {
-    BeaconVoteCheck::new(view).check(value).map_err(|refusal| Why::value_refused(refusal.reason))
+fn check_value(view: &LocalAttestationData, value: &[u8]) -> DutyResult {
+    BeaconVoteCheck::new(view).check(value).map_err(|refusal| DutyFailure::value_refused(refusal.reason))
 }
 
 /// A node without a gas limit of its own takes the committee's.
-fn agrees(difference: Option<Difference>, follows_gas_limit: bool) -> Ending {
+fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
         Some(Difference { gas_limit: Some(_), fee_recipient: None, timestamp: None })
@@ -248,9 +253,11 @@ fn agrees(difference: Option<Difference>, follows_gas_limit: bool) -> Ending {
         {
             Ok(())
         }
-        Some(difference) => {
-            Err(Why::new(Outcome::Refused, "signs_another", format!("the running node signs {difference}")))
-        }
+        Some(difference) => Err(DutyFailure::new(
+            Outcome::Refused,
+            "signs_another",
+            format!("the running node signs {difference}"),
+        )),
     }
 }
 

@@ -1,6 +1,6 @@
 //! From accepted messages to what a committee decided, and to what the running node signed.
 //!
-//! **Bound**: a slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`]; [`MAX_STATEMENTS`] are kept in all. What is beyond is
+//! **Bound**: a slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`]; [`MAX_SIGNING_ROOTS`] are kept in all. What is beyond is
 //! dropped and counted. Validation accepts few commits of each operator, and signatures for the validators of a committee alone.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +16,7 @@ use validation::Content;
 
 const MAX_VALUE_BYTES: usize = 32 << 20;
 const MAX_DECISIONS: usize = 4_096;
-const MAX_STATEMENTS: usize = 16_384;
+const MAX_SIGNING_ROOTS: usize = 16_384;
 
 /// A value that a quorum committed to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,13 +30,13 @@ pub(super) struct Decision {
 }
 
 /// The signing roots of registrations and preferences.
-pub(super) type Statements = BTreeMap<(ValidatorIndex, DutyRole), Root>;
+pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
 /// What the running node signed for a slot.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Heard {
+pub(super) struct RunningNodeSignatures {
     pub voters: BTreeSet<ValidatorIndex>,
-    pub statements: Statements,
+    pub signing_roots: SigningRoots,
 }
 
 #[derive(Default)]
@@ -53,17 +53,17 @@ struct OpenSlot {
     decisions: mpsc::Sender<Decision>,
 }
 
-pub(super) struct Hearing {
+pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, OpenSlot>,
     /// Preferences come up to two epochs before their slot.
-    statements: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
+    signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }
 
-impl Hearing {
+impl DecisionCollector {
     pub(super) const fn new(operator: OperatorId) -> Self {
-        Self { operator, slots: BTreeMap::new(), statements: BTreeMap::new(), dropped: 0 }
+        Self { operator, slots: BTreeMap::new(), signing_roots: BTreeMap::new(), dropped: 0 }
     }
 
     pub(super) const fn dropped(&self) -> u64 {
@@ -80,17 +80,18 @@ impl Hearing {
         receiver
     }
 
-    pub(super) fn close(&mut self, slot: Slot) -> Heard {
+    pub(super) fn close(&mut self, slot: Slot) -> RunningNodeSignatures {
         let voters = self.slots.remove(&slot).map(|open| open.voters).unwrap_or_default();
-        let of_slot = self.statements.iter().filter(|((of, ..), _)| *of == slot);
-        let statements = of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
+        let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
+        let signing_roots =
+            of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
         let first_open = self.slots.keys().next().map_or(slot.next(), |first| slot.next().min(*first));
-        self.statements.retain(|(of, ..), _| *of >= first_open && *of != slot);
-        Heard { voters, statements }
+        self.signing_roots.retain(|(of, ..), _| *of >= first_open && *of != slot);
+        RunningNodeSignatures { voters, signing_roots }
     }
 
     /// Takes a message whose signatures hold, of a committee with this quorum, `millis` into its slot.
-    pub(super) fn hear(
+    pub(super) fn on_message(
         &mut self,
         (message, content): (&SignedSsvMessage, &Content),
         (committee, quorum): (CommitteeId, usize),
@@ -101,7 +102,7 @@ impl Hearing {
             Content::Consensus(step) => step,
             Content::PartialSignatures(bundle) => {
                 if message.operator_ids.contains(&self.operator) {
-                    self.hear_running_node(id.role(), bundle);
+                    self.on_running_node_signatures(id.role(), bundle);
                 }
                 return;
             }
@@ -140,7 +141,7 @@ impl Hearing {
         }
     }
 
-    fn hear_running_node(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
+    fn on_running_node_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
         let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
             DutyRole::ValidatorRegistration
         } else if bundle.msg_type == PartialSignatureType::ProposerPreferences {
@@ -155,8 +156,8 @@ impl Hearing {
             return;
         }
         for one in &bundle.messages {
-            if self.statements.len() < MAX_STATEMENTS {
-                self.statements.insert((bundle.slot, one.validator_index, stated), one.signing_root);
+            if self.signing_roots.len() < MAX_SIGNING_ROOTS {
+                self.signing_roots.insert((bundle.slot, one.validator_index, stated), one.signing_root);
             } else {
                 self.dropped = self.dropped.saturating_add(1);
             }

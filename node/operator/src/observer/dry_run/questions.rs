@@ -15,8 +15,8 @@ use types::beacon::AttestationData;
 use types::preset::ByPreset::{Mainnet, Minimal};
 use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash};
 
-use super::tally::{Ending, Outcome, Question, Why};
-use super::{Judge, Sheet, lock};
+use super::tally::{DutyFailure, DutyResult, Outcome, Question};
+use super::{DryRunTask, SlotState, lock};
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
 use crate::schedule::plan::Plan;
@@ -25,30 +25,30 @@ use crate::schedule::wait_for_head;
 /// How often a block is asked for at most. The first answer ends it.
 const BLOCK_ATTEMPTS: u64 = 3;
 /// The part of a slot for which attestation data are waited for after its end: by then the last failure is known.
-const GRACE: u64 = 2;
+const GRACE_SLOT_DIVISOR: u64 = 2;
 
 /// What the own beacon nodes would vote for.
-pub(super) struct OwnVote {
+pub(super) struct OwnBeaconVote {
     /// Without their answer, that of an earlier slot of the epoch, as for a node that does not lead.
-    pub view: Result<LocalAttestationData, Why>,
+    pub view: Result<LocalAttestationData, DutyFailure>,
     /// Whether the answer came before the first round ended.
-    pub in_time: Ending,
+    pub in_time: DutyResult,
 }
 
 /// An aggregate by the root of its data, or a contribution by its head.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Asked {
+pub(super) enum AggregateRequest {
     Aggregate(Root, CommitteeIndex),
     Contribution(Root, u64),
 }
 
-impl Judge {
+impl DryRunTask {
     /// Asked once for all committees.
-    pub(super) async fn own_vote<'a>(&self, sheet: &'a Sheet) -> &'a OwnVote {
-        sheet.own_vote.get_or_init(|| Box::pin(self.ask_vote(sheet.slot))).await
+    pub(super) async fn own_beacon_vote<'a>(&self, state: &'a SlotState) -> &'a OwnBeaconVote {
+        state.own_beacon_vote.get_or_init(|| Box::pin(self.fetch_beacon_vote(state.slot))).await
     }
 
-    async fn ask_vote(&self, slot: Slot) -> OwnVote {
+    async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
         let (start, length) = (clock.start_of(slot), clock.rules().network.slot_millis());
         let due = start.saturating_add(deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot));
@@ -59,7 +59,10 @@ impl Judge {
         };
         let (said, began) = (std::sync::Mutex::new(None), Instant::now());
         let note = |failure: &str| *lock(&said) = Some(failure.to_owned());
-        let left = start.saturating_add(length).saturating_add(length / GRACE).saturating_sub(unix_millis());
+        let left = start
+            .saturating_add(length)
+            .saturating_add(length / GRACE_SLOT_DIVISOR)
+            .saturating_sub(unix_millis());
         let vote =
             timeout(Duration::from_millis(left), self.attestation_data.beacon_vote(slot, head_source, &note))
                 .await;
@@ -67,85 +70,90 @@ impl Judge {
         let failure =
             lock(&said).take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
         let answer = vote.map(|_| began.elapsed()).ok_or(failure.as_str());
-        lock(&self.run.tally).answer(Question::AttestationData, answer);
+        lock(&self.run.tally).record_response(Question::AttestationData, answer);
 
         let (end, lack) =
-            (self.round_end(slot, RunnerRole::Committee, Round::FIRST), FailureReason::NoAttestationData);
+            (self.round_end_ms(slot, RunnerRole::Committee, Round::FIRST), FailureReason::NoAttestationData);
         let in_time = match vote {
             Some(_) if millis <= end => Ok(()),
             Some(_) => {
                 let detail =
                     format!("the attestation data came {millis} ms into the slot; round 1 ends at {end} ms");
-                Err(Why::new(Outcome::Late, "beacon_node_slow", detail))
+                Err(DutyFailure::new(Outcome::Late, "beacon_node_slow", detail))
             }
-            None => Err(Why::new(Outcome::Late, lack.name(), failure.as_str())),
+            None => Err(DutyFailure::new(Outcome::Late, lack.name(), failure.as_str())),
         };
         let view = vote.or_else(|| self.attestation_data.earlier_beacon_vote(slot)).map(|vote| {
             let head = vote.beacon.block_root;
             let slot_block = (self.beacon.slot_of(head) == Some(slot)).then_some(head);
             LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }
         });
-        OwnVote { view: view.ok_or_else(|| Why::new(Outcome::Missed, lack.name(), failure)), in_time }
+        OwnBeaconVote {
+            view: view.ok_or_else(|| DutyFailure::new(Outcome::Missed, lack.name(), failure)),
+            in_time,
+        }
     }
 
     /// Asks for what these decided tasks aggregate, as their leader did. Beacon nodes keep it for the slot alone.
-    pub(super) async fn ask_for_aggregates(
+    pub(super) async fn request_aggregates(
         &self,
-        sheet: &Sheet,
+        state: &SlotState,
         plan: &Plan,
         tasks: &[(ShareTask, BeaconRole)],
     ) {
-        let (slot, clock) = (sheet.slot, &self.node.clock);
+        let (slot, clock) = (state.slot, &self.node.clock);
         let fork = clock.rules().forks_at(slot).beacon;
-        let wanted: Vec<_> = tasks.iter().filter_map(|(task, _)| asked_for(task, plan)).collect();
+        let wanted: Vec<_> = tasks.iter().filter_map(|(task, _)| aggregate_request(task, plan)).collect();
         for asked in wanted {
-            if clock.slot() != slot || !lock(&sheet.asked).insert(asked) {
+            if clock.slot() != slot || !lock(&state.asked).insert(asked) {
                 continue;
             }
             match asked {
-                Asked::Aggregate(root, committee) => {
+                AggregateRequest::Aggregate(root, committee) => {
                     let ask = Box::pin(self.beacon.aggregate(slot, fork, root, committee));
-                    self.ask(Question::Aggregate, ask).await.ok();
+                    self.timed_request(Question::Aggregate, ask).await.ok();
                 }
-                Asked::Contribution(head, subcommittee) => {
+                AggregateRequest::Contribution(head, subcommittee) => {
                     let ask = Box::pin(self.beacon.contribution(slot, subcommittee, head));
-                    self.ask(Question::Contribution, ask).await.ok();
+                    self.timed_request(Question::Contribution, ask).await.ok();
                 }
             }
         }
     }
 
     /// Votes on the payload have no consensus: each operator signs what its own beacon node saw.
-    pub(super) async fn ask_about_payload(&self, sheet: &Sheet) {
-        let (slot, clock) = (sheet.slot, &self.node.clock);
-        if sheet.plans.values().all(|plan| plan.payload_votes.is_empty()) {
+    pub(super) async fn check_payload_attestations(&self, state: &SlotState) {
+        let (slot, clock) = (state.slot, &self.node.clock);
+        if state.plans.values().all(|plan| plan.payload_votes.is_empty()) {
             return;
         }
         let due = clock.rules().network.payload_votes_due_millis();
         clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
         let ask = Box::pin(self.beacon.payload_attestation_data(slot));
-        let ending = match self.ask(Question::Payload, ask).await {
-            Ok(Some(_)) if clock.slot() == slot => self.takes_part(slot),
-            Ok(Some(_)) => Err(Why::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot")),
-            Ok(None) => Err(Why::new(Outcome::Excused, "no_block", "the slot has no block")),
-            Err(failure) => Err(Why::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
+        let ending = match self.timed_request(Question::Payload, ask).await {
+            Ok(Some(_)) if clock.slot() == slot => self.check_slot_guards(slot),
+            Ok(Some(_)) => {
+                Err(DutyFailure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
+            }
+            Ok(None) => Err(DutyFailure::new(Outcome::Excused, "no_block", "the slot has no block")),
+            Err(failure) => Err(DutyFailure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
-        for duty in sheet.plans.values().flat_map(|plan| &plan.payload_votes) {
+        for duty in state.plans.values().flat_map(|plan| &plan.payload_votes) {
             self.end(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
         }
     }
 
-    pub(super) async fn ask_block(&self, sheet: &Sheet) {
+    pub(super) async fn request_block(&self, state: &SlotState) {
         let so_far = lock(&self.run.tally).questions.get(&Question::Block).cloned().unwrap_or_default();
         let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
-        if is_wanted && self.is_far_from_proposals(sheet) {
-            let request = BlockRequest::unsigned(sheet.slot);
-            self.ask(Question::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
+        if is_wanted && self.is_far_from_proposals(state) {
+            let request = BlockRequest::unsigned(state.slot);
+            self.timed_request(Question::Block, Box::pin(self.beacon.produce_block(&request))).await.ok();
         }
     }
 
     /// Whether the proposers of a slot and its neighbours are known, and none is on the contract: one beacon node may serve several operators.
-    pub(super) fn is_far_from_proposals(&self, Sheet { slot, directory, .. }: &Sheet) -> bool {
+    pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
             let proposers =
                 self.node.duty_cache.proposers(self.node.clock.rules().network.epoch_of(slot), slot);
@@ -154,7 +162,7 @@ impl Judge {
         })
     }
 
-    async fn ask<T>(
+    async fn timed_request<T>(
         &self,
         question: Question,
         asking: impl Future<Output = Result<T, BeaconError>>,
@@ -162,24 +170,24 @@ impl Judge {
         let began = Instant::now();
         let answer = asking.await.map_err(|error| error.to_string());
         lock(&self.run.tally)
-            .answer(question, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
+            .record_response(question, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
         answer
     }
 }
 
-fn asked_for(task: &ShareTask, plan: &Plan) -> Option<Asked> {
+fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> {
     if let ShareObject::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {
             Mainnet(one) => one.contribution.subcommittee_index,
             Minimal(one) => one.contribution.subcommittee_index,
         };
-        return Some(Asked::Contribution(task.object.head()?, subcommittee));
+        return Some(AggregateRequest::Contribution(task.object.head()?, subcommittee));
     }
     let ShareObject::Aggregate(aggregate) = &task.object else { return None };
     let mut candidates = plan.candidates.iter();
     let duty = candidates
         .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;
-    Some(Asked::Aggregate(data_of(aggregate).tree_hash_root(), duty.committee_index))
+    Some(AggregateRequest::Aggregate(data_of(aggregate).tree_hash_root(), duty.committee_index))
 }
 
 fn data_of(aggregate: &AggregateObject) -> AttestationData {

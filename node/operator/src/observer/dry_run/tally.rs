@@ -11,7 +11,7 @@ use types::text::printable;
 use types::{Slot, ValidatorIndex};
 
 /// Characters of an example.
-const MAX_DETAIL: usize = 400;
+const MAX_DETAIL_CHARS: usize = 400;
 
 /// What would have become of a duty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -121,15 +121,15 @@ pub struct Tally {
 
 /// Why a duty would not have been done in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Why {
+pub(super) struct DutyFailure {
     pub outcome: Outcome,
     pub reason: &'static str,
     pub detail: String,
 }
 
-pub(super) type Ending = Result<(), Why>;
+pub(super) type DutyResult = Result<(), DutyFailure>;
 
-impl Why {
+impl DutyFailure {
     pub(super) fn new(outcome: Outcome, reason: &'static str, detail: impl Into<String>) -> Self {
         Self { outcome, reason, detail: detail.into() }
     }
@@ -164,26 +164,27 @@ impl Tally {
         slot: Slot,
         validator: Option<ValidatorIndex>,
         role: DutyRole,
-        ending: Ending,
+        ending: DutyResult,
     ) {
         let outcome = ending.as_ref().err().map_or(Outcome::Done, |why| why.outcome);
         let count = self.duties.entry((role, outcome)).or_default();
         *count = count.saturating_add(1);
-        if let Err(Why { reason, detail, .. }) = ending {
-            let first = || Cause { count: 0, slot, validator, detail: printable(&detail, " ", MAX_DETAIL) };
+        if let Err(DutyFailure { reason, detail, .. }) = ending {
+            let first =
+                || Cause { count: 0, slot, validator, detail: printable(&detail, " ", MAX_DETAIL_CHARS) };
             let cause = self.causes.entry((role, outcome, reason)).or_insert_with(first);
             cause.count = cause.count.saturating_add(1);
         }
     }
 
-    pub(super) fn answer(&mut self, question: Question, answer: Result<Duration, &str>) {
+    pub(super) fn record_response(&mut self, question: Question, answer: Result<Duration, &str>) {
         let answers = self.questions.entry(question).or_default();
         answers.asked = answers.asked.saturating_add(1);
         match answer {
             Ok(took) => answers.slowest = answers.slowest.max(took),
             Err(failure) => {
                 answers.failed = answers.failed.saturating_add(1);
-                answers.last_failure = Some(printable(failure, " ", MAX_DETAIL));
+                answers.last_failure = Some(printable(failure, " ", MAX_DETAIL_CHARS));
             }
         }
     }

@@ -37,7 +37,13 @@ fn id_of(role: RunnerRole, key: &PublicKeyBytes) -> MessageId {
     }
 }
 
-fn hear(hearing: &mut Hearing, role: RunnerRole, signers: &[u64], content: &Content, value: &[u8]) {
+fn on_message(
+    hearing: &mut DecisionCollector,
+    role: RunnerRole,
+    signers: &[u64],
+    content: &Content,
+    value: &[u8],
+) {
     let msg_id = id_of(role, &PublicKeyBytes([1; 48]));
     let message = SignedSsvMessage {
         signatures: List::empty(),
@@ -45,7 +51,7 @@ fn hear(hearing: &mut Hearing, role: RunnerRole, signers: &[u64], content: &Cont
         ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id, data: ByteList::empty() },
         full_data: ByteList::new(value.to_vec()).unwrap(),
     };
-    hearing.hear((&message, content), (COMMITTEE, 3), 40);
+    hearing.on_message((&message, content), (COMMITTEE, 3), 40);
 }
 
 fn step(msg_type: QbftMessageType, round: u64, value: &[u8]) -> Content {
@@ -77,7 +83,7 @@ fn bundle(msg_type: PartialSignatureType, slot: Slot, validator: u64) -> Content
 
 #[test]
 fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_told_once() {
-    let mut hearing = Hearing::new(OperatorId(1));
+    let mut hearing = DecisionCollector::new(OperatorId(1));
     let mut decisions = hearing.open(SLOT);
     let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
         hear(&mut hearing, RunnerRole::Committee, signers, &step(kind, round, about), value);
@@ -96,7 +102,7 @@ fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_to
 
 #[test]
 fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
-    let mut hearing = Hearing::new(OperatorId(1));
+    let mut hearing = DecisionCollector::new(OperatorId(1));
     let _decisions = hearing.open(SLOT);
     for round in 1..=9 {
         let value = vec![round; 4 << 20];
@@ -108,7 +114,7 @@ fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
 
 #[test]
 fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slot() {
-    let (mut hearing, later) = (Hearing::new(OperatorId(1)), SLOT.saturating_add(8));
+    let (mut hearing, later) = (DecisionCollector::new(OperatorId(1)), SLOT.saturating_add(8));
     let _decisions = hearing.open(SLOT);
     let (post, preferences) =
         (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
@@ -117,13 +123,13 @@ fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slo
     hear(&mut hearing, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
     hear(&mut hearing, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
     let heard = hearing.close(SLOT);
-    assert_eq!((heard.voters, heard.statements.len()), (BTreeSet::from([VALIDATOR]), 0));
-    assert_eq!(hearing.close(later).statements.len(), 1);
-    assert_eq!(hearing.close(later).statements.len(), 0);
+    assert_eq!((heard.voters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
+    assert_eq!(hearing.close(later).signing_roots.len(), 1);
+    assert_eq!(hearing.close(later).signing_roots.len(), 0);
 }
 
 struct World {
-    judge: Judge,
+    judge: DryRunTask,
     key: PublicKeyBytes,
     slot: Slot,
     _folder: tempfile::TempDir,
@@ -165,7 +171,7 @@ impl World {
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let run = Arc::new(DryRun::new(OperatorId(1), Proposals::default(), false));
         Self {
-            judge: Judge::new(run, Arc::new(node), beacon, watch::channel(None).1),
+            judge: DryRunTask::new(run, Arc::new(node), beacon, watch::channel(None).1),
             key,
             slot,
             _folder: folder,
@@ -177,13 +183,14 @@ impl World {
     }
 
     /// The own beacon node would vote from epoch 4 to epoch 5.
-    fn sheet(&self, plan: Plan) -> Sheet {
-        let own = OwnVote { view: Ok(LocalAttestationData::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
-        Sheet {
+    fn plan_slot(&self, plan: Plan) -> SlotState {
+        let own =
+            OwnBeaconVote { view: Ok(LocalAttestationData::new(vote(4, 5), Vec::new())), in_time: Ok(()) };
+        SlotState {
             slot: self.slot,
             directory: self.judge.node.directory.load_full(),
             plans: BTreeMap::from([(COMMITTEE, plan)]),
-            own_vote: OnceCell::new_with(Some(own)),
+            own_beacon_vote: OnceCell::new_with(Some(own)),
             asked: Mutex::default(),
         }
     }
@@ -196,7 +203,7 @@ impl World {
     async fn decide(&self, role: RunnerRole, value: Vec<u8>, millis: u64) -> Vec<String> {
         let decision =
             Decision { id: id_of(role, &self.key), committee: COMMITTEE, round: Round(1), value, millis };
-        self.judge.check(&self.sheet(self.plan()), decision).await;
+        self.judge.check(&self.plan_slot(self.plan()), decision).await;
         self.endings()
     }
 
@@ -250,7 +257,7 @@ async fn other_values_have_the_check_of_their_role_and_need_a_duty() {
 #[tokio::test]
 async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_excused() {
     let world = World::new(0);
-    let (sheet, ledger) = (world.sheet(world.plan()), &world.judge.node.ledger);
+    let (state, ledger) = (world.plan_slot(world.plan()), &world.judge.node.ledger);
     ledger.schedule(Epoch(0), COMMITTEE, &[world.duty(BeaconRole::Attester)]);
     let included = journal::Inclusion {
         slot: world.slot,
@@ -262,9 +269,9 @@ async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_
     ledger.update_record(world.slot, (VALIDATOR, BeaconRole::Attester), |record| {
         record.included = Some(included)
     });
-    world.judge.end_undecided(&sheet, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
+    world.judge.end_undecided(&state, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
     assert_eq!(world.endings(), ["attester missed decision_not_heard", "sync_committee excused not_decided"]);
-    world.judge.compare_votes(&sheet, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));
+    world.judge.compare_attesters(&state, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));
     assert_eq!(world.judge.run.tally().voters_signed, 1);
     assert_eq!(world.endings(), ["attester missed not_scheduled"]);
 }
@@ -277,11 +284,11 @@ async fn a_registration_must_be_the_running_nodes_but_for_a_gas_limit_that_is_fo
         ValidatorRegistration { fee_recipient, gas_limit: 36_000_000, timestamp: 900, pubkey: world.key };
     let compare = |theirs: ValidatorRegistration, follows_gas_limit| {
         let registrations = vec![(world.duty(BeaconRole::ValidatorRegistration), ours)];
-        let sheet = world.sheet(Plan { registrations, follows_gas_limit, ..Plan::default() });
+        let state = world.plan_slot(Plan { registrations, follows_gas_limit, ..Plan::default() });
         let domain = chain().beacon.domain(BeaconDomainType::ApplicationBuilder, Epoch(0));
         let root = signing_root(theirs.tree_hash_root(), domain);
-        world.judge.compare_statements(
-            &sheet,
+        world.judge.compare_signing_roots(
+            &state,
             &BTreeMap::from([((VALIDATOR, DutyRole::ValidatorRegistration), root)]),
         );
         world.endings().concat()
@@ -309,7 +316,7 @@ async fn a_block_is_asked_for_only_where_no_validator_of_the_contract_is_near() 
     world.judge.node.duty_cache.put_proposers(Epoch(1), duties);
     let is_far = |slot: &u64| {
         world.slot = Slot(*slot);
-        world.judge.is_far_from_proposals(&world.sheet(Plan::default()))
+        world.judge.is_far_from_proposals(&world.plan_slot(Plan::default()))
     };
     // The neighbours of 8 and 15 are not known.
     assert_eq!((8..16).filter(is_far).collect::<Vec<_>>(), [9, 10, 14]);
