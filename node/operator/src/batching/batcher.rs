@@ -3,26 +3,26 @@
 //! Until Boole each validator has duties of its own to aggregate, so that an operator has as many selection proofs to make at one moment, and
 //! as many objects to submit, as it has attesters in the slot. Together they cost a fraction.
 //!
-//! **Bound**: [`QUEUE`] questions wait; who comes then waits for a place. At most [`super::BATCH`] of them are answered together.
+//! **Bound**: [`QUEUE_CAPACITY`] requests wait; who comes then waits for a place. At most [`super::MAX_BATCH_SIZE`] of them are answered together.
 
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 
 use super::slot_batcher::answer_in_order;
-use super::{QUEUE, next_batch};
+use super::{QUEUE_CAPACITY, next_batch};
 
-/// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
+/// A handle to the task that gathers requests of type `Q`, each answered by an `A`.
 pub(crate) struct Batcher<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
 impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
     /// Starts the task, which hands what comes within `pause` to one call of `work`; it ends with the returned handle. `work` answers in the order of
-    /// the questions; the next ones do not wait for it.
+    /// the requests; the next ones do not wait for it.
     pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
     where
         F: Future<Output = Vec<A>> + Send + 'static,
     {
-        let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE);
+        let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE_CAPACITY);
         tokio::spawn(async move {
             while let Some(batch) = next_batch(&mut asked, pause).await {
                 tokio::spawn(answer_in_order(batch, work.clone()));
@@ -32,9 +32,9 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
     }
 
     /// Asks; `None` while the node stops, or where `work` had no answer.
-    pub(crate) async fn ask(&self, question: Q) -> Option<A> {
-        let (asker, answered) = oneshot::channel();
-        self.0.send((question, asker)).await.ok()?;
+    pub(crate) async fn ask(&self, request: Q) -> Option<A> {
+        let (responder, answered) = oneshot::channel();
+        self.0.send((request, responder)).await.ok()?;
         answered.await.ok()
     }
 }
@@ -43,11 +43,11 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
 mod tests {
     use super::*;
 
-    /// Answers each question with itself and the number of those that it came with.
+    /// Answers each request with itself and the number of those that it came with.
     fn start() -> Batcher<u8, (u8, usize)> {
-        let answer = |questions: Vec<u8>| {
-            let count = questions.len();
-            async move { questions.into_iter().map(|question| (question, count)).collect() }
+        let answer = |requests: Vec<u8>| {
+            let count = requests.len();
+            async move { requests.into_iter().map(|request| (request, count)).collect() }
         };
         Batcher::start(Duration::from_millis(5), answer)
     }

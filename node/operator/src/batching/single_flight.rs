@@ -1,6 +1,6 @@
 //! Answers that several duties ask for at the same moment, asked for once.
 //!
-//! **Bound**: the newest [`CAPACITY`] questions; a question that failed is forgotten, so that a later one asks again.
+//! **Bound**: the newest [`CAPACITY`] requests; a request that failed is forgotten, so that a later one asks again.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,13 +11,13 @@ use tokio::time::Instant;
 /// Questions remembered: the beacon committees and subcommittees of two slots.
 const CAPACITY: usize = 136;
 
-type Cell<V, E> = Arc<OnceCell<Result<V, E>>>;
+type SharedResult<V, E> = Arc<OnceCell<Result<V, E>>>;
 
 /// Questions, oldest first, each with the time at which it was first asked.
-type Kept<K, V, E> = VecDeque<(K, Instant, Cell<V, E>)>;
+type Entries<K, V, E> = VecDeque<(K, Instant, SharedResult<V, E>)>;
 
-/// Answers by question.
-pub(crate) struct SingleFlight<K, V, E>(Mutex<Kept<K, V, E>>);
+/// Answers by request.
+pub(crate) struct SingleFlight<K, V, E>(Mutex<Entries<K, V, E>>);
 
 impl<K, V, E> Default for SingleFlight<K, V, E> {
     fn default() -> Self {
@@ -30,8 +30,8 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     ///
     /// # Errors
     /// That of `ask`, shared by all who waited for it.
-    pub(crate) async fn get(&self, question: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
-        self.get_since(question, None, ask).await
+    pub(crate) async fn get(&self, request: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
+        self.get_since(request, None, ask).await
     }
 
     /// As [`Self::get`], but an answer that was asked for before `since` is outdated.
@@ -40,11 +40,11 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
     /// That of `ask`, shared by all who waited for it.
     pub(crate) async fn get_since(
         &self,
-        question: K,
+        request: K,
         since: Option<Instant>,
         ask: impl Future<Output = Result<V, E>>,
     ) -> Result<V, E> {
-        let cell = self.cell(question, since);
+        let cell = self.cell(request, since);
         let answer = cell.get_or_init(|| ask).await.clone();
         if answer.is_err() {
             self.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
@@ -52,21 +52,21 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         answer
     }
 
-    fn cell(&self, question: K, since: Option<Instant>) -> Cell<V, E> {
+    fn cell(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.lock();
-        let newest = kept.iter().rfind(|(known, ..)| *known == question);
+        let newest = kept.iter().rfind(|(known, ..)| *known == request);
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
             return Arc::clone(cell);
         }
         if kept.len() >= CAPACITY {
             kept.pop_front();
         }
-        let cell = Cell::default();
-        kept.push_back((question, Instant::now(), Arc::clone(&cell)));
+        let cell = SharedResult::default();
+        kept.push_back((request, Instant::now(), Arc::clone(&cell)));
         cell
     }
 
-    fn lock(&self) -> MutexGuard<'_, Kept<K, V, E>> {
+    fn lock(&self) -> MutexGuard<'_, Entries<K, V, E>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

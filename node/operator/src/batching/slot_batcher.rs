@@ -1,9 +1,9 @@
 //! Questions of one slot that come spread over some time, answered together.
 //!
-//! Whoever will ask soon says so ([`Reservations::reserve`]). A question waits only while others are expected, and for a bounded time ([`MaxWait`]).
+//! Whoever will ask soon says so ([`Reservations::reserve`]). A request waits only while others are expected, and for a bounded time ([`MaxWait`]).
 //! Questions also gather while the batch before them is worked on, for a bounded time too.
 //!
-//! **Bound**: [`QUEUE`] questions wait to be seen; who comes then waits for a place. A batch that has [`BATCH`] of them waits for no more.
+//! **Bound**: [`QUEUE_CAPACITY`] requests wait to be seen; who comes then waits for a place. A batch that has [`MAX_BATCH_SIZE`] of them waits for no more.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,23 +13,23 @@ use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 use types::Slot;
 
-use super::{BATCH, QUEUE};
+use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// How long a question waits for others.
+/// How long a request waits for others.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxWait {
-    /// After the newest question, for each one that is still expected: few who never come cost little.
+    /// After the newest request, for each one that is still expected: few who never come cost little.
     pub per_missing: Duration,
-    /// After the oldest question, however many are expected.
+    /// After the oldest request, however many are expected.
     pub total: Duration,
 }
 
-/// A question, and where its answer goes.
+/// A request, and where its answer goes.
 pub(crate) type PendingRequest<Q, A> = (Q, oneshot::Sender<A>);
 
-/// A handle to the task that gathers questions of type `Q`, each answered by an `A`.
+/// A handle to the task that gathers requests of type `Q`, each answered by an `A`.
 pub(crate) struct SlotBatcher<Q, A> {
-    questions: mpsc::Sender<(Slot, PendingRequest<Q, A>)>,
+    requests: mpsc::Sender<(Slot, PendingRequest<Q, A>)>,
     list: Reservations,
 }
 
@@ -44,7 +44,7 @@ struct Outstanding {
     until: Instant,
 }
 
-/// A question is expected for as long as this lives.
+/// A request is expected for as long as this lives.
 pub(crate) struct Reservation {
     list: Reservations,
     slot: Slot,
@@ -52,11 +52,12 @@ pub(crate) struct Reservation {
 }
 
 impl Reservations {
-    /// Says that a question of this slot is coming, and until when it is worth waiting for.
+    /// Says that a request of this slot is outstanding, and until when it is worth waiting for.
     pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
         let mut all = self.lock();
-        let coming = all.entry(slot).or_insert(Outstanding { count: 0, until });
-        *coming = Outstanding { count: coming.count.saturating_add(1), until: coming.until.max(until) };
+        let outstanding = all.entry(slot).or_insert(Outstanding { count: 0, until });
+        *outstanding =
+            Outstanding { count: outstanding.count.saturating_add(1), until: outstanding.until.max(until) };
         Reservation { list: self.clone(), slot, until }
     }
 
@@ -75,9 +76,9 @@ impl Clone for Reservation {
 impl Drop for Reservation {
     fn drop(&mut self) {
         let mut all = self.list.lock();
-        if let Some(coming) = all.get_mut(&self.slot) {
-            coming.count = coming.count.saturating_sub(1);
-            if coming.count == 0 {
+        if let Some(outstanding) = all.get_mut(&self.slot) {
+            outstanding.count = outstanding.count.saturating_sub(1);
+            if outstanding.count == 0 {
                 all.remove(&self.slot);
             }
         }
@@ -86,17 +87,17 @@ impl Drop for Reservation {
 }
 
 impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
-    /// Starts the task, which hands the questions of a slot to `work`; it ends with the returned handle.
+    /// Starts the task, which hands the requests of a slot to `work`; it ends with the returned handle.
     pub(crate) fn start<F>(
-        patience: MaxWait,
+        max_wait: MaxWait,
         work: impl Fn(Vec<PendingRequest<Q, A>>) -> F + Send + 'static,
     ) -> Self
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let ((questions, asked), list) = (mpsc::channel(QUEUE), Reservations::default());
-        tokio::spawn(gather(asked, list.clone(), patience, work));
-        Self { questions, list }
+        let ((requests, asked), list) = (mpsc::channel(QUEUE_CAPACITY), Reservations::default());
+        tokio::spawn(run_batches(asked, list.clone(), max_wait, work));
+        Self { requests, list }
     }
 
     /// Who is expected here.
@@ -104,74 +105,77 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
         &self.list
     }
 
-    /// Asks; `None` while the node stops, or where `work` had no answer. `expected` has announced this question.
-    pub(crate) async fn ask(&self, slot: Slot, question: Q, expected: Option<Reservation>) -> Option<A> {
-        let (asker, answered) = oneshot::channel();
-        self.questions.send((slot, (question, asker))).await.ok()?;
+    /// Asks; `None` while the node stops, or where `work` had no answer. `expected` has announced this request.
+    pub(crate) async fn ask(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
+        let (responder, answered) = oneshot::channel();
+        self.requests.send((slot, (request, responder))).await.ok()?;
         // Not earlier: the others would leave without it.
-        drop(expected);
+        drop(reservation);
         answered.await.ok()
     }
 }
 
-/// Answers each question with what stands at its place in the result of `work`.
+/// Answers each request with what stands at its place in the result of `work`.
 pub(crate) async fn answer_in_order<Q, A, F: Future<Output = Vec<A>>>(
     batch: Vec<PendingRequest<Q, A>>,
     work: impl FnOnce(Vec<Q>) -> F,
 ) {
-    let (questions, askers): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
-    for (asker, answer) in askers.into_iter().zip(work(questions).await) {
+    let (requests, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
+    for (responder, answer) in responders.into_iter().zip(work(requests).await) {
         // The duty may be over.
-        let _ = asker.send(answer);
+        let _ = responder.send(answer);
     }
 }
 
-/// The questions of one slot that wait.
-struct Waiting<T> {
-    questions: Vec<T>,
+/// The requests of one slot that wait.
+struct OpenBatch<T> {
+    requests: Vec<T>,
     oldest: Instant,
     newest: Instant,
 }
 
-impl<T> Waiting<T> {
-    fn due(&self, coming: Option<&Outstanding>, patience: MaxWait) -> Instant {
-        let Some(coming) = coming.filter(|_| self.questions.len() < BATCH) else { return self.oldest };
-        let quiet = patience.per_missing.saturating_mul(coming.count);
-        (self.newest + quiet).min(self.oldest + patience.total).min(coming.until)
+impl<T> OpenBatch<T> {
+    fn due(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
+        let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
+            return self.oldest;
+        };
+        let quiet = max_wait.per_missing.saturating_mul(outstanding.count);
+        (self.newest + quiet).min(self.oldest + max_wait.total).min(outstanding.until)
     }
 }
 
-async fn gather<T, F: Future<Output = ()> + Send + 'static>(
+async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
     mut asked: mpsc::Receiver<(Slot, T)>,
     list: Reservations,
-    patience: MaxWait,
+    max_wait: MaxWait,
     work: impl Fn(Vec<T>) -> F,
 ) {
-    let (mut slots, mut first) = (BTreeMap::<Slot, Waiting<T>>::new(), None);
+    let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
     loop {
         // In this order: who is not expected any more has asked.
-        let (coming, now) = (list.lock().clone(), Instant::now());
-        let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE);
-        for (slot, question) in first.take().into_iter().chain(more) {
+        let (outstanding, now) = (list.lock().clone(), Instant::now());
+        let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
+        for (slot, request) in first.take().into_iter().chain(more) {
             let waiting =
-                slots.entry(slot).or_insert(Waiting { questions: Vec::new(), oldest: now, newest: now });
-            waiting.questions.push(question);
+                slots.entry(slot).or_insert(OpenBatch { requests: Vec::new(), oldest: now, newest: now });
+            waiting.requests.push(request);
             waiting.newest = now;
         }
-        let next = slots.iter().map(|(slot, waiting)| (waiting.due(coming.get(slot), patience), *slot)).min();
+        let next =
+            slots.iter().map(|(slot, waiting)| (waiting.due(outstanding.get(slot), max_wait), *slot)).min();
         match next {
             Some((due, slot)) if due <= now => {
-                let batch = slots.remove(&slot).map(|waiting| waiting.questions).unwrap_or_default();
+                let batch = slots.remove(&slot).map(|waiting| waiting.requests).unwrap_or_default();
                 // Work that hangs goes on by itself.
-                let _ = timeout(patience.total, tokio::spawn(work(batch))).await;
+                let _ = timeout(max_wait.total, tokio::spawn(work(batch))).await;
             }
             Some((due, _)) => tokio::select! {
                 biased;
-                Some(question) = asked.recv() => first = Some(question),
+                Some(request) = asked.recv() => first = Some(request),
                 _ = timeout_at(due, list.0.1.notified()) => {}
             },
             None => match asked.recv().await {
-                Some(question) => first = Some(question),
+                Some(request) => first = Some(request),
                 None => return,
             },
         }
@@ -186,23 +190,23 @@ mod tests {
     use super::*;
 
     const SLOT: Slot = Slot(9);
-    const PATIENCE: MaxWait = MaxWait { per_missing: millis(40), total: millis(250) };
+    const MAX_WAIT: MaxWait = MaxWait { per_missing: millis(40), total: millis(250) };
     const FAR: u64 = 60_000;
 
     const fn millis(count: u64) -> Duration {
         Duration::from_millis(count)
     }
 
-    /// On a paused clock: questions come at these times, `absent` more are expected and never come, nobody is waited for after `until`,
+    /// On a paused clock: requests come at these times, `absent` more are expected and never come, nobody is waited for after `until`,
     /// and a batch takes `work`. Returns the beginning and the size of each batch.
     async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);
-        let cohort = SlotBatcher::start(PATIENCE, move |batch: Vec<PendingRequest<u64, u64>>| {
+        let cohort = SlotBatcher::start(MAX_WAIT, move |batch: Vec<PendingRequest<u64, u64>>| {
             noted.lock().unwrap().push((start.elapsed().as_millis(), batch.len()));
-            answer_in_order(batch, move |questions| async move {
+            answer_in_order(batch, move |requests| async move {
                 sleep(millis(work)).await;
-                questions
+                requests
             })
         });
         let expect = || cohort.reservations().reserve(SLOT, start + millis(until));
@@ -250,7 +254,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
         let cohort =
-            SlotBatcher::start(PATIENCE, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
+            SlotBatcher::start(MAX_WAIT, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
         let expected = cohort.reservations().reserve(SLOT, start + millis(FAR));
         assert_eq!((cohort.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));

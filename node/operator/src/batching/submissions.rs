@@ -1,7 +1,7 @@
 //! Submissions that come one by one, sent together: before Boole each validator aggregates by itself, so that an operator has as many
 //! aggregates to submit at one moment as it has aggregators.
 //!
-//! **Bound**: [`QUEUE`] submissions wait; who comes then waits for a place. A batch has at most [`super::BATCH`] of them.
+//! **Bound**: [`QUEUE_CAPACITY`] submissions wait; who comes then waits for a place. A batch has at most [`super::MAX_BATCH_SIZE`] of them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use beacon::{BeaconError, Call, ItemFailure};
 use tokio::sync::{mpsc, oneshot};
 use types::BeaconFork;
 
-use super::{QUEUE, next_batch};
+use super::{QUEUE_CAPACITY, next_batch};
 
 const RETRIES: usize = 2;
 
@@ -39,13 +39,13 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     where
         F: Future<Output = Result<Refused, BeaconError>> + Send + 'static,
     {
-        let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE);
+        let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE_CAPACITY);
         tokio::spawn(async move {
             while let Some(batch) = next_batch(&mut requests, pause).await {
                 for (fork, requests) in by_fork(batch) {
-                    let (objects, owners) = unpack(requests);
+                    let (objects, responders) = unpack(requests);
                     let sent = send(fork, objects);
-                    tokio::spawn(async move { answer(owners, &sent.await) });
+                    tokio::spawn(async move { answer(responders, &sent.await) });
                 }
             }
         });
@@ -66,16 +66,16 @@ impl<T: Send + 'static> SubmissionBatch<T> {
     }
 }
 
-/// Sends again after a pause, [`RETRIES`] times at most and while the failure `may_pass`: for a batch that nobody waits for, so that one bad
+/// Sends again after a pause, [`RETRIES`] times at most and while the failure `is_transient`: for a batch that nobody waits for, so that one bad
 /// answer does not fail all its duties.
 pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     pause: Duration,
-    may_pass: impl Fn(&E) -> bool,
+    is_transient: impl Fn(&E) -> bool,
     send: impl Fn() -> F,
 ) -> Result<T, E> {
     for _ in 0..RETRIES {
         match send().await {
-            Err(error) if may_pass(&error) => {}
+            Err(error) if is_transient(&error) => {}
             answer => return answer,
         }
         tokio::time::sleep(pause).await;
@@ -92,21 +92,21 @@ fn by_fork<T>(requests: Vec<Request<T>>) -> BTreeMap<BeaconFork, Vec<Request<T>>
 }
 
 /// Who waits for an answer, and for how many objects.
-pub(crate) type Owner = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
+pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
-fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Owner>) {
-    let (mut objects, mut owners) = (Vec::new(), Vec::new());
+fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Responder>) {
+    let (mut objects, mut responders) = (Vec::new(), Vec::new());
     for request in requests {
-        owners.push((request.objects.len(), request.answer));
+        responders.push((request.objects.len(), request.answer));
         objects.extend(request.objects);
     }
-    (objects, owners)
+    (objects, responders)
 }
 
 /// Tells each what became of its part.
-pub(crate) fn answer(owners: Vec<Owner>, result: &Result<Refused, BeaconError>) {
+pub(crate) fn answer(responders: Vec<Responder>, result: &Result<Refused, BeaconError>) {
     let mut start = 0_usize;
-    for (count, owner) in owners {
+    for (count, responder) in responders {
         let end = start.saturating_add(count);
         let part = result.as_ref().map_err(Clone::clone).map(|refused| {
             let own = refused.iter().filter(|failure| (start..end).contains(&failure.index));
@@ -117,7 +117,7 @@ pub(crate) fn answer(owners: Vec<Owner>, result: &Result<Refused, BeaconError>) 
             .collect()
         });
         // The duty may be over.
-        let _ = owner.send(part);
+        let _ = responder.send(part);
         start = end;
     }
 }
