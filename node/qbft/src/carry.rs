@@ -11,23 +11,23 @@ use types::{Decode, Encode, QbftMessage, QbftMessageType, Round, SignedSsvMessag
 use crate::{Instance, ProcessingMessage, Refusal, Value};
 
 /// The size of a message inside another one: its full data stay behind.
-fn len(message: &ProcessingMessage) -> usize {
+fn embedded_len(message: &ProcessingMessage) -> usize {
     message.signed().without_full_data().ssz_bytes_len()
 }
 
-fn within(message: &ProcessingMessage, limit: usize) -> Result<(), Refusal> {
-    if len(message) > limit { Err(Refusal::TooLargeToCarry) } else { Ok(()) }
+fn check_embedded_len(message: &ProcessingMessage, limit: usize) -> Result<(), Refusal> {
+    if embedded_len(message) > limit { Err(Refusal::TooLargeToCarry) } else { Ok(()) }
 }
 
 /// Can a round change and a proposal carry this prepare?
 pub(crate) fn check_prepare(prepare: &ProcessingMessage) -> Result<(), Refusal> {
-    within(prepare, QbftMessage::MAX_PREPARE_LEN)
+    check_embedded_len(prepare, QbftMessage::MAX_PREPARE_LEN)
 }
 
 /// Can a proposal carry this round change, and the prepares that prove its value beside it?
 pub(crate) fn check_round_change(round_change: &ProcessingMessage) -> Result<(), Refusal> {
-    within(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
-    round_change.proof()?.iter().try_for_each(check_prepare)
+    check_embedded_len(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
+    round_change.prepared_justification()?.iter().try_for_each(check_prepare)
 }
 
 /// The message as it is worth keeping: a round change that has prepared nothing has no use for full data, and could bring megabytes.
@@ -47,7 +47,7 @@ pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
 impl Instance {
     /// The message as it is kept. Full data that mean nothing are left out, and a value that is known is held once: each message comes
     /// with a copy of its own, and an operator may send one for each round.
-    pub(crate) fn compact(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
+    pub(crate) fn deduplicate_full_data(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
             return message;
         }

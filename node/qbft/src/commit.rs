@@ -10,7 +10,7 @@ use crate::{Effect, Instance, ProcessingMessage, Refusal};
 
 impl Instance {
     /// The rules of a live commit: one signer, for the accepted proposal of the current round.
-    pub(crate) fn check_live_commit(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+    pub(crate) fn check_received_commit(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         let Some(proposal) = &self.state.accepted_proposal else {
             return Err(RefusalCode::NoProposalForCurrentRound.into());
         };
@@ -63,7 +63,7 @@ impl Instance {
             return Ok(());
         }
         let Some(proposal) = &self.state.accepted_proposal else { return Ok(()) };
-        let decided = aggregate(&quorum.messages, proposal)?;
+        let decided = aggregate_commits(&quorum.messages, proposal)?;
         self.state.decided_value = Some(proposal.full_data().clone());
         self.state.decided = true;
         effects.push(Effect::Decided(decided));
@@ -72,7 +72,7 @@ impl Instance {
 
     /// Takes over a valid decided message. True if it decided this instance.
     pub(crate) fn accept_decided(&mut self, message: Arc<ProcessingMessage>) -> bool {
-        let message = self.compact(message);
+        let message = self.deduplicate_full_data(message);
         let state = &mut self.state;
         if state.decided {
             let known = state.commits.longest_unique_signers(message.round(), message.root());
@@ -90,7 +90,7 @@ impl Instance {
 }
 
 /// One message with the signatures of all commits, which sign the same, sorted by operator, and the decided value.
-fn aggregate(
+fn aggregate_commits(
     commits: &[&ProcessingMessage],
     proposal: &ProcessingMessage,
 ) -> Result<SignedSsvMessage, Refusal> {

@@ -71,18 +71,24 @@ impl Container {
     /// first of equal size wins.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
-        self.longest(round, |message| message.root() == root)
+        self.longest_matching(round, |message| message.root() == root)
     }
 
     /// The same of the messages that sign exactly what `like` signs.
     #[must_use]
     pub fn same_content(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
-        self.longest(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
+        self.longest_matching(like.round(), |message| {
+            message.signed().ssv_message == like.signed().ssv_message
+        })
     }
 
-    fn longest(&self, round: Round, is_meant: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
+    fn longest_matching(
+        &self,
+        round: Round,
+        matches: impl Fn(&ProcessingMessage) -> bool,
+    ) -> UniqueSigners<'_> {
         let matching: Vec<&ProcessingMessage> =
-            self.of_round(round).iter().map(Arc::as_ref).filter(|message| is_meant(message)).collect();
+            self.of_round(round).iter().map(Arc::as_ref).filter(|message| matches(message)).collect();
         let mut longest = UniqueSigners::default();
         for start in 0..matching.len() {
             let candidate = UniqueSigners::collect(matching.iter().skip(start).copied());

@@ -68,7 +68,7 @@ impl Controller {
                 Err(refusal) => Step::refused(refusal),
             },
             Input::Decoded(message) => self.process(message),
-            Input::Timeout { height, round } => self.time_out(height, round),
+            Input::Timeout { height, round } => self.on_timeout(height, round),
         }
     }
 
@@ -110,7 +110,7 @@ impl Controller {
             return Step::refused(RefusalCode::MessageIdentifierInvalid.into());
         }
         if self.is_decided_message(&message) {
-            return self.take_over(message);
+            return self.process_decided(message);
         }
         let height = message.qbft().height;
         let nothing_started = self.height == Slot(0) && self.instance(Slot(0)).is_none();
@@ -132,9 +132,9 @@ impl Controller {
     }
 
     /// A decided message of others: valid for any height and round, past cut-off and stop.
-    fn take_over(&mut self, message: ProcessingMessage) -> Step {
+    fn process_decided(&mut self, message: ProcessingMessage) -> Step {
         let height = message.qbft().height;
-        let mut followed = Instance::followed(Arc::clone(&self.config), self.id, height);
+        let mut followed = Instance::for_decided_message(Arc::clone(&self.config), self.id, height);
         if let Err(refusal) = followed.check_decided(&message) {
             return Step::refused(refusal);
         }
@@ -154,7 +154,7 @@ impl Controller {
     }
 
     /// Timers of unknown, decided or already left rounds mean nothing.
-    fn time_out(&mut self, height: Slot, round: Round) -> Step {
+    fn on_timeout(&mut self, height: Slot, round: Round) -> Step {
         match self.instance_mut(height) {
             Some(instance) if !instance.state.decided && round >= instance.state.round => {
                 instance.step(InstanceInput::Timeout)

@@ -44,9 +44,9 @@ impl Instance {
         round_changes: impl IntoIterator<Item = &'a ProcessingMessage>,
         prepares: impl IntoIterator<Item = &'a ProcessingMessage>,
     ) -> Result<Unsigned, Refusal> {
-        self.draft(Draft {
-            round_changes: round_changes.into_iter().map(justification).collect(),
-            prepares: prepares.into_iter().map(justification).collect(),
+        self.encode_draft(Draft {
+            round_changes: round_changes.into_iter().map(encode_justification).collect(),
+            prepares: prepares.into_iter().map(encode_justification).collect(),
             full_data: value.clone(),
             ..Draft::new(QbftMessageType::Proposal, self.state.round, full_data_root(value))
         })
@@ -57,7 +57,7 @@ impl Instance {
     /// # Errors
     /// None in practice: it carries no list.
     pub fn create_prepare(&self, round: Round, root: Root) -> Result<Unsigned, Refusal> {
-        self.draft(Draft::new(QbftMessageType::Prepare, round, root))
+        self.encode_draft(Draft::new(QbftMessageType::Prepare, round, root))
     }
 
     /// A commit to `root` in the current round.
@@ -65,7 +65,7 @@ impl Instance {
     /// # Errors
     /// None in practice: it carries no list.
     pub fn create_commit(&self, root: Root) -> Result<Unsigned, Refusal> {
-        self.draft(Draft::new(QbftMessageType::Commit, self.state.round, root))
+        self.encode_draft(Draft::new(QbftMessageType::Commit, self.state.round, root))
     }
 
     /// A round change to `round`, with the prepared value and its proof if there is one.
@@ -74,10 +74,10 @@ impl Instance {
     /// [`Refusal::TooLarge`] if the prepares exceed their list.
     pub fn create_round_change(&self, round: Round) -> Result<Unsigned, Refusal> {
         let Some((prepared, value)) = self.state.prepared() else {
-            return self.draft(Draft::new(QbftMessageType::RoundChange, round, Root::ZERO));
+            return self.encode_draft(Draft::new(QbftMessageType::RoundChange, round, Root::ZERO));
         };
         let root = full_data_root(value);
-        self.draft(Draft {
+        self.encode_draft(Draft {
             data_round: prepared,
             round_changes: self.prepared_proof(prepared, root),
             full_data: value.clone(),
@@ -99,10 +99,10 @@ impl Instance {
         if !self.committee().has_quorum(distinct_signers(prepares.iter().copied())) {
             return Vec::new();
         }
-        prepares.into_iter().map(justification).collect()
+        prepares.into_iter().map(encode_justification).collect()
     }
 
-    fn draft(&self, draft: Draft) -> Result<Unsigned, Refusal> {
+    fn encode_draft(&self, draft: Draft) -> Result<Unsigned, Refusal> {
         let message = QbftMessage {
             msg_type: draft.kind,
             height: self.state.height,
@@ -110,8 +110,8 @@ impl Instance {
             identifier: ByteList::try_from(self.state.id.as_ref())?,
             root: draft.root,
             data_round: draft.data_round,
-            round_change_justification: justifications(draft.round_changes)?,
-            prepare_justification: justifications(draft.prepares)?,
+            round_change_justification: justification_list(draft.round_changes)?,
+            prepare_justification: justification_list(draft.prepares)?,
         };
         Ok(Unsigned {
             message: SsvMessage {
@@ -126,11 +126,11 @@ impl Instance {
 
 /// The encoding of a message inside another: without its full data. Its signature stays valid, because that covers the
 /// SSVMessage alone.
-fn justification(message: &ProcessingMessage) -> Vec<u8> {
+fn encode_justification(message: &ProcessingMessage) -> Vec<u8> {
     message.signed().without_full_data().as_ssz_bytes()
 }
 
-fn justifications<const N: usize>(items: Vec<Vec<u8>>) -> Result<List<Justification<N>, 13>, Refusal> {
+fn justification_list<const N: usize>(items: Vec<Vec<u8>>) -> Result<List<Justification<N>, 13>, Refusal> {
     let items: Vec<_> = items.into_iter().map(ByteList::try_from).collect::<Result<_, _>>()?;
     Ok(List::new(items)?)
 }

@@ -7,7 +7,7 @@ use types::{MessageId, OperatorId, QbftMessageType, RefusalCode, Round, Slot};
 
 use crate::carry;
 use crate::config::{Committee, Config};
-use crate::ports::NoValue;
+use crate::ports::RefuseAllValues;
 use crate::{Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, Unsigned, Value, ValueCheck};
 
 /// What the handlers of one step have asked for so far.
@@ -24,16 +24,16 @@ pub struct Instance {
     joined: bool,
     stopped: bool,
     /// The last round that a quorum asked this operator to lead.
-    pub(crate) asked_to_lead: Option<Lead>,
+    pub(crate) leader_status: Option<LeaderStatus>,
 }
 
 /// What came of a quorum of round changes to a round that this operator leads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Lead {
+pub(crate) enum LeaderStatus {
     /// It has proposed, and must not do so twice.
     Proposed(Round),
     /// Nothing that they allow could be proposed yet; a further round change may help.
-    Owed(Round),
+    ProposalDue(Round),
 }
 
 impl Instance {
@@ -47,13 +47,13 @@ impl Instance {
             value_check,
             joined: false,
             stopped: false,
-            asked_to_lead: None,
+            leader_status: None,
         }
     }
 
     /// An instance that a decided message of others brings into being. It has no value and takes part in nothing.
-    pub(crate) fn followed(config: Arc<Config>, id: MessageId, height: Slot) -> Self {
-        Self::new(config, id, height, Arc::new(NoValue))
+    pub(crate) fn for_decided_message(config: Arc<Config>, id: MessageId, height: Slot) -> Self {
+        Self::new(config, id, height, Arc::new(RefuseAllValues))
     }
 
     /// An instance in a given state, as if it had lived through the inputs that lead there.
@@ -107,9 +107,9 @@ impl Instance {
         let result = match input {
             InstanceInput::Start { value } => self.start(value, &mut effects),
             InstanceInput::Join => self.join(&mut effects),
-            InstanceInput::Value(value) => self.take_value(value, &mut effects),
+            InstanceInput::Value(value) => self.set_start_value(value, &mut effects),
             InstanceInput::Message(message) => self.process(message, &mut effects),
-            InstanceInput::Timeout => self.time_out(&mut effects),
+            InstanceInput::Timeout => self.on_timeout(&mut effects),
         };
         Step::from_result(effects, result)
     }
@@ -139,7 +139,7 @@ impl Instance {
     }
 
     /// What has been proposed stays. An operator whose turn it was while it had nothing to propose does so now.
-    fn take_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
+    fn set_start_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         let was_waiting = self.waits_for_value();
         let value = self.start_value.insert(value).clone();
         let round = self.state.round;
@@ -168,12 +168,12 @@ impl Instance {
                 self.accept_proposal(message, effects)
             }
             QbftMessageType::Prepare => {
-                self.check_live_prepare(&message)?;
+                self.check_received_prepare(&message)?;
                 carry::check_prepare(&message)?;
                 self.accept_prepare(message, effects)
             }
             QbftMessageType::Commit => {
-                self.check_live_commit(&message)?;
+                self.check_received_commit(&message)?;
                 self.accept_commit(&message, effects)
             }
             QbftMessageType::RoundChange => {
@@ -204,7 +204,7 @@ impl Instance {
     }
 
     /// Enters a round that has no proposal yet.
-    pub(crate) fn move_to(&mut self, round: Round, effects: &mut Effects) {
+    pub(crate) fn move_to_round(&mut self, round: Round, effects: &mut Effects) {
         self.state.round = round;
         self.state.accepted_proposal = None;
         self.arm_timer(round, effects);

@@ -26,19 +26,19 @@ impl Instance {
             return Ok(());
         }
         for round_change in round_changes {
-            self.check_signed_round_change(round_change.borrow(), round, full_data)?;
+            self.check_embedded_round_change(round_change.borrow(), round, full_data)?;
         }
         if !self.committee().has_quorum(distinct_signers(round_changes.iter().map(Borrow::borrow))) {
             return Err(RefusalCode::RoundChangeNoQuorum.into());
         }
         match highest_prepared(round_changes.iter().map(Borrow::borrow)) {
             None => Ok(()),
-            Some((prepared, highest)) => self.check_highest(highest, prepared, prepares, full_data),
+            Some((prepared, highest)) => self.check_highest_prepared(highest, prepared, prepares, full_data),
         }
     }
 
     /// The value must be the highest prepared one, and the prepares must prove it.
-    fn check_highest(
+    fn check_highest_prepared(
         &self,
         highest: &ProcessingMessage,
         prepared: Round,
@@ -52,7 +52,7 @@ impl Instance {
             return Err(Refusal::NotHighestPrepared);
         }
         for prepare in prepares {
-            self.check_signed_prepare(prepare, prepared, highest.root())
+            self.check_embedded_prepare(prepare, prepared, highest.root())
                 .map_err(|_| RefusalCode::PrepareMessageInvalid)?;
         }
         Ok(())

@@ -108,21 +108,23 @@ impl ProcessingMessage {
 
     /// The round changes that justify a proposal, or the prepares that justify a round change.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode(self.qbft.round_change_justifications())
+        decode_justifications(self.qbft.round_change_justifications())
     }
 
     /// The prepares that prove what a round change has prepared; none if it has prepared nothing, whatever it carries.
-    pub(crate) fn proof(&self) -> Result<Vec<Self>, Refusal> {
+    pub(crate) fn prepared_justification(&self) -> Result<Vec<Self>, Refusal> {
         self.prepared_round().map_or_else(|| Ok(Vec::new()), |_| self.round_change_justification())
     }
 
     /// The prepares that justify a proposal.
     pub(crate) fn prepare_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode(self.qbft.prepare_justifications())
+        decode_justifications(self.qbft.prepare_justifications())
     }
 }
 
-fn decode(messages: Result<Vec<SignedSsvMessage>, RefusalCode>) -> Result<Vec<ProcessingMessage>, Refusal> {
+fn decode_justifications(
+    messages: Result<Vec<SignedSsvMessage>, RefusalCode>,
+) -> Result<Vec<ProcessingMessage>, Refusal> {
     messages?
         .into_iter()
         .map(|signed| ProcessingMessage::new(signed).map_err(|_| Refusal::JustificationUndecodable))
@@ -153,8 +155,8 @@ impl Unsigned {
     #[must_use]
     pub fn signed(self, signer: OperatorId, signature: RsaSignature) -> SignedSsvMessage {
         SignedSsvMessage {
-            signatures: one(signature),
-            operator_ids: one(signer),
+            signatures: singleton_list(signature),
+            operator_ids: singleton_list(signer),
             ssv_message: self.message,
             full_data: self.full_data,
         }
@@ -162,7 +164,7 @@ impl Unsigned {
 }
 
 /// A list of one item; every list of a signed message has room for it.
-fn one<T>(item: T) -> List<T, 13> {
+fn singleton_list<T>(item: T) -> List<T, 13> {
     let mut list = List::empty();
     // The list is empty, so there is room.
     let _ = list.push(item);

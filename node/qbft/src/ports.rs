@@ -51,9 +51,9 @@ impl fmt::Debug for dyn Leader {
 }
 
 /// The value check of an instance that was created by a decided message: it never proposed and needs no value.
-pub(crate) struct NoValue;
+pub(crate) struct RefuseAllValues;
 
-impl ValueCheck for NoValue {
+impl ValueCheck for RefuseAllValues {
     fn check(&self, _: &[u8]) -> Result<(), ValueRefusal> {
         Err(ValueRefusal { code: None, reason: "the instance was not started here" })
     }

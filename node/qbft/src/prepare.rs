@@ -10,7 +10,7 @@ use crate::{Instance, ProcessingMessage, Refusal};
 
 impl Instance {
     /// The rules of a live prepare: it must be for the accepted proposal of the current round.
-    pub(crate) fn check_live_prepare(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
+    pub(crate) fn check_received_prepare(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         let Some(proposal) = &self.state.accepted_proposal else {
             return Err(RefusalCode::NoProposalForCurrentRound.into());
         };
@@ -40,7 +40,7 @@ impl Instance {
     }
 
     /// The same for a prepare that arrived inside another message, with its signature.
-    pub(crate) fn check_signed_prepare(
+    pub(crate) fn check_embedded_prepare(
         &self,
         message: &ProcessingMessage,
         round: Round,

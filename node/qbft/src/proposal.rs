@@ -36,7 +36,7 @@ impl Instance {
         message: Arc<ProcessingMessage>,
         effects: &mut Effects,
     ) -> Result<(), Refusal> {
-        let message = self.compact(message);
+        let message = self.deduplicate_full_data(message);
         if !self.state.proposals.add_first(Arc::clone(&message)) {
             return Ok(());
         }

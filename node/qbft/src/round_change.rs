@@ -8,12 +8,12 @@ use std::sync::Arc;
 use types::{OperatorId, QbftMessageType, RefusalCode, Round};
 
 use crate::container::distinct_signers;
-use crate::instance::{Effects, Lead};
+use crate::instance::{Effects, LeaderStatus};
 use crate::{Instance, ProcessingMessage, Refusal, Value};
 use types::message::full_data_root;
 
 /// What a round-change quorum allows the leader to propose.
-struct Candidate {
+struct ProposalCandidate {
     value: Value,
     round_changes: Vec<Arc<ProcessingMessage>>,
     prepares: Vec<ProcessingMessage>,
@@ -47,7 +47,7 @@ impl Instance {
     }
 
     /// The same for a round change that arrived inside a proposal, with its signature.
-    pub(crate) fn check_signed_round_change(
+    pub(crate) fn check_embedded_round_change(
         &self,
         message: &ProcessingMessage,
         round: Round,
@@ -68,7 +68,7 @@ impl Instance {
         // Prepares travel in the field named after round changes.
         let prepares = message.round_change_justification()?;
         for prepare in &prepares {
-            self.check_signed_prepare(prepare, prepared, message.root())?;
+            self.check_embedded_prepare(prepare, prepared, message.root())?;
         }
         if full_data_root(full_data) != message.root() {
             return Err(RefusalCode::RootHashInvalid.into());
@@ -95,8 +95,8 @@ impl Instance {
             return Ok(());
         }
         let had_quorum = self.has_round_change_quorum(round);
-        let owes_proposal = self.asked_to_lead == Some(Lead::Owed(round));
-        let message = self.compact(message);
+        let owes_proposal = self.leader_status == Some(LeaderStatus::ProposalDue(round));
+        let message = self.deduplicate_full_data(message);
         if !self.state.round_changes.add_first(message) || (had_quorum && !owes_proposal) {
             return Ok(());
         }
@@ -107,7 +107,7 @@ impl Instance {
             return Ok(());
         }
         if self.has_round_change_quorum(round) && self.leads(round) {
-            self.asked_to_lead = Some(Lead::Owed(round));
+            self.leader_status = Some(LeaderStatus::ProposalDue(round));
         }
         self.follow_partial_quorum(effects)
     }
@@ -118,10 +118,10 @@ impl Instance {
             .map_or(Ok(()), |candidate| self.propose(&candidate, effects))
     }
 
-    fn propose(&mut self, candidate: &Candidate, effects: &mut Effects) -> Result<(), Refusal> {
+    fn propose(&mut self, candidate: &ProposalCandidate, effects: &mut Effects) -> Result<(), Refusal> {
         let round_changes = candidate.round_changes.iter().map(Arc::as_ref);
         let proposal = self.create_proposal(&candidate.value, round_changes, &candidate.prepares)?;
-        self.asked_to_lead = Some(Lead::Proposed(self.state.round));
+        self.leader_status = Some(LeaderStatus::Proposed(self.state.round));
         self.broadcast(proposal, effects)
     }
 
@@ -132,18 +132,18 @@ impl Instance {
 
     /// If we lead `round` and a quorum asks for it: what can be proposed. One bad message must not silence us, so the others are tried:
     /// first with all round changes, then each value without those that prepared another one.
-    fn justified_candidate(&self, round: Round) -> Option<Candidate> {
+    fn justified_candidate(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
         if !may_propose
             || !self.leads(round)
-            || self.asked_to_lead == Some(Lead::Proposed(round))
+            || self.leader_status == Some(LeaderStatus::Proposed(round))
             || !self.has_round_change_quorum(round)
         {
             return None;
         }
         let all = self.state.round_changes.of_round(round);
-        let with_all = all.iter().find_map(|message| self.candidate(message, all.to_vec()));
+        let with_all = all.iter().find_map(|message| self.candidate_from(message, all.to_vec()));
         with_all.or_else(|| {
             let mut latest: Vec<_> = all.iter().collect();
             latest.sort_by_key(|message| Reverse(message.prepared_round()));
@@ -152,25 +152,25 @@ impl Instance {
                     other.prepared_round().is_none()
                         || (message.prepared_round().is_some() && other.root() == message.root())
                 };
-                self.candidate(message, all.iter().filter(agrees).cloned().collect())
+                self.candidate_from(message, all.iter().filter(agrees).cloned().collect())
             })
         })
     }
 
     /// The value that one round change allows, if `round_changes` and its own proof justify it.
-    fn candidate(
+    fn candidate_from(
         &self,
         message: &ProcessingMessage,
         round_changes: Vec<Arc<ProcessingMessage>>,
-    ) -> Option<Candidate> {
+    ) -> Option<ProposalCandidate> {
         let value = match message.prepared_round() {
             Some(_) => message.full_data().clone(),
             None if self.waits_for_value() => return None,
             None => self.start_value.clone().unwrap_or_default(),
         };
-        let prepares = message.proof().ok()?;
+        let prepares = message.prepared_justification().ok()?;
         self.check_justified(&round_changes, &prepares, message.round(), &value).ok()?;
-        Some(Candidate { value, round_changes, prepares })
+        Some(ProposalCandidate { value, round_changes, prepares })
     }
 
     /// f+1 operators in higher rounds include an honest one: go to the highest round that so many have reached. Each counts by its highest round, or one that
@@ -188,7 +188,7 @@ impl Instance {
         let mut by_count = (1..).zip(rounds);
         let common = by_count.find(|(count, _)| self.committee().has_partial_quorum(*count));
         let Some((_, round)) = common else { return Ok(()) };
-        self.move_to(round, effects);
+        self.move_to_round(round, effects);
         let round_change = self.create_round_change(round)?;
         self.broadcast(round_change, effects)
     }
