@@ -175,11 +175,11 @@ impl Conductor {
         };
         if safety.second_copy {
             let now = clock.slot();
-            identity.voice().begin(now.max(spoken).max(used.last(now).unwrap_or(now)));
+            identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
             // Before genesis nobody is at work. In a standby group only the machine with the lease searches.
             if clock.now().is_some() && identity.own_slots().is_none() {
                 let is_hidden = stranger.is_some();
-                identity.voice().appear(if is_hidden {
+                identity.duplicate_detector().set_presence(if is_hidden {
                     Presence::Hidden { peers: 0 }
                 } else {
                     Presence::Silent
@@ -367,7 +367,7 @@ impl Conductor {
     /// Changes once, when another live copy of this operator is heard. This one says nothing more then, and is to be stopped.
     #[must_use]
     pub fn duplicate_instance(&self) -> watch::Receiver<Option<DuplicateInstance>> {
-        self.context.identity.voice().listen()
+        self.context.identity.duplicate_detector().subscribe()
     }
 
     /// What it knows of validators, duties and gossip.
@@ -388,7 +388,7 @@ async fn follow(
     let clock = &context.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
     let watch = forks.watch();
-    let mut presence = context.identity.voice().presence();
+    let mut presence = context.identity.duplicate_detector().presence();
     let (mut is_new, mut heard) = (true, None);
     loop {
         let directory = directories.borrow_and_update().clone();

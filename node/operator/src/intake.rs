@@ -41,7 +41,7 @@ use crate::drops::DropReason;
 use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
-use crate::safety::duplicate_instance::{Presence, said_from};
+use crate::safety::duplicate_instance::{Presence, earliest_send_slot};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
@@ -97,7 +97,8 @@ impl Intake {
         if message.operator_ids.as_slice() != [identity.id] {
             return false;
         }
-        let (slot, role, voice) = (candidate.slot(), message.ssv_message.msg_id.role(), identity.voice());
+        let (slot, role, detector) =
+            (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
         let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
             if question.is_some() {
@@ -107,17 +108,17 @@ impl Intake {
         }
         let rules = self.context.clock.rules();
         // In a standby group the claims tell whose a slot is.
-        let gained = if identity.own_slots().is_some() { 0 } else { voice.slots_gained(rules) };
-        let since = (slot, said_from(rules, role, slot).saturating_sub(gained));
+        let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_gained(rules) };
+        let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
-            && *voice.presence().borrow() == Presence::AtWork
+            && *detector.presence().borrow() == Presence::Active
         {
-            if voice.is_foreign(&message.ssv_message, since) {
+            if detector.is_foreign(&message.ssv_message, since) {
                 self.answer_question(question, candidate.committee, from);
             }
             return false;
         }
-        voice.hear(&message.ssv_message, since, || {
+        detector.check_received(&message.ssv_message, since, || {
             if let Some(own) = identity.own_slots() {
                 own.lease.heard_duplicate_instance();
             }

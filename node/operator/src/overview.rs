@@ -134,11 +134,11 @@ impl Overview {
     #[must_use]
     pub fn status(&self) -> Status {
         let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
-        let voice = self.signing.as_ref().map(|context| context.identity.voice());
-        let searching = voice.and_then(|voice| match *voice.presence().borrow() {
+        let detector = self.signing.as_ref().map(|context| context.identity.duplicate_detector());
+        let searching = detector.and_then(|detector| match *detector.presence().borrow() {
             Presence::Hidden { peers } => Some(peers),
             Presence::Silent => Some(0),
-            Presence::AtWork => None,
+            Presence::Active => None,
         });
         // The duties of a validator that has just come take a moment, and anybody can add one in every block.
         let order = self.order();
@@ -156,8 +156,8 @@ impl Overview {
             known_validators: directory.known_validators(),
             own_validators: directory.own_validators().count(),
             searching,
-            searches_in_vain: voice.is_some_and(|voice| voice.searches_in_vain()),
-            has_worked: voice.is_some_and(|voice| voice.has_worked()),
+            searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
+            has_worked: detector.is_some_and(|detector| detector.has_worked()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_shares()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),

@@ -222,7 +222,7 @@ impl Schedule {
         loop {
             let (slot, found) = search.search_next_slot().await;
             let is_in_vain = found == SearchOutcome::Inconclusive && slots >= MAX_MESH_WAIT_SLOTS;
-            self.context.identity.voice().search_in_vain(is_in_vain);
+            self.context.identity.duplicate_detector().set_search_overdue(is_in_vain);
             if found != SearchOutcome::Inconclusive {
                 search.end();
                 return (
@@ -486,7 +486,7 @@ impl Schedule {
     }
 
     /// Gives votes the word to start, on the head of the slot or on the clock.
-    async fn begin(&mut self, slot: Slot, votes: Vec<PreparedCommitteeDuty>) {
+    async fn detect_after(&mut self, slot: Slot, votes: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
         let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));

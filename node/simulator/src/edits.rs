@@ -63,7 +63,7 @@ pub const PROBES: &[Probe] = &[
     },
     Probe {
         file: "operator/src/safety/identity.rs",
-        after: "self.voice.say(&message.message);",
+        after: "self.detector.record_sent(&message.message);",
         call: "said(&message.message)",
     },
     Probe { file: "vault/src/vault.rs", after: "let data = &request.data;", call: "vote_requested(data)" },

@@ -78,7 +78,7 @@ impl DuplicateSearcher {
             config.bootnodes.extend(context.network.known().await.unwrap_or_default());
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
-                    context.identity.voice().appear(Presence::Hidden { peers: 0 });
+                    context.identity.duplicate_detector().set_presence(Presence::Hidden { peers: 0 });
                     let search = Search { newcomer: self, network, events: Some(events), slots: 0 };
                     search.join_topics().await;
                     return search;
@@ -88,7 +88,7 @@ impl DuplicateSearcher {
                 }
             }
         }
-        context.identity.voice().appear(Presence::Silent);
+        context.identity.duplicate_detector().set_presence(Presence::Silent);
         Search { newcomer: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
@@ -151,22 +151,25 @@ impl Search<'_> {
         let (context, clock) = (&newcomer.context, &newcomer.context.clock);
         let used = newcomer.used.last(clock.slot()).unwrap_or_default();
         let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
-        context.identity.voice().begin(clock.slot().max(spoken.unwrap_or_default().max(used)));
+        context
+            .identity
+            .duplicate_detector()
+            .detect_after(clock.slot().max(spoken.unwrap_or_default().max(used)));
         let next = clock.slot().next();
         let is_due = self.listen_until(clock.start_of(next)).await;
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
-        let voice = context.identity.voice();
+        let detector = context.identity.duplicate_detector();
         // In a used slot no answer would count, nor right after the clock has leapt.
-        let is_deaf = || context.identity.own_slots().is_none() && voice.slots_gained(clock.rules()) > 0;
+        let is_deaf = || context.identity.own_slots().is_none() && detector.slots_gained(clock.rules()) > 0;
         let counts = is_due && !newcomer.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
-        if voice.is_doubled() {
+        if detector.has_detected() {
             std::future::pending::<()>().await;
         }
         if found != SearchOutcome::Inconclusive {
-            voice.appear(Presence::AtWork);
+            detector.set_presence(Presence::Active);
         }
         (slot, found)
     }
@@ -229,7 +232,7 @@ impl Search<'_> {
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
             let peers = connected.clone().count();
-            self.newcomer.context.identity.voice().appear(Presence::Hidden { peers });
+            self.newcomer.context.identity.duplicate_detector().set_presence(Presence::Hidden { peers });
         }
         let is_long = self.slots > MAX_MESH_WAIT_SLOTS;
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
@@ -270,7 +273,7 @@ impl Search<'_> {
         {
             tracing::debug!(%error, "duplicate instance check: cannot import the peers that were found");
         }
-        context.identity.voice().appear(Presence::Silent);
+        context.identity.duplicate_detector().set_presence(Presence::Silent);
     }
 
     /// Listens until a moment of a slot, and `more` milliseconds; false if the clock was set back meanwhile.

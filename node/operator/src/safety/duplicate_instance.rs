@@ -7,7 +7,7 @@
 //! * this process did not make it: every own message is signed at one place (`Identity::sign`), and remembered there before
 //!   anybody else can have it;
 //! * it was said in a later slot than that of our start. What an earlier process of this operator said may still come back; it spoke for slots up
-//!   to the one it stopped in, and of preferences for proposals up to an epoch ahead ([`said_from`]).
+//!   to the one it stopped in, and of preferences for proposals up to an epoch ahead ([`earliest_send_slot`]).
 //!
 //! After a start a node searches for another copy before it takes on duties ([`crate::intake::newcomer`]): so it is the newcomer that stops, before it has
 //! signed anything. Whoever is at work answers its question, and goes on.
@@ -81,7 +81,7 @@ struct Memory {
 }
 
 impl Memory {
-    /// A memory that judges nothing before it [`begins`](Self::begin).
+    /// A memory that judges nothing before it [`begins`](Self::detect_after).
     const fn with_bound(bound: usize) -> Self {
         Self {
             said: BTreeMap::new(),
@@ -93,7 +93,7 @@ impl Memory {
         }
     }
 
-    fn say(&mut self, slot: Slot, digest: Digest) {
+    fn record_sent(&mut self, slot: Slot, digest: Digest) {
         if self.said.entry(slot).or_default().insert(digest) {
             self.count = self.count.saturating_add(1);
         }
@@ -113,7 +113,7 @@ impl Memory {
 }
 
 /// The first slot in which a message of this role about `slot` can have been said.
-pub(crate) fn said_from(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Slot {
+pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Slot {
     match rules.role_rules(slot, role).map(|rules| rules.opening) {
         Some(Opening::EpochBefore) => {
             let epoch = rules.network.epoch_of(slot);
@@ -131,12 +131,12 @@ pub(crate) enum Presence {
     /// Under its own name, but it takes on no duties yet.
     Silent,
     /// It does its duties.
-    AtWork,
+    Active,
 }
 
 /// What this process has said with the operator's key, and whether somebody else says things with it too.
 #[derive(Clone)]
-pub(crate) struct Voice {
+pub(crate) struct DuplicateDetector {
     memory: Arc<Mutex<Memory>>,
     heard: Arc<watch::Sender<Option<DuplicateInstance>>>,
     presence: Arc<watch::Sender<Presence>>,
@@ -144,24 +144,24 @@ pub(crate) struct Voice {
     has_worked: Arc<AtomicBool>,
 }
 
-impl Default for Voice {
+impl Default for DuplicateDetector {
     fn default() -> Self {
         let memory = Arc::new(Mutex::new(Memory::with_bound(REMEMBERED)));
-        let (heard, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::AtWork));
+        let (heard, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::Active));
         let (in_vain, has_worked) = Default::default();
         Self { memory, heard: Arc::new(heard), presence: Arc::new(presence), in_vain, has_worked }
     }
 }
 
-impl Voice {
+impl DuplicateDetector {
     /// Messages for slots after `start` count from now on. Without this call nobody is a duplicate instance. To be called again with each search: after a
     /// start under a clock that was ahead nobody would be heard until that slot had come.
-    pub(crate) fn begin(&self, start: Slot) {
+    pub(crate) fn detect_after(&self, start: Slot) {
         let mut memory = self.memory();
         (memory.start, memory.begun) = (start, Some((Instant::now(), unix_millis())));
     }
 
-    /// Slots by which the clock was set forward since [`Self::begin`], if that is more than an epoch. It may have been behind then, by more than
+    /// Slots by which the clock was set forward since [`Self::detect_after`], if that is more than an epoch. It may have been behind then, by more than
     /// the used slots cover, and an earlier process may have spoken for as much longer.
     pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.memory().begun else { return 0 };
@@ -171,8 +171,8 @@ impl Voice {
     }
 
     /// From now on this node is there in this way.
-    pub(crate) fn appear(&self, presence: Presence) {
-        self.has_worked.fetch_or(presence == Presence::AtWork, Ordering::Relaxed);
+    pub(crate) fn set_presence(&self, presence: Presence) {
+        self.has_worked.fetch_or(presence == Presence::Active, Ordering::Relaxed);
         self.presence.send_replace(presence);
     }
 
@@ -187,9 +187,9 @@ impl Voice {
     }
 
     /// Remembers an own message. To be called before anybody else can have it.
-    pub(crate) fn say(&self, message: &SsvMessage) {
+    pub(crate) fn record_sent(&self, message: &SsvMessage) {
         if let Some(slot) = slot_of(message) {
-            self.memory().say(slot, message.signed_digest());
+            self.memory().record_sent(slot, message.signed_digest());
         }
     }
 
@@ -199,8 +199,8 @@ impl Voice {
     }
 
     /// Judges a message about `slot` whose only signer is this operator, and whose signature holds; `from` is the first slot in which it can
-    /// have been [said](said_from). True if another copy made it; the first one is told to everybody who [listens](Self::listen).
-    pub(crate) fn hear(
+    /// have been [said](earliest_send_slot). True if another copy made it; the first one is told to everybody who [listens](Self::listen).
+    pub(crate) fn check_received(
         &self,
         message: &SsvMessage,
         (slot, from): (Slot, Slot),
@@ -221,22 +221,22 @@ impl Voice {
     }
 
     /// Whether another copy is searched for longer than that should take, and duties are left out for it.
-    pub(crate) fn search_in_vain(&self, is_in_vain: bool) {
+    pub(crate) fn set_search_overdue(&self, is_in_vain: bool) {
         self.in_vain.store(is_in_vain, Ordering::Relaxed);
     }
 
-    /// See [`Self::search_in_vain`].
-    pub(crate) fn searches_in_vain(&self) -> bool {
+    /// See [`Self::set_search_overdue`].
+    pub(crate) fn is_search_overdue(&self) -> bool {
         self.in_vain.load(Ordering::Relaxed)
     }
 
     /// Whether another copy was heard.
-    pub(crate) fn is_doubled(&self) -> bool {
+    pub(crate) fn has_detected(&self) -> bool {
         self.heard.borrow().is_some()
     }
 
     /// Changes once, when another copy is heard.
-    pub(crate) fn listen(&self) -> watch::Receiver<Option<DuplicateInstance>> {
+    pub(crate) fn subscribe(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.heard.subscribe()
     }
 
@@ -302,50 +302,50 @@ mod tests {
         SsvMessage { msg_type: MsgType::PartialSignature, msg_id: id(), data }
     }
 
-    fn hear(voice: &Voice, message: &SsvMessage) -> bool {
+    fn hear(detector: &DuplicateDetector, message: &SsvMessage) -> bool {
         let slot = slot_of(message).unwrap();
-        voice.hear(message, (slot, slot), || (OperatorId(5), "12D3".to_owned()))
+        detector.check_received(message, (slot, slot), || (OperatorId(5), "12D3".to_owned()))
     }
 
-    fn begun(start: u64) -> Voice {
-        let voice = Voice::default();
-        voice.begin(Slot(start));
-        voice
+    fn begun(start: u64) -> DuplicateDetector {
+        let detector = DuplicateDetector::default();
+        detector.detect_after(Slot(start));
+        detector
     }
 
     #[test]
     fn a_clock_that_is_set_far_forward_moves_the_start_until_the_next_search() {
-        let (voice, rules) = (begun(10), crate::committee::tests::chain());
+        let (detector, rules) = (begun(10), crate::committee::tests::chain());
         let slot = rules.network.slot_millis();
         let gained = |millis| {
-            voice.memory().begun = Some((Instant::now(), unix_millis() - millis));
-            voice.slots_gained(&rules)
+            detector.memory().begun = Some((Instant::now(), unix_millis() - millis));
+            detector.slots_gained(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
         assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
-        voice.begin(Slot(110));
-        assert_eq!(voice.slots_gained(&rules), 0);
+        detector.detect_after(Slot(110));
+        assert_eq!(detector.slots_gained(&rules), 0);
     }
 
     #[test]
     fn own_echoes_are_recognised_whatever_they_say() {
-        let voice = begun(10);
+        let detector = begun(10);
         for message in [prepare(12, 1), bundle(12), prepare(13, 1)] {
-            voice.say(&message);
-            assert!(!hear(&voice, &message) && !hear(&voice, &message));
+            detector.record_sent(&message);
+            assert!(!hear(&detector, &message) && !hear(&detector, &message));
         }
-        assert!(!voice.is_doubled());
+        assert!(!detector.has_detected());
     }
 
     #[test]
     fn what_this_process_did_not_say_is_another_copys() {
         for message in [prepare(12, 2), bundle(13), prepare(14, 1)] {
-            let voice = begun(10);
-            let told = voice.listen();
+            let detector = begun(10);
+            let told = detector.subscribe();
             assert!(told.borrow().is_none());
-            voice.say(&prepare(12, 1));
-            assert!(hear(&voice, &message));
-            assert!(voice.is_doubled());
+            detector.record_sent(&prepare(12, 1));
+            assert!(hear(&detector, &message));
+            assert!(detector.has_detected());
             let told = told.borrow().clone().unwrap();
             assert_eq!(Some(told.slot), slot_of(&message));
             assert!(
@@ -356,23 +356,23 @@ mod tests {
 
     #[test]
     fn what_an_earlier_process_said_does_not_count() {
-        let voice = begun(10);
+        let detector = begun(10);
         for slot in [3, 9, 10] {
-            assert!(!hear(&voice, &prepare(slot, 1)), "slot {slot}");
+            assert!(!hear(&detector, &prepare(slot, 1)), "slot {slot}");
         }
-        assert!(hear(&voice, &prepare(11, 1)));
+        assert!(hear(&detector, &prepare(11, 1)));
     }
 
     #[test]
     fn before_it_begins_nothing_counts() {
-        assert!(!hear(&Voice::default(), &prepare(1 << 40, 1)));
+        assert!(!hear(&DuplicateDetector::default(), &prepare(1 << 40, 1)));
     }
 
     #[test]
     fn the_first_one_is_told_and_no_other() {
-        let voice = begun(10);
-        assert!(hear(&voice, &prepare(20, 1)) && hear(&voice, &prepare(21, 1)));
-        assert_eq!(voice.listen().borrow().as_ref().map(|copy| copy.slot), Some(Slot(20)));
+        let detector = begun(10);
+        assert!(hear(&detector, &prepare(20, 1)) && hear(&detector, &prepare(21, 1)));
+        assert_eq!(detector.subscribe().borrow().as_ref().map(|copy| copy.slot), Some(Slot(20)));
     }
 
     fn is_foreign(memory: &Memory, slot: u64, digest: &Digest) -> bool {
@@ -384,15 +384,15 @@ mod tests {
         let mut memory = Memory::with_bound(3);
         memory.start = Slot(10);
         for (slot, digest) in [(12, 1), (13, 1), (13, 1), (13, 2), (14, 1)] {
-            memory.say(Slot(slot), [digest; 32]);
+            memory.record_sent(Slot(slot), [digest; 32]);
         }
         assert_eq!((memory.count, memory.forgotten), (3, Slot(12)), "the same message twice is one");
         assert!(!is_foreign(&memory, 12, &[1; 32]), "a replay of what was forgotten");
         assert!(is_foreign(&memory, 13, &[9; 32]));
-        memory.say(Slot(11), [1; 32]);
+        memory.record_sent(Slot(11), [1; 32]);
         assert_eq!(memory.forgotten, Slot(12), "an older slot than what was forgotten changes nothing");
         // One slot with more messages than there is place for is not judged either.
-        (0..9).for_each(|digest| memory.say(Slot(15), [digest; 32]));
+        (0..9).for_each(|digest| memory.record_sent(Slot(15), [digest; 32]));
         assert!((0..9).all(|digest| !is_foreign(&memory, 15, &[digest; 32])));
         assert!(memory.count <= 3);
     }
@@ -401,8 +401,8 @@ mod tests {
     fn who_begins_again_does_not_judge_what_was_forgotten() {
         let mut memory = Memory::with_bound(1);
         memory.start = Slot(30);
-        memory.say(Slot(20), [1; 32]);
-        memory.say(Slot(21), [1; 32]);
+        memory.record_sent(Slot(20), [1; 32]);
+        memory.record_sent(Slot(21), [1; 32]);
         assert!(!is_foreign(&memory, 22, &[1; 32]));
         memory.start = Slot(5);
         assert!(!is_foreign(&memory, 20, &[1; 32]));

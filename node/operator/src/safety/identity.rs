@@ -7,7 +7,7 @@ use qbft::Unsigned;
 use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
 use crate::pool::{CryptoPool, PoolClosed, Priority};
-use crate::safety::duplicate_instance::Voice;
+use crate::safety::duplicate_instance::DuplicateDetector;
 use crate::safety::lease::{Lease, OwnSlots};
 
 /// A remote signer that has the operator key.
@@ -55,7 +55,7 @@ pub struct Identity {
     /// The operator's number in the registry.
     pub id: OperatorId,
     key: OperatorKey,
-    voice: Voice,
+    detector: DuplicateDetector,
     own_slots: Option<Arc<OwnSlots>>,
 }
 
@@ -80,7 +80,7 @@ impl Identity {
     /// This operator with its key.
     #[must_use]
     pub fn new(id: OperatorId, key: impl Into<OperatorKey>) -> Self {
-        Self { id, key: key.into(), voice: Voice::default(), own_slots: None }
+        Self { id, key: key.into(), detector: DuplicateDetector::default(), own_slots: None }
     }
 
     /// With a lease, this is one machine of a standby group: it takes on only the slots that it can claim.
@@ -95,8 +95,8 @@ impl Identity {
     }
 
     /// What this process has said under this identity.
-    pub(crate) const fn voice(&self) -> &Voice {
-        &self.voice
+    pub(crate) const fn duplicate_detector(&self) -> &DuplicateDetector {
+        &self.detector
     }
 
     /// Whether signatures are made in this process.
@@ -122,10 +122,10 @@ impl Identity {
     /// # Errors
     /// [`SignError`].
     pub fn sign(&self, message: Unsigned) -> Result<SignedSsvMessage, SignError> {
-        if self.voice.is_doubled() {
+        if self.detector.has_detected() {
             return Err(SignError::DuplicateInstance);
         }
-        self.voice.say(&message.message);
+        self.detector.record_sent(&message.message);
         let signature = self.key.sign(&message.message)?;
         Ok(message.signed(self.id, signature))
     }

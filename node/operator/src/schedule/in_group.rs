@@ -95,7 +95,7 @@ impl Schedule {
         tracing::info!(
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
         );
-        let voice = self.context.identity.voice();
+        let detector = self.context.identity.duplicate_detector();
         let (mut search, mut silent) = (newcomer.search().await, None);
         for tries in 0_u64.. {
             let (slot, found) = search.search_next_slot().await;
@@ -104,15 +104,15 @@ impl Schedule {
                 break;
             }
             if tries >= MAX_MESH_WAIT_SLOTS {
-                voice.search_in_vain(true);
+                detector.set_search_overdue(true);
                 self.miss(slot, Some(SEARCHING)).await;
             }
             let Some(next) = claim_next().await else { break };
             claimed = next;
         }
         search.end();
-        voice.search_in_vain(false);
-        voice.appear(Presence::AtWork);
+        detector.set_search_overdue(false);
+        detector.set_presence(Presence::Active);
         silent
     }
 

@@ -115,20 +115,20 @@ async fn another_live_copy_is_recognised_and_nothing_more_is_said() {
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let identity = world.context.identity.clone();
-    identity.voice().begin(world.slot.saturating_sub(2));
+    identity.duplicate_detector().detect_after(world.slot.saturating_sub(2));
 
     // What this node said itself may come back.
     let own = identity.sign(step(&world, QbftMessageType::Prepare)).unwrap();
     bring(&mut world, &other, &intake, &own).await;
     assert_eq!(intake.verdicts.refusals(), []);
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare]);
-    assert!(!identity.voice().is_doubled());
+    assert!(!identity.duplicate_detector().has_detected());
 
     let foreign = made_elsewhere(&world, step(&world, QbftMessageType::Commit));
     bring(&mut world, &other, &intake, &foreign).await;
     assert_eq!(intake.verdicts.refusals(), []);
     assert!(delivered(&mut world).is_empty(), "nobody acts on it");
-    let told = identity.voice().listen().borrow().clone().unwrap();
+    let told = identity.duplicate_detector().subscribe().borrow().clone().unwrap();
     assert_eq!((told.operator, told.slot, told.role), (world.own, world.slot, RunnerRole::Committee));
     let again = identity.sign(step(&world, QbftMessageType::RoundChange));
     assert!(matches!(again, Err(SignError::DuplicateInstance)));
@@ -141,12 +141,12 @@ async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_duplicate
     let intake = intake(&world);
     let identity = world.context.identity.clone();
     // Started in this slot: the process before may have spoken in it.
-    identity.voice().begin(world.slot);
+    identity.duplicate_detector().detect_after(world.slot);
     let before = made_elsewhere(&world, step(&world, QbftMessageType::Prepare));
     bring(&mut world, &other, &intake, &before).await;
 
     // Long at work, and somebody else speaks, or says that we did.
-    identity.voice().begin(world.slot.saturating_sub(9));
+    identity.duplicate_detector().detect_after(world.slot.saturating_sub(9));
     let next = members().into_iter().find(|member| *member != world.own).unwrap();
     let unsigned = step(&world, QbftMessageType::Commit);
     let signature = world.rsa[place(next)].sign(&unsigned.message.signed_bytes()).unwrap();
@@ -157,7 +157,7 @@ async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_duplicate
     let forged = unsigned.signed(world.own, signature);
     bring(&mut world, &other, &intake, &forged).await;
     assert_eq!(intake.verdicts.refusals().len(), 1, "a signature that does not hold");
-    assert!(!identity.voice().is_doubled());
+    assert!(!identity.duplicate_detector().has_detected());
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare, QbftMessageType::Commit]);
 }
 
@@ -195,11 +195,15 @@ async fn preferences_are_a_duplicate_instances_if_they_cannot_be_from_before_the
         let epoch = network.epoch_of(world.slot);
         // The last slot of an epoch, and the last proposal that can be told of in it.
         let last_of = |epoch: u64| Slot(network.first_slot(Epoch(epoch + 1)).get() - 1);
-        identity.voice().begin(last_of(epoch.get() - epochs_at_work));
+        identity.duplicate_detector().detect_after(last_of(epoch.get() - epochs_at_work));
         let preferences = wishes_made_elsewhere(&world, last_of(epoch.get() + 1));
         bring(&mut world, &other, &intake, &preferences).await;
         assert_eq!(intake.verdicts.refusals(), []);
-        assert_eq!(identity.voice().is_doubled(), is_doubled, "{epochs_at_work} epochs at work");
+        assert_eq!(
+            identity.duplicate_detector().has_detected(),
+            is_doubled,
+            "{epochs_at_work} epochs at work"
+        );
     }
 }
 
@@ -221,20 +225,20 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let mut world = World::new().await;
     let mut other = neighbour(&mut world).await;
     let intake = intake(&world);
-    let voice = world.context.identity.voice().clone();
-    voice.begin(world.slot.saturating_sub(2));
+    let detector = world.context.identity.duplicate_detector().clone();
+    detector.detect_after(world.slot.saturating_sub(2));
     let asked = question(world.id().message_id, world.slot, Round(1));
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
     assert_eq!(intake.verdicts.refusals(), []);
     let answer = next_probe(&mut other).await;
     assert_eq!(answer, Probe { kind: Kind::Answer, slot: world.slot, round: Round(2) });
-    assert!(!voice.is_doubled() && delivered(&mut world).is_empty());
+    assert!(!detector.has_detected() && delivered(&mut world).is_empty());
 
     // Of two that are at work neither may go on.
     let answer = made_elsewhere(&world, answer.again(world.id().message_id));
     bring(&mut world, &other, &intake, &answer).await;
-    assert!(voice.is_doubled());
+    assert!(detector.has_detected());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -243,12 +247,12 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let identity = world.context.identity.clone();
-    identity.voice().begin(world.slot.saturating_sub(1));
-    identity.voice().appear(Presence::Silent);
+    identity.duplicate_detector().detect_after(world.slot.saturating_sub(1));
+    identity.duplicate_detector().set_presence(Presence::Silent);
     let asked = || question(world.id().message_id, world.slot, Round(1));
     let (own, theirs) = (identity.sign(asked()).unwrap(), made_elsewhere(&world, asked()));
     bring(&mut world, &other, &intake, &theirs).await;
-    assert!(identity.voice().is_doubled());
+    assert!(identity.duplicate_detector().has_detected());
     assert_ne!(own.ssv_message, theirs.ssv_message, "no echo");
 }
 
@@ -256,7 +260,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
 async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
     let other = neighbour(world).await;
     let (context, intake) = (Arc::clone(&world.context), intake(world));
-    context.identity.voice().begin(context.clock.slot());
+    context.identity.duplicate_detector().detect_after(context.clock.slot());
     let stranger = NetworkConfig { bootnodes: vec![other.handle.local_enr()], ..NetworkConfig::loopback() };
     (
         DuplicateSearcher {
@@ -285,8 +289,8 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     assert_eq!(found, Found::Silence);
     let questions = [1, 3].map(|round| Probe { kind: Kind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
-    assert_eq!(*world.context.identity.voice().presence().borrow(), Presence::AtWork);
-    assert!(!world.context.identity.voice().is_doubled(), "its own words are no other copy's");
+    assert_eq!(*world.context.identity.duplicate_detector().presence().borrow(), Presence::Active);
+    assert!(!world.context.identity.duplicate_detector().has_detected(), "its own words are no other copy's");
     // The clock may turn out to have been ahead: what is written down for a slot to come silences the committee until then.
     assert_eq!(world.vault.last_consensus().unwrap(), None);
 }
@@ -327,7 +331,10 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
     while !matches!(world.events.recv().await.unwrap(), NetworkEvent::PeerSubscribed { .. }) {}
     for _ in 0..2 {
         assert_eq!(search.search_next_slot().await.1, Found::Nothing);
-        assert_eq!(*world.context.identity.voice().presence().borrow(), Presence::Hidden { peers: 0 });
+        assert_eq!(
+            *world.context.identity.duplicate_detector().presence().borrow(),
+            Presence::Hidden { peers: 0 }
+        );
     }
 }
 
@@ -342,9 +349,9 @@ async fn a_newcomer_ends_at_an_answer() {
     let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();
     other.handle.publish(topic(), answer).await.unwrap();
-    let voice = world.context.identity.voice();
-    voice.listen().wait_for(Option::is_some).await.unwrap();
-    assert!(!searching.is_finished() && *voice.presence().borrow() != Presence::AtWork);
+    let detector = world.context.identity.duplicate_detector();
+    detector.subscribe().wait_for(Option::is_some).await.unwrap();
+    assert!(!searching.is_finished() && *detector.presence().borrow() != Presence::Active);
     searching.abort();
 }
 
@@ -385,7 +392,7 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
     let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
     let (intake, identity) = (intake(&world), world.context.identity.clone());
-    identity.voice().begin(world.slot.saturating_sub(2));
+    identity.duplicate_detector().detect_after(world.slot.saturating_sub(2));
     for (slot, kind, is_copy) in [
         (world.slot.saturating_sub(1), QbftMessageType::Prepare, false),
         (world.slot, QbftMessageType::Commit, true),
@@ -394,7 +401,10 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
         assert_eq!(intake.verdicts.refusals(), []);
-        assert_eq!([identity.voice().is_doubled(), lease.duplicate_instance.get().is_some()], [is_copy; 2]);
+        assert_eq!(
+            [identity.duplicate_detector().has_detected(), lease.duplicate_instance.get().is_some()],
+            [is_copy; 2]
+        );
     }
 }
 

@@ -1,9 +1,9 @@
 //! The guards as the rest of the crate uses them. `scripts/mutants` judges the guards by the tests below `safety` alone.
 
 mod clocks;
+mod detector;
 mod handovers;
 mod lag;
 mod lease;
 pub(super) mod log;
-mod voice;
 pub(super) mod watches;

@@ -10,7 +10,7 @@ use types::{
 };
 
 use super::lease::Group;
-use crate::safety::duplicate_instance::{Presence, Voice, said_from};
+use crate::safety::duplicate_instance::{DuplicateDetector, Presence, earliest_send_slot};
 use crate::safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::tests::gloas_chain;
 
@@ -47,10 +47,10 @@ fn a_message_is_signed_where_the_key_is() {
 #[test]
 fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_another_copy() {
     let identity = remote();
-    identity.voice().begin(Slot(10));
+    identity.duplicate_detector().detect_after(Slot(10));
     let hear = |slot| {
         let told = || (OperatorId(1), String::new());
-        identity.voice().hear(&about(slot).message, (Slot(slot), Slot(slot)), told)
+        identity.duplicate_detector().check_received(&about(slot).message, (Slot(slot), Slot(slot)), told)
     };
     identity.sign(about(11)).unwrap();
     assert_eq!([hear(11), hear(12)], [false, true]);
@@ -60,15 +60,15 @@ fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_anothe
 /// Sixteen messages a slot for each of 500 committees.
 #[test]
 fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_another_copy() {
-    let voice = Voice::default();
-    voice.begin(Slot(10));
+    let detector = DuplicateDetector::default();
+    detector.detect_after(Slot(10));
     let mut message = about(11).message;
     for number in 0..8_000_u16 {
         message.msg_id.0[..2].copy_from_slice(&number.to_le_bytes());
-        voice.say(&message);
+        detector.record_sent(&message);
     }
     message.msg_id.0[2] += 1;
-    assert!(voice.is_foreign(&message, (Slot(11), Slot(11))));
+    assert!(detector.is_foreign(&message, (Slot(11), Slot(11))));
 }
 
 #[test]
@@ -79,17 +79,17 @@ fn only_a_machine_with_a_lease_has_slots_of_its_own() {
 
 #[test]
 fn preferences_can_be_said_an_epoch_ahead_and_votes_cannot() {
-    let from = |role| said_from(&gloas_chain(7), role, Slot(330));
+    let from = |role| earliest_send_slot(&gloas_chain(7), role, Slot(330));
     assert_eq!([RunnerRole::ProposerPreferences, RunnerRole::Committee].map(from), [Slot(288), Slot(330)]);
 }
 
 #[test]
 fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
-    let searcher = Voice::default();
+    let searcher = DuplicateDetector::default();
     let other = searcher.clone();
-    for (presence, is_in_vain) in [(Presence::Hidden { peers: 3 }, true), (Presence::AtWork, false)] {
+    for (presence, is_in_vain) in [(Presence::Hidden { peers: 3 }, true), (Presence::Active, false)] {
         searcher.appear(presence);
-        searcher.search_in_vain(is_in_vain);
-        assert_eq!((*other.presence().borrow(), other.searches_in_vain()), (presence, is_in_vain));
+        searcher.set_search_overdue(is_in_vain);
+        assert_eq!((*other.presence().borrow(), other.is_search_overdue()), (presence, is_in_vain));
     }
 }
