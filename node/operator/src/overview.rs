@@ -141,7 +141,7 @@ impl Overview {
             Presence::Active => None,
         });
         // The duties of a validator that has just come take a moment, and anybody can add one in every block.
-        let order = self.order();
+        let order = self.rank_table();
         let asked = self.statuses.own(&directory, |validator| {
             validator.attests_in(epoch)
                 && order.of_validator(&directory, &validator.public_key) == Rank::Established
@@ -219,13 +219,13 @@ impl Overview {
         if signs { count } else { 0 }
     }
 
-    fn order(&self) -> Arc<RankTable> {
+    fn rank_table(&self) -> Arc<RankTable> {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
     }
 
     /// [`Status::committee_ahead`], by the word of established committees.
     fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
-        let order = self.order();
+        let order = self.rank_table();
         self.guards
             .quorums
             .ahead(directory, now, |committee| order.of_committee(committee) == Rank::Established)

@@ -28,7 +28,7 @@ impl Overview {
     /// Runs for ever.
     pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
-        for looks in 1_u64.. {
+        for checks_run in 1_u64.. {
             // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
             self.clock.sleep_into_next_slot().await;
             let hang = context.signer.stalled_write();
@@ -39,10 +39,10 @@ impl Overview {
             let unknown = self.unknown_duties();
             let nodes = context.beacon.status().nodes;
             let heads = nodes.iter().map(|node| (node.score.and(node.head_slot), node.syncing));
-            let reached = reached(heads);
+            let reached = lowest_synced_head(heads);
             let findings = CheckResults {
-                blocked_shares: self.blocked_shares(&context, looks).await,
-                sits_out: self.sits_out(&context).await.or(self.findings.load().sits_out),
+                blocked_shares: self.blocked_shares(&context, checks_run).await,
+                sits_out: self.skipped_epoch(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
                 reached,
                 unknown_duties: unknown.filter(|_| was_unknown),
@@ -69,7 +69,7 @@ impl Overview {
 
     /// Before the first vote of an epoch its source is not known, so what was found in the last one holds. It does not hold longer: a machine that
     /// stands by asks for no votes, and must become eligible again.
-    async fn blocked_shares(&self, context: &Context, looks: u64) -> usize {
+    async fn blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
         // Those that cannot be looked up count too, or the node would be ready between their answer and the next look.
         let attests = |key| {
@@ -81,7 +81,8 @@ impl Overview {
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
         // After a start without duties, or a long gap in them, no vote has told the source.
-        let is_overdue = looks >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
+        let is_overdue =
+            checks_run >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
             holds = source.is_none();
@@ -92,14 +93,14 @@ impl Overview {
 
     /// Once, and not for long: the other findings wait.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
-        let patience = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
+        let max_wait = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
         let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
-        Some(tokio::time::timeout(patience, question).await.ok()?.ok()?.data.source.epoch)
+        Some(tokio::time::timeout(max_wait, question).await.ok()?.ok()?.data.source.epoch)
     }
 
     /// The current epoch, if the history forbids every vote that is still to come in it. The waiting period of a new validator, which forbids
     /// blocks too, is no fault: its whole committee waits.
-    async fn sits_out(&self, context: &Context) -> Option<Epoch> {
+    async fn skipped_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(now);
@@ -128,7 +129,7 @@ impl Overview {
 }
 
 /// The lowest of these heads, each with whether its node syncs. One that does, or is down, has an old head, which says nothing of the time.
-fn reached(heads: impl Iterator<Item = (Option<Slot>, Option<bool>)>) -> Option<Slot> {
+fn lowest_synced_head(heads: impl Iterator<Item = (Option<Slot>, Option<bool>)>) -> Option<Slot> {
     heads.filter(|(_, syncing)| *syncing == Some(false)).filter_map(|(head, _)| head).min()
 }
 
@@ -138,8 +139,9 @@ mod tests {
 
     #[test]
     fn a_spare_that_is_down_or_syncs_does_not_hide_that_the_chain_is_ahead() {
-        let beside =
-            |syncing| reached([(Some(Slot(120)), Some(false)), (Some(Slot(90)), syncing)].into_iter());
+        let beside = |syncing| {
+            lowest_synced_head([(Some(Slot(120)), Some(false)), (Some(Slot(90)), syncing)].into_iter())
+        };
         assert_eq!([None, Some(true), Some(false)].map(beside), [120, 120, 90].map(|slot| Some(Slot(slot))));
     }
 }

@@ -10,7 +10,7 @@ use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
 /// Operators of its own that another committee needs for its silence to be a second fact: a quorum of the smallest.
-const INDEPENDENT: usize = 3;
+const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// One subnet. *Fellows* are the other operators of those of our committees there that have votes to cast.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -60,8 +60,8 @@ impl Overview {
             }
             active
         };
-        let order = self.order();
-        let mut due = watched(self.guards.quorums.due(now), |id| order.of_committee(id));
+        let order = self.rank_table();
+        let mut due = without_last_ranked(self.guards.quorums.due(now), |id| order.of_committee(id));
         // The silence of an acknowledged committee is no news.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
@@ -78,7 +78,7 @@ impl Overview {
 
 /// Without the committees that are served last: an owner whose operators fall silent at will could raise the alert again and again.
 /// An unproven one stays, since deafness makes an honest committee that too.
-fn watched(
+fn without_last_ranked(
     mut due: HashMap<CommitteeId, Option<Slot>>,
     rank: impl Fn(CommitteeId) -> Rank,
 ) -> HashMap<CommitteeId, Option<Slot>> {
@@ -130,7 +130,7 @@ fn hearing(
         let there = || others.iter().filter(|(of, other)| of == subnet && active.contains(&other.id));
         let is_witness = |other: &Committee| {
             let own = other.members.iter().filter(|member| !one.fellows.contains(member));
-            !other.ours && own.count() >= INDEPENDENT
+            !other.ours && own.count() >= MIN_INDEPENDENT_OPERATORS
         };
         let once_heard = last_heard.get(subnet).into_iter().flat_map(|id| voices(*id));
         one.unheard = Some(Unheard {
@@ -237,9 +237,9 @@ mod tests {
     #[test]
     fn nothing_is_due_of_a_committee_that_is_served_last() {
         let mut world = World::new();
-        world.due = watched(world.due, |_| Rank::Unproven);
+        world.due = without_last_ranked(world.due, |_| Rank::Unproven);
         assert!(world.unheard().is_some());
-        world.due = watched(world.due, |_| Rank::Last);
+        world.due = without_last_ranked(world.due, |_| Rank::Last);
         assert_eq!(world.unheard(), None);
     }
 

@@ -12,20 +12,20 @@ impl Status {
     /// Every obstacle and note of the conductor, with so many peers connected.
     #[must_use]
     pub fn reasons(&self, peers: usize) -> Vec<Reason> {
-        let mut reasons = self.of_shares();
-        reasons.extend(self.unknown());
-        reasons.extend(self.of_time());
+        let mut reasons = self.share_reasons();
+        reasons.extend(self.unknown_state_reasons());
+        reasons.extend(self.clock_reasons());
         reasons.extend(self.registry_age.reason());
-        reasons.extend(self.lag.reason().or_else(|| self.strained()));
-        reasons.extend(self.of_network(peers));
-        reasons.extend(self.slow());
-        reasons.extend(self.failing());
-        reasons.extend(self.held_up());
+        reasons.extend(self.lag.reason().or_else(|| self.overload_reason()));
+        reasons.extend(self.network_reasons(peers));
+        reasons.extend(self.slow_service_reason());
+        reasons.extend(self.failing_duties_reason());
+        reasons.extend(self.held_up_duties_reason());
         reasons.extend(self.committee_reasons());
         reasons
     }
 
-    fn of_shares(&self) -> Vec<Reason> {
+    fn share_reasons(&self) -> Vec<Reason> {
         let Observation { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
@@ -59,7 +59,7 @@ impl Status {
         found.into_iter().flatten().collect()
     }
 
-    fn unknown(&self) -> Vec<Reason> {
+    fn unknown_state_reasons(&self) -> Vec<Reason> {
         let mut reasons = Vec::new();
         match (self.unknown_validators, self.validators_failure.clone()) {
             (count @ 1.., Some(why)) => return vec![Reason::ValidatorsUnknown { count, why }],
@@ -71,7 +71,7 @@ impl Status {
     }
 
     /// Of the three witnesses against the clock, the best one.
-    fn of_time(&self) -> impl Iterator<Item = Reason> {
+    fn clock_reasons(&self) -> impl Iterator<Item = Reason> {
         let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
             .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
             .filter(|_| !self.clock.is_unfit());
@@ -79,7 +79,7 @@ impl Status {
         [self.clock.reason(self.slot_millis), behind, silent].into_iter().flatten()
     }
 
-    fn of_network(&self, peers: usize) -> impl Iterator<Item = Reason> {
+    fn network_reasons(&self, peers: usize) -> impl Iterator<Item = Reason> {
         // A node that searches for another copy of itself is not there under its own name yet.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
         // Peers are sought by subnet. A node without validators is on none, and needs no peers.
@@ -96,12 +96,12 @@ impl Status {
     }
 
     /// A machine that is not starved may still be busy enough to be why duties are late.
-    fn strained(&self) -> Option<Reason> {
+    fn overload_reason(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })
     }
 
-    fn slow(&self) -> Option<Reason> {
+    fn slow_service_reason(&self) -> Option<Reason> {
         let Slow { party, millis } = self.results.slow?;
         match party {
             Party::BeaconNode => Some(Reason::BeaconNodeSlow { millis }),
@@ -117,7 +117,7 @@ impl Status {
         Failures { failed, judged, commonest: commonest.name(), last }
     }
 
-    fn failing(&self) -> Option<Reason> {
+    fn failing_duties_reason(&self) -> Option<Reason> {
         let reason = self.results.reason?;
         let failures = self.failures(self.results.failed_here, reason);
         let advice = match (reason.is_own(), self.results.slow) {
@@ -136,7 +136,7 @@ impl Status {
         })
     }
 
-    fn held_up(&self) -> Option<Reason> {
+    fn held_up_duties_reason(&self) -> Option<Reason> {
         let failures = self.failures(self.results.failed_elsewhere, self.results.reason_elsewhere?);
         Some(if self.results.missing.is_empty() {
             Reason::DutiesHeldUp { failures }
@@ -173,7 +173,7 @@ mod tests {
         judge(status.reasons(peers), Role::Operator)
     }
 
-    fn failing(reason: FailureReason, slow: Option<Party>) -> Status {
+    fn failing_duties_reason(reason: FailureReason, slow: Option<Party>) -> Status {
         let slow = slow.map(|party| Slow { party, millis: 1_500 });
         let results = Results { judged: 8, failed_here: 4, reason: Some(reason), slow, ..Results::default() };
         Status { results, ..ready() }
@@ -203,7 +203,11 @@ mod tests {
             (failing(NotDecided, Some(Party::Disk)), Code::DiskSlow, Impaired),
             (failing(NotDecided, Some(Party::Etcd)), Code::EtcdSlow, Impaired),
             (failing(NotDecided, Some(Party::Cpu)), Code::Overloaded, Impaired),
-            (Status { lag: starved, ..failing(NotDecided, Some(Party::Cpu)) }, Code::Overloaded, Impaired),
+            (
+                Status { lag: starved, ..failing_duties_reason(NotDecided, Some(Party::Cpu)) },
+                Code::Overloaded,
+                Impaired,
+            ),
             (
                 Status { unknown_validators: 2, validators_failure: refused, ..ready() },
                 Code::ValidatorsUnknown,
@@ -265,14 +269,14 @@ mod tests {
 
     #[test]
     fn what_other_operators_or_owners_cause_is_a_note() {
-        let held_up = |missing| {
+        let held_up_duties_reason = |missing| {
             let results =
                 Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
             Status { results, ..ready() }
         };
         for (status, code) in [
-            (held_up(vec![OperatorId(3)]), Code::OthersHoldUpDuties),
-            (held_up(Vec::new()), Code::DutiesHeldUp),
+            (held_up_duties_reason(vec![OperatorId(3)]), Code::OthersHoldUpDuties),
+            (held_up_duties_reason(Vec::new()), Code::DutiesHeldUp),
             (Status { watched_newcomers: 3, ..watching(3, false) }, Code::DoppelgangerNewcomers),
             (Status { watched_newcomers: 3, ..watching(3, true) }, Code::NewcomersLivenessUnknown),
             (Status { held_after_moves: 1, ..ready() }, Code::MovedValidatorsWait),
