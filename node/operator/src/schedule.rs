@@ -180,9 +180,9 @@ impl Schedule {
 
     /// A slot whose duties are taken on.
     async fn work(&mut self, slot: Slot) {
-        let votes = self.prepare(slot).await;
+        let prepared = self.prepare(slot).await;
         self.send_registrations(slot);
-        self.begin(slot, votes).await;
+        self.begin(slot, prepared).await;
         self.routes.tick(slot).await;
         self.add_last_preferences(slot).await;
     }
@@ -286,7 +286,7 @@ impl Schedule {
         }
     }
 
-    /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the votes, which wait.
+    /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the prepared, which wait.
     /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
     /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
@@ -319,14 +319,14 @@ impl Schedule {
         is_invented || !signer.horizon().includes(slot)
     }
 
-    /// Gives these plans to their committees; returns the votes, which wait.
+    /// Gives these plans to their committees; returns the prepared, which wait.
     async fn dispatch(
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, Plan>,
         (snapshot, share_watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
-        let mut votes = Vec::new();
+        let mut prepared = Vec::new();
         let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
         self.rank(&mut assigned, &snapshot.directory);
@@ -338,7 +338,7 @@ impl Schedule {
             }
             let name = |assignment: &crate::committee::duties::run::Assignment| assignment.id();
             let begin: Vec<_> = at_once.iter().map(name).collect();
-            let waits = vote.as_ref().map(|vote| (vote.id(), vote.rank));
+            let waits = vote.as_ref().map(|duty| (duty.id(), duty.rank));
             let duties: Vec<_> = at_once.into_iter().chain(vote).collect();
             let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.entries()).cloned().collect();
             if duties.is_empty() {
@@ -351,9 +351,9 @@ impl Schedule {
                 staggered_start::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis())
                     .await;
             }
-            votes.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
+            prepared.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
         }
-        votes
+        prepared
     }
 
     /// Gives each duty its rank, and puts the committees in the order of theirs.
@@ -388,7 +388,7 @@ impl Schedule {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
             self.context.ledger.schedule(self.epoch_of(slot), committee, &of_slot);
             self.context.journal.write(slot, committee);
-            // Every operator of a committee has a word in its votes, and not in everything else.
+            // Every operator of a committee has a word in its prepared, and not in everything else.
             if of_slot
                 .iter()
                 .any(|duty| matches!(duty.role, BeaconRole::Attester | BeaconRole::SyncCommittee))
@@ -486,7 +486,7 @@ impl Schedule {
     }
 
     /// Gives votes the word to start, on the head of the slot or on the clock.
-    async fn detect_after(&mut self, slot: Slot, votes: Vec<PreparedCommitteeDuty>) {
+    async fn detect_after(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
         let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));
@@ -502,7 +502,7 @@ impl Schedule {
             head_event_unix_micros: Some(head.first_byte_unix_micros),
             head_source: head.head_source,
         });
-        self.begin_by_rank(slot, votes, start).await;
+        self.begin_by_rank(slot, prepared, start).await;
         // The next slot must not begin before this one has run a third, whatever heads say.
         if first.is_some() {
             clock_says.await;
@@ -513,15 +513,15 @@ impl Schedule {
     pub(crate) async fn begin_by_rank(
         &self,
         slot: Slot,
-        mut votes: Vec<PreparedCommitteeDuty>,
+        mut prepared: Vec<PreparedCommitteeDuty>,
         start: Start,
     ) {
         let (precedence, network) = (&self.context.precedence, &self.context.clock.rules().network);
-        votes.sort_by_key(|vote| vote.rank);
-        let established = votes.iter().filter(|vote| vote.rank == Rank::Established);
-        let committees = established.map(|vote| vote.id.message_id.committee_id()).collect();
+        prepared.sort_by_key(|duty| duty.rank);
+        let established = prepared.iter().filter(|duty| duty.rank == Rank::Established);
+        let committees = established.map(|duty| duty.id.message_id.committee_id()).collect();
         precedence.begin(slot, committees, network.slot_millis());
-        for PreparedCommitteeDuty { mailbox, id, rank } in votes {
+        for PreparedCommitteeDuty { mailbox, id, rank } in prepared {
             if rank != Rank::Established {
                 precedence.give_way().await;
             }
