@@ -80,8 +80,8 @@ impl Plan {
         let registrations = self.registrations.iter().map(|(duty, _)| duty);
         let exits = self.exits.iter().map(|(duty, _)| duty);
         let preferences = self.preferences.iter().map(|(duty, _)| duty);
-        let voting = self.votes.iter().chain(&self.candidates).chain(&self.payload_votes);
-        voting.chain(&self.proposals).chain(registrations).chain(exits).chain(preferences)
+        let attesting = self.votes.iter().chain(&self.candidates).chain(&self.payload_votes);
+        attesting.chain(&self.proposals).chain(registrations).chain(exits).chain(preferences)
     }
 }
 
@@ -149,14 +149,14 @@ pub(crate) fn signing_shares(
 pub(crate) fn waiting(known: &Known<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(known.takes_part(key, |v| v.attests_in(epoch))?.share);
-    let votes = known.duty_cache.attesters(epoch, slot).into_iter();
-    let votes =
-        votes.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_vote)(share, epoch)));
+    let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
+    let attestations = attestations
+        .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_vote)(share, epoch)));
     let blocks = known.duty_cache.proposers(epoch, slot).into_iter();
     let blocks =
         blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_propose)(share, slot)));
-    let votes = votes.map(|duty| (duty.validator_index, DutyRole::Attester));
-    votes.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
+    let attestations = attestations.map(|duty| (duty.validator_index, DutyRole::Attester));
+    attestations.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
 
 /// The plan of each exit; `None` if the chain does not know the validator (yet), or if it is not ours.
@@ -223,9 +223,9 @@ impl Known<'_> {
             let may_vote = (self.may_vote)(own.share, epoch);
             if may_vote || !self.whole_committee_waits(own, slot) {
                 let plan = plans.of(own, duty.validator_index);
-                let vote = ValidatorDuty::from(&duty);
-                plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..vote.clone() });
-                plan.votes.extend(may_vote.then_some(vote));
+                let attestation = ValidatorDuty::from(&duty);
+                plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
+                plan.votes.extend(may_vote.then_some(attestation));
             }
         }
     }
