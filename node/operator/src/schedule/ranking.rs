@@ -34,7 +34,7 @@ impl Ranking {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
         let before = self.looked.replace(now);
         if before != Some(now) && now.get() >= OVER {
-            self.judge(context, &directory, now);
+            self.score_slot(context, &directory, now);
         }
         if before.is_some_and(|before| network.epoch_of(before) != network.epoch_of(now))
             && let count @ 1.. = context.ranks.renew_warnings()
@@ -52,25 +52,25 @@ impl Ranking {
         }
     }
 
-    fn judge(&mut self, context: &Context, directory: &Directory, now: Slot) {
+    fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
         let (slot, mut duties) = (now.saturating_sub(OVER), Vec::new());
         context.ledger.visit_slot(slot, |entry, _| {
             duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
             false
         });
-        let mut votes = HashMap::<Cluster, bool>::new();
+        let mut completed = HashMap::<Cluster, bool>::new();
         for (key, role, outcome) in duties {
             let Some(own) = directory.own(&key) else { continue };
             let is_vote = matches!(role, DutyRole::Attester | DutyRole::SyncCommittee);
             let is_submitted = outcome == Outcome::Submitted;
             if is_vote {
-                *votes.entry((own.committee, own.owner)).or_default() |= is_submitted;
+                *completed.entry((own.committee, own.owner)).or_default() |= is_submitted;
             }
             let cost =
                 Cost { duties: 1, failed_votes: u64::from(is_vote && !is_submitted), ..Cost::default() };
             context.costs.charge(now, (own.committee, Some(own.owner)), cost);
         }
-        self.records.judge(slot, &votes);
+        self.records.score_slot(slot, &completed);
     }
 }
 
@@ -82,12 +82,12 @@ pub(crate) fn preferred(context: &Context, directory: &Directory, now: Slot) -> 
     let (network, order, statuses) =
         (&context.clock.rules().network, context.ranks.now(), context.statuses.all());
     let (fork, epoch) = (network.fork_at(now), network.epoch_of(now));
-    let voting = directory.own_validators().filter(|own| {
+    let attesting = directory.own_validators().filter(|own| {
         !own.liquidated
             && order.of_cluster((own.committee, own.owner)) == Rank::Established
             && statuses.get(&own.public_key).is_some_and(|known| known.attests_in(epoch))
     });
-    let committees: BTreeSet<_> = voting.map(|own| own.committee).collect();
+    let committees: BTreeSet<_> = attesting.map(|own| own.committee).collect();
     let committees = committees.into_iter().filter_map(|id| directory.committee(id));
     let subnets: BTreeSet<_> = committees.map(|committee| SubnetId::of(fork, &committee.members)).collect();
     if subnets == directory.subnets(fork) { BTreeSet::new() } else { subnets }

@@ -139,13 +139,13 @@ pub(crate) struct TrackRecords {
 impl TrackRecords {
     /// Notes for each cluster that voted in a slot whether any of its votes was completed. A failure counts only if another vote was completed
     /// since the cluster's last one: an outage of this node costs nobody a rank.
-    pub(crate) fn judge(&mut self, slot: Slot, votes: &HashMap<Cluster, bool>) {
-        if votes.values().any(|is_completed| *is_completed) {
+    pub(crate) fn score_slot(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
+        if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
         }
         // The clock may have been set back.
         self.last_completed = self.last_completed.min(Some(slot));
-        for (cluster, is_completed) in votes {
+        for (cluster, is_completed) in completed {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };
             let before = record.judged.replace(slot);
             if *is_completed || self.last_completed > before {

@@ -56,10 +56,10 @@ impl Node {
     }
 
     /// The ranks after a slot in which the clusters' votes were completed or not.
-    fn after(&mut self, votes: &[bool]) -> Vec<Rank> {
+    fn after(&mut self, completed: &[bool]) -> Vec<Rank> {
         self.slot = self.slot.next();
-        let votes = self.names().into_iter().zip(votes.iter().copied()).collect();
-        self.records.judge(self.slot, &votes);
+        let completed = self.names().into_iter().zip(completed.iter().copied()).collect();
+        self.records.score_slot(self.slot, &completed);
         let order = self.order();
         self.names().into_iter().map(|cluster| order.of_cluster(cluster)).collect()
     }
