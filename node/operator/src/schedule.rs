@@ -35,7 +35,7 @@ use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{Assigned, RunnerFactory};
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
-use crate::schedule::plan::{Known, Plan};
+use crate::schedule::plan::{Plan, PlanInputs};
 use crate::state::directory::Directory;
 use crate::state::duty_cache::{self, DutyCache};
 use crate::state::exits::ExitDuty;
@@ -251,7 +251,7 @@ impl Schedule {
         for (committee, plan) in self.plan(slot, &snapshot, &share_watermarks) {
             self.give_up(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // A cause that has a name stands in the status for as long as it lasts.
-            if why.is_none() && !plan.votes.is_empty() {
+            if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(
                     slot,
                     committee,
@@ -401,7 +401,7 @@ impl Schedule {
     /// The registrations of validators whose owners have a new fee recipient.
     fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let due = self.changes.due(self.context.clock.rules(), snapshot.directory.block, slot);
-        plan::plan_recipient_changes(&self.known(snapshot), &due, slot)
+        plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 
     /// The preferences for proposals after this slot: begun once, and anew when the chain has changed under them. None for proposals of a fork that this
@@ -410,7 +410,7 @@ impl Schedule {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.due(slot, self.duty_cache.preferences_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
-        let plans = plan::plan_preferences(&self.known(snapshot), &proposals);
+        let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
             // What a quorum must agree on, for whoever compares operators.
             tracing::info!(
@@ -426,7 +426,7 @@ impl Schedule {
     /// Exits whose time has come; one of a validator that the chain does not know yet has to wait.
     fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let due = self.context.exits.due(slot);
-        for (exit, planned) in plan::plan_exits(&self.known(snapshot), &due) {
+        for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
             match planned {
                 Some((committee, plan)) => {
                     for (duty, _) in &plan.exits {
@@ -551,19 +551,19 @@ impl Schedule {
         snapshot: &Snapshot,
         share_watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, Plan> {
-        let known = Known {
+        let known = PlanInputs {
             may_vote: &|share, epoch| share_watermarks.may_attest(share, epoch),
             may_propose: &|share, slot| share_watermarks.highest_block(share) < slot,
-            ..self.known(snapshot)
+            ..self.plan_inputs(snapshot)
         };
         self.context.ledger.note_waiting(slot, plan::waiting(&known, slot));
         plan::plan(&known, slot)
     }
 
     /// Without the signing history, which only votes and aggregates depend on.
-    fn known<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> Known<'a> {
+    fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
-        Known {
+        PlanInputs {
             rules,
             directory,
             statuses,

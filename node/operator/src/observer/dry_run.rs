@@ -29,7 +29,7 @@ use self::tally::{DutyFailure, DutyResult};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
-use crate::schedule::plan::{self, Known, Plan};
+use crate::schedule::plan::{self, Plan, PlanInputs};
 use crate::state::directory::Directory;
 use crate::state::heads::SeenHead;
 
@@ -144,7 +144,7 @@ impl DryRunTask {
     async fn slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
         let state = self.plan_slot(slot);
         let own_beacon_vote = async {
-            if state.plans.values().any(|plan| !plan.votes.is_empty()) {
+            if state.plans.values().any(|plan| !plan.committee_duties.is_empty()) {
                 self.own_beacon_vote(&state).await;
             }
         };
@@ -165,7 +165,7 @@ impl DryRunTask {
     fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
         lock(&self.watermarks).retain(|key, _| directory.own(key).is_some());
-        let known = Known {
+        let known = PlanInputs {
             rules: node.clock.rules(),
             directory: &directory,
             statuses: &node.statuses.all(),
@@ -213,7 +213,8 @@ impl DryRunTask {
         let done = records.iter().filter(|record| record.included.is_some());
         let done: HashSet<_> = done.map(|record| (record.validator_index, record.role)).collect();
         for (committee, plan) in &state.plans {
-            let roles = [(RunnerRole::Committee, &plan.votes), (RunnerRole::Proposer, &plan.proposals)];
+            let roles =
+                [(RunnerRole::Committee, &plan.committee_duties), (RunnerRole::Proposer, &plan.proposals)];
             let undecided = roles.into_iter().filter(|(role, _)| !decided.contains(&(*committee, *role)));
             for duty in undecided.flat_map(|(_, duties)| duties) {
                 let Some(role) = DutyRole::of(duty.role) else { continue };
@@ -232,7 +233,7 @@ impl DryRunTask {
 
     /// Holds the validators that the running node voted for against those that were planned.
     fn compare_attesters(&self, state: &SlotState, voters: &BTreeSet<ValidatorIndex>) {
-        let planned = state.plans.values().flat_map(|plan| &plan.votes);
+        let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in voters.difference(&planned) {
             self.end(state.slot, Some(*validator), DutyRole::Attester, Err(DutyFailure::not_scheduled()));

@@ -16,7 +16,7 @@ use validation::{Candidate, Content};
 use super::outcome;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
-use crate::schedule::plan::{self, Known};
+use crate::schedule::plan::{self, PlanInputs};
 use crate::state::directory::Directory;
 
 /// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
@@ -100,7 +100,7 @@ impl PendingDuties {
         let (rules, directory) = (node.clock.rules(), node.directory.load_full());
         let epoch = rules.network.epoch_of(slot);
         let is_past_waiting_period = |key, epoch| is_past_waiting_period(&directory, rules, &key, epoch);
-        let known = Known {
+        let known = PlanInputs {
             rules,
             directory: &directory,
             statuses: &node.statuses.all(),
@@ -111,12 +111,12 @@ impl PendingDuties {
             may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
         for (committee, plan) in plan::plan(&known, slot) {
-            if !plan.votes.is_empty() {
+            if !plan.committee_duties.is_empty() {
                 node.guards.quorums.has_duty(committee, slot);
             }
             let blocks =
                 plan.proposals.into_iter().filter(|duty| is_past_waiting_period(duty.public_key, epoch));
-            let duties: Vec<_> = plan.votes.into_iter().chain(blocks).collect();
+            let duties: Vec<_> = plan.committee_duties.into_iter().chain(blocks).collect();
             node.ledger.schedule(epoch, committee, &duties);
             self.lock().extend(duties.iter().filter_map(|duty| {
                 let key = (slot, duty.validator_index, DutyRole::of(duty.role)?);

@@ -50,10 +50,10 @@ impl RunnerFactory<'_> {
     /// The machines of a plan. Aggregation is the committee's from Boole on, and each validator's before.
     pub(crate) fn assign(&self, plan: &Plan) -> Assigned {
         let mut assigned = Assigned::default();
-        if !plan.votes.is_empty() {
+        if !plan.committee_duties.is_empty() {
             match self.vote(plan) {
                 Ok(vote) => assigned.vote = Some(vote),
-                Err(refusal) => assigned.refuse(&plan.votes, &refusal),
+                Err(refusal) => assigned.refuse(&plan.committee_duties, &refusal),
             }
         }
         match self.rules.network.fork_at(self.slot) {
@@ -77,7 +77,7 @@ impl RunnerFactory<'_> {
         for duty in plan.proposals.iter().cloned() {
             self.runner(plan, RunnerPlan::Proposal(duty), &mut assigned);
         }
-        for duty in plan.payload_votes.iter().cloned() {
+        for duty in plan.payload_attestations.iter().cloned() {
             self.sign_only(plan, duty, None, &mut assigned);
         }
         for (duty, preferences) in plan.preferences.iter().cloned() {
@@ -110,8 +110,8 @@ impl RunnerFactory<'_> {
     }
 
     fn vote(&self, plan: &Plan) -> Result<Assignment, Refusal> {
-        let (keys, signers) = keys_and_signers(plan.votes.iter(), plan);
-        let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.votes.clone() };
+        let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
+        let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
         let machine = CommitteeRunner::new(self.vote_setup(Arc::clone(&keys)), duty)?;
         Ok(Assignment::new(DutyRunner::Committee(Box::new(machine)), keys, signers))
     }

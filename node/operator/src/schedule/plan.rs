@@ -24,7 +24,7 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;
 
 /// What is known.
-pub(crate) struct Known<'a> {
+pub(crate) struct PlanInputs<'a> {
     pub rules: &'a ChainRules,
     pub directory: &'a Directory,
     /// What the beacon chain knows of validators.
@@ -41,7 +41,7 @@ pub(crate) struct Known<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     /// Attestations and sync committee messages.
-    pub votes: Vec<ValidatorDuty>,
+    pub committee_duties: Vec<ValidatorDuty>,
     /// Who may be selected to aggregate: attestations or sync committee messages.
     pub candidates: Vec<ValidatorDuty>,
     /// At most one, unless a committee's beacon node contradicts itself.
@@ -49,7 +49,7 @@ pub(crate) struct Plan {
     pub registrations: Vec<(ValidatorDuty, ValidatorRegistration)>,
     pub exits: Vec<(ValidatorDuty, VoluntaryExit)>,
     /// Votes on the payload of the slot, from Gloas on.
-    pub payload_votes: Vec<ValidatorDuty>,
+    pub payload_attestations: Vec<ValidatorDuty>,
     /// Preferences for blocks of later slots, from Gloas on.
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
     /// What each of those proposers authorises beside: requests to direct builders.
@@ -63,12 +63,12 @@ pub(crate) struct Plan {
 impl Plan {
     /// Takes in what another plan has beside.
     pub(crate) fn add(&mut self, other: Self) {
-        self.votes.extend(other.votes);
+        self.committee_duties.extend(other.committee_duties);
         self.candidates.extend(other.candidates);
         self.proposals.extend(other.proposals);
         self.registrations.extend(other.registrations);
         self.exits.extend(other.exits);
-        self.payload_votes.extend(other.payload_votes);
+        self.payload_attestations.extend(other.payload_attestations);
         self.preferences.extend(other.preferences);
         self.auth_data.extend(other.auth_data);
         self.follows_gas_limit |= other.follows_gas_limit;
@@ -80,7 +80,8 @@ impl Plan {
         let registrations = self.registrations.iter().map(|(duty, _)| duty);
         let exits = self.exits.iter().map(|(duty, _)| duty);
         let preferences = self.preferences.iter().map(|(duty, _)| duty);
-        let attesting = self.votes.iter().chain(&self.candidates).chain(&self.payload_votes);
+        let attesting =
+            self.committee_duties.iter().chain(&self.candidates).chain(&self.payload_attestations);
         attesting.chain(&self.proposals).chain(registrations).chain(exits).chain(preferences)
     }
 }
@@ -97,20 +98,20 @@ impl Plans {
 }
 
 /// The plan of a slot.
-pub(crate) fn plan(known: &Known<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
+pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
-    known.votes(slot, &mut plans);
+    known.attestations(slot, &mut plans);
     known.sync_messages(slot, &mut plans);
     known.proposals(slot, &mut plans);
     known.registrations(slot, &mut plans);
-    known.payload_votes(slot, &mut plans);
+    known.payload_attestations(slot, &mut plans);
     plans.0
 }
 
 /// The plans of the preferences that our validators have for proposals to come, each with the root that it names. The gas limit is that of the
 /// proposal's epoch, and must be the same over a committee, as the fee recipient must.
 pub(crate) fn plan_preferences(
-    known: &Known<'_>,
+    known: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
 ) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
@@ -146,7 +147,7 @@ pub(crate) fn signing_shares(
 }
 
 /// The attestations and blocks of a slot that are left out because their shares may not sign.
-pub(crate) fn waiting(known: &Known<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(known.takes_part(key, |v| v.attests_in(epoch))?.share);
     let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
@@ -161,7 +162,7 @@ pub(crate) fn waiting(known: &Known<'_>, slot: Slot) -> Vec<(ValidatorIndex, Dut
 
 /// The plan of each exit; `None` if the chain does not know the validator (yet), or if it is not ours.
 pub(crate) fn plan_exits(
-    known: &Known<'_>,
+    known: &PlanInputs<'_>,
     exits: &[PendingExit],
 ) -> Vec<(PendingExit, Option<(CommitteeId, Plan)>)> {
     let plan = |exit: &PendingExit| {
@@ -179,7 +180,7 @@ pub(crate) fn plan_exits(
 /// The plans of registrations that follow from new fee recipients: the slot of the duty for each owner. It may be before `now`, the slot that
 /// begins. A validator whose own turn came since is left out: its peers hear of no earlier registration after it.
 pub(crate) fn plan_recipient_changes(
-    known: &Known<'_>,
+    known: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
 ) -> BTreeMap<CommitteeId, Plan> {
@@ -198,7 +199,7 @@ pub(crate) fn plan_recipient_changes(
     plans.0
 }
 
-impl Known<'_> {
+impl PlanInputs<'_> {
     fn epoch_of(&self, slot: Slot) -> Epoch {
         self.rules.network.epoch_of(slot)
     }
@@ -216,7 +217,7 @@ impl Known<'_> {
 
     /// Every attester may be selected to aggregate. That cannot be slashed for, so a share that alone sits an epoch out still takes part: as a
     /// leader it would otherwise leave the validator out of its committee's aggregates.
-    fn votes(&self, slot: Slot, plans: &mut Plans) {
+    fn attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
             let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
@@ -225,7 +226,7 @@ impl Known<'_> {
                 let plan = plans.of(own, duty.validator_index);
                 let attestation = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
-                plan.votes.extend(may_vote.then_some(attestation));
+                plan.committee_duties.extend(may_vote.then_some(attestation));
             }
         }
     }
@@ -256,16 +257,16 @@ impl Known<'_> {
                 let plan = plans.of(own, seats.validator_index);
                 let role = BeaconRole::SyncCommitteeContribution;
                 plan.candidates.push(ValidatorDuty { role, ..message.clone() });
-                plan.votes.push(message);
+                plan.committee_duties.push(message);
             }
         }
     }
 
-    fn payload_votes(&self, slot: Slot, plans: &mut Plans) {
+    fn payload_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
             if let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) {
-                plans.of(own, duty.validator_index).payload_votes.push((&duty).into());
+                plans.of(own, duty.validator_index).payload_attestations.push((&duty).into());
             }
         }
     }

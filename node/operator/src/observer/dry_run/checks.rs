@@ -39,7 +39,7 @@ impl DryRunTask {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
             // What is not planned shows in the running node's signatures.
-            if let Some(plan) = plan.filter(|plan| !plan.votes.is_empty()) {
+            if let Some(plan) = plan.filter(|plan| !plan.committee_duties.is_empty()) {
                 self.check_committee_duty(state, plan, &decision).await;
             }
             return;
@@ -78,7 +78,7 @@ impl DryRunTask {
             None => Ok(()),
         };
         let view = self.check_slot_guards(slot).and(verified).and_then(|()| own.view.clone());
-        for duty in &plan.votes {
+        for duty in &plan.committee_duties {
             let Some(role) = DutyRole::of(duty.role) else { continue };
             let (key, is_slashable) = (duty.public_key, role == DutyRole::Attester);
             let sign = || -> DutyResult {

@@ -124,7 +124,7 @@ impl DryRunTask {
     /// Votes on the payload have no consensus: each operator signs what its own beacon node saw.
     pub(super) async fn check_payload_attestations(&self, state: &SlotState) {
         let (slot, clock) = (state.slot, &self.node.clock);
-        if state.plans.values().all(|plan| plan.payload_votes.is_empty()) {
+        if state.plans.values().all(|plan| plan.payload_attestations.is_empty()) {
             return;
         }
         let due = clock.rules().network.payload_votes_due_millis();
@@ -138,7 +138,7 @@ impl DryRunTask {
             Ok(None) => Err(DutyFailure::new(Outcome::Excused, "no_block", "the slot has no block")),
             Err(failure) => Err(DutyFailure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
-        for duty in state.plans.values().flat_map(|plan| &plan.payload_votes) {
+        for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
             self.end(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
         }
     }

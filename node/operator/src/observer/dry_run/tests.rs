@@ -196,8 +196,9 @@ impl World {
     }
 
     fn plan(&self) -> Plan {
-        let votes = [BeaconRole::Attester, BeaconRole::SyncCommittee].map(|role| self.duty(role)).into();
-        Plan { votes, proposals: vec![self.duty(BeaconRole::Proposer)], ..Plan::default() }
+        let committee_duties =
+            [BeaconRole::Attester, BeaconRole::SyncCommittee].map(|role| self.duty(role)).into();
+        Plan { committee_duties, proposals: vec![self.duty(BeaconRole::Proposer)], ..Plan::default() }
     }
 
     async fn decide(&self, role: RunnerRole, value: Vec<u8>, millis: u64) -> Vec<String> {

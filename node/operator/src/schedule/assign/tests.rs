@@ -436,7 +436,7 @@ async fn an_exit_is_signed_by_those_who_wrote_the_request_down() {
 async fn a_vote_on_a_payload_is_signed_as_it_was_seen() {
     let mut world = World::new(false, &[17]);
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
-    world.run(|| Plan { payload_votes: vec![duty.clone()], ..Plan::default() }).await;
+    world.run(|| Plan { payload_attestations: vec![duty.clone()], ..Plan::default() }).await;
     world.assert_all_submitted(1);
     let seen = world.seen.unwrap();
     assert_eq!(world.objects(3), [(ValidatorIndex(17), ShareObject::PayloadAttestation(seen))]);
@@ -447,7 +447,7 @@ async fn without_a_block_nobody_votes_on_its_payload() {
     let mut world = World::new(false, &[17]);
     world.seen = None;
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
-    world.run(|| Plan { payload_votes: vec![duty.clone()], ..Plan::default() }).await;
+    world.run(|| Plan { payload_attestations: vec![duty.clone()], ..Plan::default() }).await;
     assert!(world.operators.iter().all(|operator| operator.outcomes[0].end == End::NotSelected));
     assert_eq!(world.objects(0), []);
 }

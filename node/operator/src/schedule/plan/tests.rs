@@ -103,8 +103,8 @@ impl World {
         Self { rules, directory, statuses, duty_cache, proposals: Proposals::default() }
     }
 
-    fn known(&self) -> Known<'_> {
-        Known {
+    fn plan_inputs(&self) -> PlanInputs<'_> {
+        PlanInputs {
             rules: &self.rules,
             directory: &self.directory,
             statuses: &self.statuses,
@@ -116,7 +116,7 @@ impl World {
     }
 
     fn plan(&self, slot: Slot) -> Plan {
-        plan(&self.known(), slot).remove(&COMMITTEE).unwrap_or_default()
+        plan(&self.plan_inputs(), slot).remove(&COMMITTEE).unwrap_or_default()
     }
 }
 
@@ -139,7 +139,7 @@ fn who_votes_may_be_selected_to_aggregate() {
     use BeaconRole::{Aggregator, Attester, Proposer, SyncCommittee, SyncCommitteeContribution};
     let slot = Slot(3_205);
     let plan = World::new(slot, &[7]).plan(slot);
-    assert_eq!(roles(&plan.votes), [Attester, SyncCommittee]);
+    assert_eq!(roles(&plan.committee_duties), [Attester, SyncCommittee]);
     assert_eq!(roles(&plan.candidates), [Aggregator, SyncCommitteeContribution]);
     assert_eq!(roles(&plan.proposals), [Proposer]);
     assert_eq!(plan.candidates[1].validator_sync_committee_indices.as_slice(), [3, 200]);
@@ -150,15 +150,17 @@ fn who_votes_may_be_selected_to_aggregate() {
 /// Who of validators 7 and 8 attests and aggregates, when the share of 8 may not vote and has this floor for blocks.
 fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorIndex>; 2] {
     let (world, waiting) = (World::new(slot, &[7, 8]), key(8));
-    let known = Known {
+    let known = PlanInputs {
         may_vote: &|share, _| share != waiting,
         may_propose: &|share, slot| share != waiting || highest_block < slot,
-        ..world.known()
+        ..world.plan_inputs()
     };
     let plan = plan(&known, slot).remove(&COMMITTEE).unwrap();
-    [(plan.votes, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(|(duties, role)| {
-        duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
-    })
+    [(plan.committee_duties, BeaconRole::Attester), (plan.candidates, BeaconRole::Aggregator)].map(
+        |(duties, role)| {
+            duties.iter().filter(|duty| duty.role == role).map(|duty| duty.validator_index).collect()
+        },
+    )
 }
 
 #[test]
@@ -173,8 +175,8 @@ fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates() {
 fn the_votes_that_are_left_out_for_a_waiting_share_are_known() {
     let slot = Slot(100);
     let world = World::new(slot, &[1, 2]);
-    assert_eq!(waiting(&world.known(), slot), []);
-    let left_out = waiting(&Known { may_vote: &|_, _| false, ..world.known() }, slot);
+    assert_eq!(waiting(&world.plan_inputs(), slot), []);
+    let left_out = waiting(&PlanInputs { may_vote: &|_, _| false, ..world.plan_inputs() }, slot);
     assert_eq!(left_out, [1, 2].map(|number| (index(number), DutyRole::Attester)));
 }
 
@@ -192,7 +194,7 @@ fn a_validator_that_joins_sits_in_the_sync_committee_from_the_next_epoch_on() {
     for (joined, sits) in [(start(slot), false), (start(Slot(3_199)), true)] {
         let own = OwnValidator { joined: Some(joined), ..(*world.directory.own[&key(7)]).clone() };
         world.directory.own.insert(key(7), Arc::new(own));
-        assert_eq!(roles(&world.plan(slot).votes).contains(&BeaconRole::SyncCommittee), sits);
+        assert_eq!(roles(&world.plan(slot).committee_duties).contains(&BeaconRole::SyncCommittee), sits);
     }
 }
 
@@ -206,7 +208,7 @@ fn who_is_liquidated_unknown_or_slashed_has_no_duties() {
     let slashed =
         Validator { status: ValidatorStatus::ActiveSlashed, ..*world.statuses.get(&key(9)).unwrap() };
     world.statuses.insert(key(9), slashed);
-    assert!(plan(&world.known(), slot).is_empty());
+    assert!(plan(&world.plan_inputs(), slot).is_empty());
 }
 
 /// Seats and proposals of the whole chain: only our own validators' are planned.
@@ -224,14 +226,15 @@ fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
         BTreeSet::new(),
         PtcDuties { dependent_root, execution_optimistic, duties },
     );
-    let voters: Vec<_> = world.plan(slot).payload_votes.iter().map(|duty| duty.validator_index).collect();
-    assert_eq!((voters, world.plan(Slot(3_206)).payload_votes.len()), (vec![index(7)], 0));
+    let voters: Vec<_> =
+        world.plan(slot).payload_attestations.iter().map(|duty| duty.validator_index).collect();
+    assert_eq!((voters, world.plan(Slot(3_206)).payload_attestations.len()), (vec![index(7)], 0));
 
     let proposal =
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
     let duties = vec![proposal(7, slot), proposal(7, next), proposal(9, next)];
     world.duty_cache.put_preferences(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
-    let mut plans = plan_preferences(&world.known(), &world.duty_cache.preferences_after(slot));
+    let mut plans = plan_preferences(&world.plan_inputs(), &world.duty_cache.preferences_after(slot));
     let [(duty, preferences)] = &plans.remove(&COMMITTEE).unwrap().preferences[..] else {
         panic!("one proposal to come")
     };
@@ -287,7 +290,7 @@ fn a_new_recipient_is_registered_with_the_slot_that_all_operators_know() {
     world.directory.own.insert(key(7), Arc::new(own));
     let planned = |world: &World, owner, slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(owner), Slot(slot))]);
-        plan_recipient_changes(&world.known(), &changes, Slot(now))
+        plan_recipient_changes(&world.plan_inputs(), &changes, Slot(now))
     };
     // The epoch after the duty's has begun.
     let slot = 2 * CYCLE - 1;
@@ -314,7 +317,7 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
     let world = World::new(Slot(0), &[7]);
     let is_planned = |slot, now| {
         let changes = BTreeMap::from([(Address::repeat_byte(1), Slot(slot))]);
-        !plan_recipient_changes(&world.known(), &changes, Slot(now)).is_empty()
+        !plan_recipient_changes(&world.plan_inputs(), &changes, Slot(now)).is_empty()
     };
     let turn = CYCLE + 7;
     assert!(is_planned(turn - 3, turn - 1), "the turn is still to come");
@@ -327,7 +330,7 @@ fn who_registers_in_its_turn_is_not_registered_for_an_earlier_slot_after_it() {
 fn an_exit_keeps_the_slot_that_all_operators_know() {
     let world = World::new(Slot(0), &[7]);
     let exit = |number| PendingExit { validator: key(number), slot: Slot(70) };
-    let plans = plan_exits(&world.known(), &[exit(7), exit(8)]);
+    let plans = plan_exits(&world.plan_inputs(), &[exit(7), exit(8)]);
     let (committee, plan) = plans[0].1.as_ref().unwrap();
     let (duty, message) = &plan.exits[0];
     assert_eq!((*committee, duty.slot, duty.role), (COMMITTEE, Slot(70), BeaconRole::VoluntaryExit));
@@ -339,7 +342,7 @@ fn an_exit_keeps_the_slot_that_all_operators_know() {
 fn a_share_that_waits_has_no_proposal_and_one_with_a_wrong_watermark_fails_it() {
     let is_planned = |slot: u64, highest_block: u64| {
         let world = World::new(Slot(slot), &[7]);
-        let known = Known { may_propose: &|_, slot| Slot(highest_block) < slot, ..world.known() };
+        let known = PlanInputs { may_propose: &|_, slot| Slot(highest_block) < slot, ..world.plan_inputs() };
         plan(&known, Slot(slot)).remove(&COMMITTEE).is_some_and(|plan| !plan.proposals.is_empty())
     };
     assert_eq!(
