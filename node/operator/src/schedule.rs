@@ -32,7 +32,7 @@ use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
 use crate::intake::newcomer::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::used_slots::UsedSlots;
-use crate::schedule::assign::{Assigned, RunnerFactory};
+use crate::schedule::assign::{RunnerFactory, SlotAssignments};
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::plan::{Plan, PlanInputs};
@@ -74,7 +74,7 @@ pub(crate) struct PreparedCommitteeDuty {
 /// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
 const MAX_ABSENCE_SLOTS: u64 = 3;
 /// When new proposals are looked for in an epoch's last slot, in twelfths of it.
-const LAST_LOOKS: [u64; 2] = [6, 10];
+const LAST_SLOT_POLLS_TWELFTHS: [u64; 2] = [6, 10];
 /// Why nothing is done in a slot.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
 
@@ -102,7 +102,7 @@ impl DuplicateRisk {
 
 /// What the clock says to a schedule that waits for a slot.
 #[derive(Debug, PartialEq, Eq)]
-enum Turn {
+enum NextStep {
     /// Wait for this slot; an earlier one than before if the clock was set back.
     Wait(Slot),
     /// It is this slot; those from `missed` up to it were slept through.
@@ -111,11 +111,11 @@ enum Turn {
 
 /// Duties of slots further back than `kept` are not in the duty cache any more, so there is nothing to record of them, however far the clock
 /// has jumped.
-fn turn(next: Slot, now: Option<Slot>, kept: u64) -> Turn {
+fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     match now {
-        Some(slot) if slot >= next => Turn::Run { missed: next.max(slot.saturating_sub(kept)), slot },
-        Some(slot) => Turn::Wait(next.min(slot.next())),
-        None => Turn::Wait(Slot(0)),
+        Some(slot) if slot >= next => NextStep::Run { missed: next.max(slot.saturating_sub(kept)), slot },
+        Some(slot) => NextStep::Wait(next.min(slot.next())),
+        None => NextStep::Wait(Slot(0)),
     }
 }
 
@@ -140,9 +140,9 @@ impl Schedule {
         let mut next = first;
         let kept = clock.rules().network.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
         loop {
-            let (mut missed, slot) = match turn(next, clock.now(), kept) {
-                Turn::Run { missed, slot } => (missed, slot),
-                Turn::Wait(slot) => {
+            let (mut missed, slot) = match next_step(next, clock.now(), kept) {
+                NextStep::Run { missed, slot } => (missed, slot),
+                NextStep::Wait(slot) => {
                     // With a clock that was ahead nobody has heard our question: it was about a slot to come.
                     if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.newcomer.is_some() {
                         (first, risk) = self.first_slot().await;
@@ -157,20 +157,20 @@ impl Schedule {
             };
             let slept = slot.saturating_sub(missed.get()).get();
             while missed < slot {
-                self.miss(missed, None).await;
+                self.fail_slot(missed, None).await;
                 missed = missed.next();
             }
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if self.newcomer.is_some() && risk.needs_search(slept, peers, has_committee) {
                 tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
-                self.miss(slot, Some(SEARCHING)).await;
+                self.fail_slot(slot, Some(SEARCHING)).await;
                 (first, risk) = self.first_slot().await;
                 next = first;
                 continue;
             }
             if !self.used.contains(slot) {
-                self.work(slot).await;
+                self.run_slot(slot).await;
             } else {
                 self.routes.tick(slot).await;
             }
@@ -179,10 +179,10 @@ impl Schedule {
     }
 
     /// A slot whose duties are taken on.
-    async fn work(&mut self, slot: Slot) {
+    async fn run_slot(&mut self, slot: Slot) {
         let prepared = self.prepare(slot).await;
         self.send_registrations(slot);
-        self.begin(slot, prepared).await;
+        self.begin_committee_duties(slot, prepared).await;
         self.routes.tick(slot).await;
         self.add_last_preferences(slot).await;
     }
@@ -193,7 +193,7 @@ impl Schedule {
         if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
             return;
         }
-        for twelfths in LAST_LOOKS {
+        for twelfths in LAST_SLOT_POLLS_TWELFTHS {
             clock
                 .sleep_until_slot_offset(
                     slot,
@@ -235,13 +235,13 @@ impl Schedule {
             }
             slots = slots.saturating_add(1);
             if slots > MAX_MESH_WAIT_SLOTS {
-                self.miss(slot, Some(SEARCHING)).await;
+                self.fail_slot(slot, Some(SEARCHING)).await;
             }
         }
     }
 
     /// A slot whose duties are not taken on, because the node slept through it or for what `why` says: they are scheduled, and have failed.
-    async fn miss(&self, slot: Slot, why: Option<&str>) {
+    async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
         // A slot that our clock has invented would stand in the ledger as failed when it really comes.
         if !self.context.signer.is_witnessed(slot) {
             return;
@@ -249,7 +249,7 @@ impl Schedule {
         let snapshot = self.snapshot();
         let share_watermarks = self.share_watermarks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &share_watermarks) {
-            self.give_up(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
+            self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // A cause that has a name stands in the status for as long as it lasts.
             if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(
@@ -262,7 +262,7 @@ impl Schedule {
     }
 
     /// Records duties that are not taken on.
-    fn give_up(&self, slot: Slot, committee: CommitteeId, duties: &[ValidatorDuty], why: Option<&str>) {
+    fn fail_duties(&self, slot: Slot, committee: CommitteeId, duties: &[ValidatorDuty], why: Option<&str>) {
         let ledger = &self.context.ledger;
         ledger.schedule(self.epoch_of(slot), committee, duties);
         for duty in duties {
@@ -281,7 +281,7 @@ impl Schedule {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
         if guards.lag().is_starved && guards.results.at(slot, network.slots_per_epoch()).failed_here > 0 {
             for (committee, plan) in plans.iter_mut().filter(|(_, plan)| !plan.candidates.is_empty()) {
-                self.give_up(slot, *committee, &std::mem::take(&mut plan.candidates), Some(OVERLOADED));
+                self.fail_duties(slot, *committee, &std::mem::take(&mut plan.candidates), Some(OVERLOADED));
             }
         }
     }
@@ -295,7 +295,7 @@ impl Schedule {
         }
         let forks = self.context.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(self.epoch_of(slot))) {
-            self.miss(slot, Some(&fork.to_string())).await;
+            self.fail_slot(slot, Some(&fork.to_string())).await;
             return Vec::new();
         }
         let snapshot = self.snapshot();
@@ -329,17 +329,17 @@ impl Schedule {
         let mut prepared = Vec::new();
         let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
-        self.rank(&mut assigned, &snapshot.directory);
-        self.record(slot, &mut assigned).await;
+        self.apply_ranks(&mut assigned, &snapshot.directory);
+        self.persist_slot_start(slot, &mut assigned).await;
         self.wait_for_peers_clocks(slot).await;
-        for (id, Assigned { at_once, vote, refused }) in assigned {
+        for (id, SlotAssignments { at_once, committee_duty, refused }) in assigned {
             for (duty, refusal) in refused {
                 tracing::error!(%slot, committee = %id, validator = %duty.validator_index, role = ?duty.role, %refusal, "duty refused");
             }
             let name = |assignment: &crate::committee::duties::run::Assignment| assignment.id();
             let begin: Vec<_> = at_once.iter().map(name).collect();
-            let waits = vote.as_ref().map(|duty| (duty.id(), duty.rank));
-            let duties: Vec<_> = at_once.into_iter().chain(vote).collect();
+            let waits = committee_duty.as_ref().map(|duty| (duty.id(), duty.rank));
+            let duties: Vec<_> = at_once.into_iter().chain(committee_duty).collect();
             let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.entries()).cloned().collect();
             if duties.is_empty() {
                 continue;
@@ -357,10 +357,10 @@ impl Schedule {
     }
 
     /// Gives each duty its rank, and puts the committees in the order of theirs.
-    fn rank(&self, assigned: &mut [(CommitteeId, Assigned)], directory: &Directory) {
+    fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.now();
-        for (_, Assigned { at_once, vote, .. }) in assigned.iter_mut() {
-            at_once.iter_mut().chain(vote).for_each(|duty| duty.take_rank(&order, directory));
+        for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
+            at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.take_rank(&order, directory));
         }
         assigned.sort_by_key(|(id, _)| order.of_committee(*id));
     }
@@ -372,11 +372,11 @@ impl Schedule {
 
     /// One write before the first message of a slot: that the slot is used, and the start of each consensus in it. A standby group has its claims
     /// for the former.
-    async fn record(&self, slot: Slot, assigned: &mut [(CommitteeId, Assigned)]) {
+    async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
         let is_used = !assigned.is_empty() && self.context.identity.own_slots().is_none();
         let mut duties = Vec::new();
-        for (id, Assigned { at_once, vote, .. }) in assigned {
-            duties.extend(at_once.iter_mut().chain(vote).map(|duty| (*id, duty)));
+        for (id, SlotAssignments { at_once, committee_duty, .. }) in assigned {
+            duties.extend(at_once.iter_mut().chain(committee_duty).map(|duty| (*id, duty)));
         }
         record_starts_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
@@ -447,8 +447,8 @@ impl Schedule {
         (id, plan): (CommitteeId, &Plan),
         snapshot: &Snapshot,
         share_watermarks: &ShareWatermarks,
-    ) -> Assigned {
-        let Some(committee) = snapshot.directory.committee(id) else { return Assigned::default() };
+    ) -> SlotAssignments {
+        let Some(committee) = snapshot.directory.committee(id) else { return SlotAssignments::default() };
         let factory = RunnerFactory {
             rules: self.context.clock.rules(),
             own: self.context.identity.id,
@@ -611,22 +611,22 @@ mod tests {
 
     #[test]
     fn slots_run_one_after_the_other() {
-        assert_eq!(turn(Slot(9), Some(Slot(8)), 24), Turn::Wait(Slot(9)));
-        assert_eq!(turn(Slot(9), Some(Slot(9)), 24), Turn::Run { missed: Slot(9), slot: Slot(9) });
-        assert_eq!(turn(Slot(0), None, 24), Turn::Wait(Slot(0)));
+        assert_eq!(next_step(Slot(9), Some(Slot(8)), 24), NextStep::Wait(Slot(9)));
+        assert_eq!(next_step(Slot(9), Some(Slot(9)), 24), NextStep::Run { missed: Slot(9), slot: Slot(9) });
+        assert_eq!(next_step(Slot(0), None, 24), NextStep::Wait(Slot(0)));
     }
 
     #[test]
     fn a_clock_that_jumps_ahead_costs_the_slots_between_and_no_more_than_the_book_holds() {
-        assert_eq!(turn(Slot(9), Some(Slot(12)), 24), Turn::Run { missed: Slot(9), slot: Slot(12) });
+        assert_eq!(next_step(Slot(9), Some(Slot(12)), 24), NextStep::Run { missed: Slot(9), slot: Slot(12) });
         let now = Slot(12_000_000);
-        assert_eq!(turn(Slot(0), Some(now), 24), Turn::Run { missed: Slot(11_999_976), slot: now });
+        assert_eq!(next_step(Slot(0), Some(now), 24), NextStep::Run { missed: Slot(11_999_976), slot: now });
     }
 
     #[test]
     fn a_clock_that_is_set_back_does_not_silence_the_node_until_it_catches_up() {
-        assert_eq!(turn(Slot(300), Some(Slot(8)), 24), Turn::Wait(Slot(9)));
-        assert_eq!(turn(Slot(300), None, 24), Turn::Wait(Slot(0)));
+        assert_eq!(next_step(Slot(300), Some(Slot(8)), 24), NextStep::Wait(Slot(9)));
+        assert_eq!(next_step(Slot(300), None, 24), NextStep::Wait(Slot(0)));
     }
 
     #[test]

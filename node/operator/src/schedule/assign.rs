@@ -37,22 +37,22 @@ pub(crate) struct RunnerFactory<'a> {
 
 /// The duties of a committee in a slot.
 #[derive(Default)]
-pub(crate) struct Assigned {
+pub(crate) struct SlotAssignments {
     /// Those that begin with the slot.
     pub at_once: Vec<Assignment>,
     /// The vote, which waits for the head of the slot.
-    pub vote: Option<Assignment>,
+    pub committee_duty: Option<Assignment>,
     /// What is no duty, and why.
     pub refused: Vec<(ValidatorDuty, Refusal)>,
 }
 
 impl RunnerFactory<'_> {
     /// The machines of a plan. Aggregation is the committee's from Boole on, and each validator's before.
-    pub(crate) fn assign(&self, plan: &Plan) -> Assigned {
-        let mut assigned = Assigned::default();
+    pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
+        let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
-            match self.vote(plan) {
-                Ok(vote) => assigned.vote = Some(vote),
+            match self.committee_duty_runner(plan) {
+                Ok(committee_duty) => assigned.committee_duty = Some(committee_duty),
                 Err(refusal) => assigned.refuse(&plan.committee_duties, &refusal),
             }
         }
@@ -60,7 +60,7 @@ impl RunnerFactory<'_> {
             SsvFork::Boole if !plan.candidates.is_empty() => {
                 let validator_duties = plan.candidates.clone();
                 let duty = AggregatorCommitteeDuty { slot: self.slot, validator_duties };
-                self.runner(plan, RunnerPlan::AggregatorCommittee(duty), &mut assigned);
+                self.add_runner(plan, RunnerPlan::AggregatorCommittee(duty), &mut assigned);
             }
             SsvFork::Boole => {}
             SsvFork::Alan => {
@@ -70,24 +70,24 @@ impl RunnerFactory<'_> {
                     } else {
                         RunnerPlan::Contribution(duty)
                     };
-                    self.runner(plan, runner_plan, &mut assigned);
+                    self.add_runner(plan, runner_plan, &mut assigned);
                 }
             }
         }
         for duty in plan.proposals.iter().cloned() {
-            self.runner(plan, RunnerPlan::Proposal(duty), &mut assigned);
+            self.add_runner(plan, RunnerPlan::Proposal(duty), &mut assigned);
         }
         for duty in plan.payload_attestations.iter().cloned() {
-            self.sign_only(plan, duty, None, &mut assigned);
+            self.add_sign_only(plan, duty, None, &mut assigned);
         }
         for (duty, preferences) in plan.preferences.iter().cloned() {
-            self.sign_only(plan, duty, Some(preferences), &mut assigned);
+            self.add_sign_only(plan, duty, Some(preferences), &mut assigned);
         }
         for (duty, registration) in plan.registrations.iter().cloned() {
-            self.runner(plan, RunnerPlan::Registration(duty, registration), &mut assigned);
+            self.add_runner(plan, RunnerPlan::Registration(duty, registration), &mut assigned);
         }
         for (duty, exit) in plan.exits.iter().cloned() {
-            self.runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
+            self.add_runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
             let poll = self.gas_poll(&duty.runner);
@@ -109,14 +109,14 @@ impl RunnerFactory<'_> {
         Some(GasPoll::new(draft, self.own, &self.committee.members))
     }
 
-    fn vote(&self, plan: &Plan) -> Result<Assignment, Refusal> {
+    fn committee_duty_runner(&self, plan: &Plan) -> Result<Assignment, Refusal> {
         let (keys, signers) = keys_and_signers(plan.committee_duties.iter(), plan);
         let duty = CommitteeDuty { slot: self.slot, validator_duties: plan.committee_duties.clone() };
-        let machine = CommitteeRunner::new(self.vote_setup(Arc::clone(&keys)), duty)?;
+        let machine = CommitteeRunner::new(self.committee_duty_setup(Arc::clone(&keys)), duty)?;
         Ok(Assignment::new(DutyRunner::Committee(Box::new(machine)), keys, signers))
     }
 
-    fn runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut Assigned) {
+    fn add_runner(&self, plan: &Plan, runner_plan: RunnerPlan, assigned: &mut SlotAssignments) {
         let entries = runner_plan.entries().to_vec();
         let (keys, signers) = keys_and_signers(entries.iter(), plan);
         let highest_block = matches!(runner_plan, RunnerPlan::Proposal(_))
@@ -134,12 +134,12 @@ impl RunnerFactory<'_> {
     }
 
     /// What a validator only signs: a vote on the payload of the slot, or `preferences` for a block of a later one.
-    fn sign_only(
+    fn add_sign_only(
         &self,
         plan: &Plan,
         duty: ValidatorDuty,
         preferences: Option<ProposerPreferences>,
-        assigned: &mut Assigned,
+        assigned: &mut SlotAssignments,
     ) {
         let (keys, signers) = keys_and_signers(std::iter::once(&duty), plan);
         let network = &self.rules.network;
@@ -178,7 +178,7 @@ impl RunnerFactory<'_> {
         Arc::<qbft::CommitteeKeys>::clone(&self.committee.keys)
     }
 
-    fn vote_setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
+    fn committee_duty_setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
         let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(self.slot));
         let fork = self.rules.beacon.fork_at(epoch);
         let attestation_index = match (fork.is_gloas(), fork.has_electra_attestations()) {
@@ -229,7 +229,7 @@ impl RunnerFactory<'_> {
     }
 }
 
-impl Assigned {
+impl SlotAssignments {
     fn refuse(&mut self, duties: &[ValidatorDuty], refusal: &Refusal) {
         self.refused.extend(duties.iter().map(|duty| (duty.clone(), refusal.clone())));
     }

@@ -8,7 +8,7 @@
 //!   the newest counts, and none after it that has an earlier slot.
 //! * A change that waited until its registration expired ([`crate::committee::duties::deadlines`]) is left to the validators' next turns.
 //!
-//! **Bounds**: [`WAITING`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered until it
+//! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered until it
 //! expires.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,11 +22,11 @@ use crate::clock::duty_slot_of_event;
 use crate::committee::duties::deadlines;
 
 /// Changes that wait.
-const WAITING: usize = 1024;
+const MAX_PENDING_CHANGES: usize = 1024;
 
 /// A change whose duty has not begun.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Waiting {
+struct PendingChange {
     /// Of the duty.
     slot: Slot,
     /// The block of the event.
@@ -37,7 +37,7 @@ struct Waiting {
 /// The changes that the registry tells of.
 pub(crate) struct FeeRecipientChanges {
     told: broadcast::Receiver<RecipientChange>,
-    waiting: BTreeSet<Waiting>,
+    waiting: BTreeSet<PendingChange>,
     /// The slot of each owner's newest duty that was begun.
     begun: BTreeMap<Address, Slot>,
 }
@@ -50,13 +50,13 @@ impl FeeRecipientChanges {
     /// The owners whose validators are to be registered now, each with the slot of the duty; they count as begun from now on. `block` is
     /// the directory's.
     pub(crate) fn due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
-        self.listen(rules);
+        self.drain_events(rules);
         let is_over = |slot| deadlines::is_over(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
         self.begun.retain(|_, slot| !is_over(*slot));
         let waiting = std::mem::take(&mut self.waiting);
         let mut due = BTreeMap::new();
         for change in waiting {
-            let Waiting { slot, block: changed_in, owner } = change;
+            let PendingChange { slot, block: changed_in, owner } = change;
             if is_over(slot) {
                 tracing::warn!(%slot, %owner, block = changed_in, "late fee recipient change: deferred to the next validator registration");
             } else if slot > now || changed_in > block {
@@ -71,10 +71,10 @@ impl FeeRecipientChanges {
     }
 
     /// Takes on what the registry has told since the last time.
-    fn listen(&mut self, rules: &ChainRules) {
+    fn drain_events(&mut self, rules: &ChainRules) {
         loop {
             match self.told.try_recv() {
-                Ok(change) => self.wait(rules, &change),
+                Ok(change) => self.enqueue(rules, &change),
                 Err(TryRecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
@@ -86,11 +86,11 @@ impl FeeRecipientChanges {
         }
     }
 
-    fn wait(&mut self, rules: &ChainRules, change: &RecipientChange) {
+    fn enqueue(&mut self, rules: &ChainRules, change: &RecipientChange) {
         let slot = duty_slot_of_event(rules, change.timestamp);
-        self.waiting.insert(Waiting { slot, block: change.block.number, owner: change.owner });
-        if self.waiting.len() > WAITING
-            && let Some(Waiting { slot, owner, .. }) = self.waiting.pop_first()
+        self.waiting.insert(PendingChange { slot, block: change.block.number, owner: change.owner });
+        if self.waiting.len() > MAX_PENDING_CHANGES
+            && let Some(PendingChange { slot, owner, .. }) = self.waiting.pop_first()
         {
             tracing::warn!(%slot, %owner, "too many fee recipient changes: deferred to the next validator registration");
         }
@@ -114,7 +114,7 @@ mod tests {
     }
 
     fn changes() -> (ChainRules, broadcast::Sender<RecipientChange>, FeeRecipientChanges) {
-        let (tell, told) = broadcast::channel(4 * WAITING);
+        let (tell, told) = broadcast::channel(4 * MAX_PENDING_CHANGES);
         (chain(), tell, FeeRecipientChanges::new(told))
     }
 
@@ -157,11 +157,11 @@ mod tests {
     #[test]
     fn the_oldest_leaves_at_the_bound() {
         let (rules, tell, mut changes) = changes();
-        for number in 0..=WAITING as u64 {
+        for number in 0..=MAX_PENDING_CHANGES as u64 {
             tell.send(change(&rules, OWNER, 500 + number, 70 + number)).unwrap();
         }
         assert!(changes.due(&rules, 0, Slot(504)).is_empty());
-        assert_eq!(changes.waiting.len(), WAITING);
+        assert_eq!(changes.waiting.len(), MAX_PENDING_CHANGES);
         assert_eq!(changes.waiting.first().map(|waiting| waiting.block), Some(71));
     }
 }

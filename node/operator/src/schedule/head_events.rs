@@ -13,7 +13,7 @@ use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
 
 /// The part of a slot by which a timely block comes before attestations are due, for other nodes that get it later: 1 s of 12 s.
-const TIMELY_MARGIN: u64 = 12;
+const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
 /// The task that listens.
 pub(crate) struct HeadEvents {
@@ -35,7 +35,7 @@ impl HeadEvents {
                         continue;
                     }
                     let now = self.clock.slot();
-                    if is_of_the_future(head.slot, now) {
+                    if is_in_future(head.slot, now) {
                         tracing::warn!(slot = %head.slot, %now, node = ?event.node, "head event for a future slot: check the local and beacon node clocks");
                         continue;
                     }
@@ -52,7 +52,7 @@ impl HeadEvents {
                     });
                     // The first head of a slot starts its duties; a second one does not start them again.
                     self.heads.send_if_modified(|newest| {
-                        let news = is_news(newest.map(|head| head.slot), seen.slot, now);
+                        let news = is_newer_head(newest.map(|head| head.slot), seen.slot, now);
                         if news {
                             *newest = Some(seen);
                         }
@@ -78,18 +78,18 @@ impl HeadEvents {
         let rules = self.clock.rules();
         let due = rules.network.votes_due_millis(rules.forks_at(head.slot).beacon);
         let came = self.clock.micros_into(head.slot, head.first_byte_unix_micros) / 1_000;
-        came.saturating_add(rules.network.slot_millis() / TIMELY_MARGIN) <= due
+        came.saturating_add(rules.network.slot_millis() / TIMELY_MARGIN_SLOT_DIVISOR) <= due
     }
 }
 
 /// Peers' clocks, and so blocks, may be a little ahead of ours; a whole slot is more than a little.
-fn is_of_the_future(head: Slot, now: Slot) -> bool {
+fn is_in_future(head: Slot, now: Slot) -> bool {
     head > now.next()
 }
 
 /// Whether a head is newer than the newest one. One that is of the future (our clock was set back) is no measure.
-fn is_news(newest: Option<Slot>, head: Slot, now: Slot) -> bool {
-    newest.is_none_or(|newest| head > newest || is_of_the_future(newest, now))
+fn is_newer_head(newest: Option<Slot>, head: Slot, now: Slot) -> bool {
+    newest.is_none_or(|newest| head > newest || is_in_future(newest, now))
 }
 
 #[cfg(test)]
@@ -98,18 +98,21 @@ mod tests {
 
     #[test]
     fn a_head_of_the_future_is_not_believed() {
-        assert!(!is_of_the_future(Slot(8), Slot(9)));
-        assert!(!is_of_the_future(Slot(10), Slot(9)));
-        assert!(is_of_the_future(Slot(11), Slot(9)));
-        assert!(is_of_the_future(Slot(u64::MAX), Slot(9)));
+        assert!(!is_in_future(Slot(8), Slot(9)));
+        assert!(!is_in_future(Slot(10), Slot(9)));
+        assert!(is_in_future(Slot(11), Slot(9)));
+        assert!(is_in_future(Slot(u64::MAX), Slot(9)));
     }
 
     #[test]
     fn late_and_repeated_heads_are_no_news() {
-        assert!(is_news(None, Slot(0), Slot(0)));
-        assert!(is_news(Some(Slot(8)), Slot(9), Slot(9)));
-        assert!(!is_news(Some(Slot(9)), Slot(9), Slot(9)), "the same slot again, after a reorganisation");
-        assert!(!is_news(Some(Slot(9)), Slot(8), Slot(9)), "a node that is late");
-        assert!(is_news(Some(Slot(300)), Slot(9), Slot(9)), "the clock was set back");
+        assert!(is_newer_head(None, Slot(0), Slot(0)));
+        assert!(is_newer_head(Some(Slot(8)), Slot(9), Slot(9)));
+        assert!(
+            !is_newer_head(Some(Slot(9)), Slot(9), Slot(9)),
+            "the same slot again, after a reorganisation"
+        );
+        assert!(!is_newer_head(Some(Slot(9)), Slot(8), Slot(9)), "a node that is late");
+        assert!(is_newer_head(Some(Slot(300)), Slot(9), Slot(9)), "the clock was set back");
     }
 }

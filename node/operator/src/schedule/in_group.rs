@@ -41,7 +41,7 @@ impl Schedule {
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
-                own.set_spoken(self.last_vote().await);
+                own.set_spoken(self.last_committee_duty_slot().await);
             }
             let has_searched = silent.take().map(Slot::next) == Some(slot);
             let is_alone =
@@ -55,7 +55,7 @@ impl Schedule {
             if is_held
                 && own.claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared() }).await
             {
-                self.work(slot).await;
+                self.run_slot(slot).await;
             } else {
                 self.stand_by(slot, recent).await;
                 self.routes.tick(slot).await;
@@ -78,7 +78,7 @@ impl Schedule {
     }
 
     /// The latest slot in whose vote any machine of the group has spoken.
-    async fn last_vote(&self) -> Option<Slot> {
+    async fn last_committee_duty_slot(&self) -> Option<Slot> {
         let committees = self.context.directory.load().own_committees().map(|own| own.id).collect();
         self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
@@ -105,7 +105,7 @@ impl Schedule {
             }
             if tries >= MAX_MESH_WAIT_SLOTS {
                 detector.set_search_overdue(true);
-                self.miss(slot, Some(SEARCHING)).await;
+                self.fail_slot(slot, Some(SEARCHING)).await;
             }
             let Some(next) = claim_next().await else { break };
             claimed = next;

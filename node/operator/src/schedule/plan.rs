@@ -90,7 +90,7 @@ impl Plan {
 struct Plans(BTreeMap<CommitteeId, Plan>);
 
 impl Plans {
-    fn of(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut Plan {
+    fn for_validator(&mut self, own: &Arc<OwnValidator>, index: ValidatorIndex) -> &mut Plan {
         let plan = self.0.entry(own.committee).or_default();
         plan.own.entry(index).or_insert_with(|| Arc::clone(own));
         plan
@@ -117,7 +117,9 @@ pub(crate) fn plan_preferences(
     let mut plans = Plans::default();
     for (dependent_root, duty) in proposals {
         let epoch = known.epoch_of(duty.slot);
-        let Some(own) = known.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
+        let Some(own) = known.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+            continue;
+        };
         let preferences = ProposerPreferences {
             dependent_root: *dependent_root,
             proposal_slot: duty.slot,
@@ -125,8 +127,9 @@ pub(crate) fn plan_preferences(
             fee_recipient: own.fee_recipient,
             target_gas_limit: known.proposals.gas_limit_at(&known.rules.network, epoch),
         };
-        let entry = bare(BeaconRole::ProposerPreferences, own, duty.validator_index, duty.slot);
-        let plan = plans.of(own, duty.validator_index);
+        let entry =
+            duty_without_committee(BeaconRole::ProposerPreferences, own, duty.validator_index, duty.slot);
+        let plan = plans.for_validator(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
         plan.auth_data = known.proposals.auth_data();
         plan.follows_gas_limit = known.proposals.gas_limit.is_none();
@@ -141,15 +144,15 @@ pub(crate) fn signing_shares(
     epoch: Epoch,
     slot: Slot,
 ) -> Vec<PublicKeyBytes> {
-    let voters = duty_cache.attesters(epoch, slot).into_iter().map(|duty| duty.public_key);
+    let attesters = duty_cache.attesters(epoch, slot).into_iter().map(|duty| duty.public_key);
     let proposers = duty_cache.proposers(epoch, slot).into_iter().map(|duty| duty.public_key);
-    voters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
+    attesters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
 }
 
 /// The attestations and blocks of a slot that are left out because their shares may not sign.
 pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
-    let share = |key: &PublicKeyBytes| Some(known.takes_part(key, |v| v.attests_in(epoch))?.share);
+    let share = |key: &PublicKeyBytes| Some(known.active_own_validator(key, |v| v.attests_in(epoch))?.share);
     let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
     let attestations = attestations
         .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_vote)(share, epoch)));
@@ -168,7 +171,7 @@ pub(crate) fn plan_exits(
     let plan = |exit: &PendingExit| {
         let own = known.directory.own(&exit.validator)?;
         let validator = known.statuses.get(&exit.validator)?;
-        let duty = bare(BeaconRole::VoluntaryExit, own, validator.index, exit.slot);
+        let duty = duty_without_committee(BeaconRole::VoluntaryExit, own, validator.index, exit.slot);
         let epoch = known.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
         let own_validators = HashMap::from([(validator.index, Arc::clone(own))]);
@@ -205,7 +208,7 @@ impl PlanInputs<'_> {
     }
 
     /// Our validator of this key, if it runs and `active` is true of it.
-    fn takes_part(
+    fn active_own_validator(
         &self,
         key: &PublicKeyBytes,
         active: impl FnOnce(&Validator) -> bool,
@@ -220,10 +223,12 @@ impl PlanInputs<'_> {
     fn attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
-            let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
+            let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+                continue;
+            };
             let may_vote = (self.may_vote)(own.share, epoch);
             if may_vote || !self.whole_committee_waits(own, slot) {
-                let plan = plans.of(own, duty.validator_index);
+                let plan = plans.for_validator(own, duty.validator_index);
                 let attestation = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
                 plan.committee_duties.extend(may_vote.then_some(attestation));
@@ -247,14 +252,14 @@ impl PlanInputs<'_> {
         }
         let per_period = network.preset.epochs_per_sync_committee_period();
         for seats in self.duty_cache.sync_members(network.sync_period_of(self.epoch_of(slot.next()))) {
-            if let Some(own) = self.takes_part(&seats.public_key, |v| v.syncs_in(epoch, per_period))
+            if let Some(own) = self.active_own_validator(&seats.public_key, |v| v.syncs_in(epoch, per_period))
                 && own
                     .joined
                     .and_then(|millis| self.rules.epoch_at(millis))
                     .is_none_or(|joined| joined < epoch)
             {
                 let message = seats.at(slot);
-                let plan = plans.of(own, seats.validator_index);
+                let plan = plans.for_validator(own, seats.validator_index);
                 let role = BeaconRole::SyncCommitteeContribution;
                 plan.candidates.push(ValidatorDuty { role, ..message.clone() });
                 plan.committee_duties.push(message);
@@ -265,8 +270,8 @@ impl PlanInputs<'_> {
     fn payload_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
-            if let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) {
-                plans.of(own, duty.validator_index).payload_attestations.push((&duty).into());
+            if let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) {
+                plans.for_validator(own, duty.validator_index).payload_attestations.push((&duty).into());
             }
         }
     }
@@ -274,11 +279,13 @@ impl PlanInputs<'_> {
     fn proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
-            let Some(own) = self.takes_part(&duty.public_key, |v| v.attests_in(epoch)) else { continue };
+            let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+                continue;
+            };
             // A watermark that is further ahead than any waiting period is a fault: that proposal fails aloud.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
-                plans.of(own, duty.validator_index).proposals.push((&duty).into());
+                plans.for_validator(own, duty.validator_index).proposals.push((&duty).into());
             } else if slot > Slot(0) {
                 tracing::warn!(%slot, validator = %duty.validator_index, "proposal skipped: a new or restored share signs no block yet");
             }
@@ -334,15 +341,20 @@ impl PlanInputs<'_> {
             timestamp: self.rules.slot_start_millis(epoch_start) / 1_000,
             pubkey: own.public_key,
         };
-        let duty = bare(BeaconRole::ValidatorRegistration, own, index, slot);
-        let plan = plans.of(own, index);
+        let duty = duty_without_committee(BeaconRole::ValidatorRegistration, own, index, slot);
+        let plan = plans.for_validator(own, index);
         plan.registrations.push((duty, registration));
         plan.follows_gas_limit = self.proposals.gas_limit.is_none();
     }
 }
 
 /// A duty without a beacon committee.
-fn bare(role: BeaconRole, own: &OwnValidator, validator_index: ValidatorIndex, slot: Slot) -> ValidatorDuty {
+fn duty_without_committee(
+    role: BeaconRole,
+    own: &OwnValidator,
+    validator_index: ValidatorIndex,
+    slot: Slot,
+) -> ValidatorDuty {
     ValidatorDuty::without_committee(role, own.public_key, validator_index, slot)
 }
 

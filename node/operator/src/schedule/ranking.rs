@@ -12,7 +12,7 @@ use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
 /// A vote is judged when the slot after its own is over.
-const OVER: u64 = 2;
+const SCORE_AFTER_SLOTS: u64 = 2;
 
 /// Keeps the ranks up to date.
 pub(crate) struct Ranking {
@@ -33,7 +33,7 @@ impl Ranking {
     pub(crate) async fn update(&mut self, context: &Context, now: Slot) {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
         let before = self.looked.replace(now);
-        if before != Some(now) && now.get() >= OVER {
+        if before != Some(now) && now.get() >= SCORE_AFTER_SLOTS {
             self.score_slot(context, &directory, now);
         }
         if before.is_some_and(|before| network.epoch_of(before) != network.epoch_of(now))
@@ -53,7 +53,7 @@ impl Ranking {
     }
 
     fn score_slot(&mut self, context: &Context, directory: &Directory, now: Slot) {
-        let (slot, mut duties) = (now.saturating_sub(OVER), Vec::new());
+        let (slot, mut duties) = (now.saturating_sub(SCORE_AFTER_SLOTS), Vec::new());
         context.ledger.visit_slot(slot, |entry, _| {
             duties.push((entry.record.public_key, entry.record.role, entry.record.outcome));
             false
@@ -61,13 +61,16 @@ impl Ranking {
         let mut completed = HashMap::<Cluster, bool>::new();
         for (key, role, outcome) in duties {
             let Some(own) = directory.own(&key) else { continue };
-            let is_vote = matches!(role, DutyRole::Attester | DutyRole::SyncCommittee);
+            let is_committee_duty = matches!(role, DutyRole::Attester | DutyRole::SyncCommittee);
             let is_submitted = outcome == Outcome::Submitted;
-            if is_vote {
+            if is_committee_duty {
                 *completed.entry((own.committee, own.owner)).or_default() |= is_submitted;
             }
-            let cost =
-                Cost { duties: 1, failed_votes: u64::from(is_vote && !is_submitted), ..Cost::default() };
+            let cost = Cost {
+                duties: 1,
+                failed_votes: u64::from(is_committee_duty && !is_submitted),
+                ..Cost::default()
+            };
             context.costs.charge(now, (own.committee, Some(own.owner)), cost);
         }
         self.records.score_slot(slot, &completed);

@@ -226,9 +226,9 @@ fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
         BTreeSet::new(),
         PtcDuties { dependent_root, execution_optimistic, duties },
     );
-    let voters: Vec<_> =
+    let attesters: Vec<_> =
         world.plan(slot).payload_attestations.iter().map(|duty| duty.validator_index).collect();
-    assert_eq!((voters, world.plan(Slot(3_206)).payload_attestations.len()), (vec![index(7)], 0));
+    assert_eq!((attesters, world.plan(Slot(3_206)).payload_attestations.len()), (vec![index(7)], 0));
 
     let proposal =
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
