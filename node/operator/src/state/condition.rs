@@ -17,7 +17,7 @@ use crate::state::validator_statuses::ValidatorStatuses;
 /// Removed validators that are remembered; the oldest leaves first.
 const REMOVED_KEPT: usize = 1024;
 /// Changes that one look at all validators writes to the log by name; the rest are counted.
-const TOLD_BY_NAME: usize = 32;
+const MAX_LOGGED_VALIDATORS: usize = 32;
 
 /// How a validator stands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -137,7 +137,7 @@ impl Cause {
         }
     }
 
-    const fn of_chain(known: Validator) -> Self {
+    const fn from_status(known: Validator) -> Self {
         match known.status {
             ValidatorStatus::ActiveOngoing => Self::Active,
             ValidatorStatus::PendingInitialized | ValidatorStatus::PendingQueued => {
@@ -227,7 +227,7 @@ pub(crate) fn survey(
     let known = statuses.all();
     let entry = |public_key: PublicKeyBytes, committee, cause| {
         let known = known.get(&public_key);
-        let slashed = known.is_some_and(|known| Cause::of_chain(*known) == Cause::Left { slashed: true });
+        let slashed = known.is_some_and(|known| Cause::from_status(*known) == Cause::Left { slashed: true });
         Assigned {
             public_key,
             index: known.map(|known| known.index),
@@ -244,7 +244,7 @@ pub(crate) fn survey(
             Cause::Liquidated
         } else {
             match known.get(&own.public_key) {
-                Some(known) => Cause::of_chain(*known),
+                Some(known) => Cause::from_status(*known),
                 None if statuses.is_absent(&own.public_key) => Cause::UnknownToTheChain,
                 None => Cause::NotAsked,
             }
@@ -290,7 +290,7 @@ impl Conditions {
         if seen.last.values().eq(&now) {
             return;
         }
-        tell_slashings(&seen.newly_slashed(&now));
+        log_slashings(&seen.newly_slashed(&now));
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
         // Of whom nothing is known yet, nothing is told yet.
         let last_told = |one: Assigned| {
@@ -306,7 +306,7 @@ impl Conditions {
             before != Some(one.cause.condition())
         };
         let news: Vec<_> = now.values().filter(is_news).chain(&gone).copied().collect();
-        tell(&news);
+        log_changes(&news);
         for one in &news {
             let entered = seen.entered.entry(one.cause.condition()).or_default();
             *entered = entered.saturating_add(1);
@@ -334,14 +334,14 @@ impl Conditions {
     }
 }
 
-fn tell_slashings(slashed: &[&Assigned]) {
-    for one in slashed.iter().take(TOLD_BY_NAME) {
+fn log_slashings(slashed: &[&Assigned]) {
+    for one in slashed.iter().take(MAX_LOGGED_VALIDATORS) {
         tracing::error!(
             validator = %one.public_key, index = one.index.map(ValidatorIndex::get), committee = %one.committee,
             "a validator was slashed: its key and the owner's other keys may also be signing elsewhere; notify the owner and the committee now"
         );
     }
-    let unnamed = slashed.len().saturating_sub(TOLD_BY_NAME);
+    let unnamed = slashed.len().saturating_sub(MAX_LOGGED_VALIDATORS);
     if unnamed > 0 {
         tracing::error!(
             validators = unnamed,
@@ -351,10 +351,10 @@ fn tell_slashings(slashed: &[&Assigned]) {
 }
 
 /// One line for each validator that does not do its duties, and one for all that do.
-fn tell(news: &[Assigned]) {
+fn log_changes(news: &[Assigned]) {
     let (ready, others): (Vec<&Assigned>, Vec<&Assigned>) =
         news.iter().partition(|one| one.cause.condition() == Condition::Ready);
-    for one in others.iter().take(TOLD_BY_NAME) {
+    for one in others.iter().take(MAX_LOGGED_VALIDATORS) {
         let (validator, state) = (one.public_key, one.cause.condition().name());
         match one.cause.condition() {
             Condition::ShareUnusable | Condition::Liquidated => {
@@ -365,7 +365,7 @@ fn tell(news: &[Assigned]) {
             }
         }
     }
-    let unnamed = others.len().saturating_sub(TOLD_BY_NAME);
+    let unnamed = others.len().saturating_sub(MAX_LOGGED_VALIDATORS);
     if unnamed > 0 {
         tracing::warn!(
             validators = unnamed,

@@ -1,6 +1,6 @@
 //! What the duties of each owner have cost lately.
 //!
-//! **Bound**: [`SPANS`] spans of [`SPAN`] slots, each with one entry for each cluster and committee that had work in it.
+//! **Bound**: [`BUCKETS`] spans of [`BUCKET_SLOTS`] slots, each with one entry for each cluster and committee that had work in it.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,8 +11,8 @@ use types::{Address, CommitteeId, MessageId, Slot};
 use crate::state::directory::Directory;
 
 /// Slots that are counted, and forgotten, together.
-const SPAN: u64 = 8;
-const SPANS: u64 = 8;
+const BUCKET_SLOTS: u64 = 8;
+const BUCKETS: u64 = 8;
 
 /// What duties have cost.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -31,7 +31,7 @@ pub struct Cost {
 
 impl Cost {
     /// Slots that costs are summed over, at most.
-    pub const SLOTS: u64 = SPAN * SPANS;
+    pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
     /// A message that took so long to sign.
     pub(crate) fn of_sending(took: Duration) -> Self {
@@ -64,15 +64,20 @@ fn micros(time: Duration) -> u64 {
 
 /// A cluster, or without an owner what the clusters of a committee share.
 type Payer = (CommitteeId, Option<Address>);
-type Spans = BTreeMap<u64, HashMap<Payer, Cost>>;
+type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 
 /// The costs of the last slots.
 #[derive(Debug, Default)]
-pub(crate) struct Costs(Mutex<Spans>);
+pub(crate) struct Costs(Mutex<Buckets>);
 
 impl Costs {
     pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
-        self.until(now).entry(now.get() / SPAN).or_default().entry(payer).or_default().add(cost);
+        self.recent_buckets(now)
+            .entry(now.get() / BUCKET_SLOTS)
+            .or_default()
+            .entry(payer)
+            .or_default()
+            .add(cost);
     }
 
     /// Charges a message about a duty of ours.
@@ -87,7 +92,7 @@ impl Costs {
     /// The costs of each owner. What a committee's owners share is divided as their duties in it are.
     pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, Cost> {
         let (mut sums, mut duties) = (HashMap::<Payer, Cost>::new(), HashMap::<CommitteeId, u64>::new());
-        for (payer, cost) in self.until(now).values().flatten() {
+        for (payer, cost) in self.recent_buckets(now).values().flatten() {
             sums.entry(*payer).or_default().add(*cost);
         }
         for ((committee, _), cost) in &sums {
@@ -107,10 +112,11 @@ impl Costs {
     }
 
     /// The spans, without those that are too old, or of a clock that was ahead. The lock is held for plain map operations.
-    fn until(&self, now: Slot) -> MutexGuard<'_, Spans> {
-        let mut spans = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        spans.retain(|span, _| (now.get() / SPAN).checked_sub(*span).is_some_and(|age| age < SPANS));
-        spans
+    fn recent_buckets(&self, now: Slot) -> MutexGuard<'_, Buckets> {
+        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        buckets
+            .retain(|span, _| (now.get() / BUCKET_SLOTS).checked_sub(*span).is_some_and(|age| age < BUCKETS));
+        buckets
     }
 }
 
@@ -148,7 +154,7 @@ mod tests {
             );
         }
         assert_eq!(costs.by_owner(Slot(999))[&STRANGER].duties, Cost::SLOTS);
-        assert_eq!(costs.until(Slot(999)).values().flatten().count(), 64);
+        assert_eq!(costs.recent_buckets(Slot(999)).values().flatten().count(), 64);
         assert!(costs.by_owner(Slot(999 + Cost::SLOTS)).is_empty());
     }
 }

@@ -91,7 +91,7 @@ impl Directory {
     }
 
     /// Whether a validator is one of ours, and its cluster is not liquidated.
-    pub(crate) fn runs(&self, key: &PublicKeyBytes) -> bool {
+    pub(crate) fn is_running(&self, key: &PublicKeyBytes) -> bool {
         self.own(key).is_some_and(|own| !own.liquidated)
     }
 
@@ -120,14 +120,14 @@ impl Directory {
 
     /// All committees whose messages come by our subnets in these forks: what validation has to know.
     pub(crate) fn committees_on_our_subnets(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
-        let mut audible = HashSet::new();
+        let mut on_our_subnets = HashSet::new();
         for fork in forks {
             let subnets = self.subnets(*fork);
             let is_heard = |committee: &Committee| subnets.contains(&SubnetId::of(*fork, &committee.members));
             let heard = self.committees.values().filter(|committee| is_heard(committee));
-            audible.extend(heard.map(|committee| committee.id));
+            on_our_subnets.extend(heard.map(|committee| committee.id));
         }
-        audible
+        on_our_subnets
     }
 
     /// Whether a message of this name is about a duty of this operator's. What is no committee's role is a validator's.

@@ -16,9 +16,9 @@ use types::{Epoch, Root, Slot, ValidatorIndex};
 use crate::state::directory::Directory;
 
 /// Epochs kept, the newest included.
-pub(crate) const EPOCHS: u64 = 3;
+pub(crate) const KEPT_EPOCHS: u64 = 3;
 /// Sync committee periods kept.
-const PERIODS: usize = 2;
+const KEPT_PERIODS: usize = 2;
 
 /// Whether a page serves that was asked for more validators than are wanted.
 #[derive(Debug, Clone, Copy)]
@@ -33,7 +33,7 @@ impl Coverage {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 
-    fn holds(self, has: &BTreeSet<ValidatorIndex>, wanted: &BTreeSet<ValidatorIndex>) -> bool {
+    fn is_satisfied(self, has: &BTreeSet<ValidatorIndex>, wanted: &BTreeSet<ValidatorIndex>) -> bool {
         match self {
             Self::Exactly => has == wanted,
             Self::AtLeast => has.is_superset(wanted),
@@ -51,14 +51,14 @@ struct Page<T> {
     duties: T,
 }
 
-/// The pages of [`EPOCHS`] epochs, those nearest to the last one written: a clock that was ahead may have left pages of the far future.
+/// The pages of [`KEPT_EPOCHS`] epochs, those nearest to the last one written: a clock that was ahead may have left pages of the far future.
 #[derive(Debug, Default)]
-struct Epochs<T>(BTreeMap<Epoch, Page<T>>);
+struct EpochCache<T>(BTreeMap<Epoch, Page<T>>);
 
-impl<T> Epochs<T> {
+impl<T> EpochCache<T> {
     fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: BTreeSet<ValidatorIndex>, duties: T) {
         self.0.insert(epoch, Page { dependent_root, is_stale: false, asked, duties });
-        while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > EPOCHS {
+        while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
             drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
         }
     }
@@ -89,29 +89,29 @@ fn drop_farthest<K: Ord, T>(pages: &mut BTreeMap<K, T>, distance: impl Fn(&K) ->
 }
 
 #[derive(Debug, Default)]
-struct PeriodPage {
+struct SyncPeriodEntry {
     asked: BTreeSet<ValidatorIndex>,
     duties: Vec<SyncDuty>,
 }
 
 #[derive(Debug, Default)]
-struct Pages {
-    attesters: Epochs<HashMap<Slot, Vec<AttesterDuty>>>,
-    proposers: Epochs<Vec<ProposerDuty>>,
+struct CachedDuties {
+    attesters: EpochCache<HashMap<Slot, Vec<AttesterDuty>>>,
+    proposers: EpochCache<Vec<ProposerDuty>>,
     /// The same with the root that preferences name, from Gloas on.
-    preferences: Epochs<Vec<ProposerDuty>>,
-    payloads: Epochs<Vec<PtcDuty>>,
+    preferences: EpochCache<Vec<ProposerDuty>>,
+    payloads: EpochCache<Vec<PtcDuty>>,
     /// The epoch of the last head, and its last block before that epoch.
     decisive: Option<(Epoch, Root)>,
     /// Of our own validators.
-    periods: BTreeMap<u64, PeriodPage>,
+    periods: BTreeMap<u64, SyncPeriodEntry>,
     /// Of all that we hear.
     seated: BTreeMap<u64, BTreeSet<ValidatorIndex>>,
 }
 
 /// The duties that the beacon nodes have given.
 #[derive(Debug, Default)]
-pub(crate) struct DutyCache(RwLock<Pages>);
+pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
     /// Whether the attester duties of an epoch are here for these validators, and not stale.
@@ -119,9 +119,9 @@ impl DutyCache {
         &self,
         epoch: Epoch,
         asked: &BTreeSet<ValidatorIndex>,
-        fit: Coverage,
+        coverage: Coverage,
     ) -> bool {
-        self.read().attesters.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
+        self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
     /// Whether the proposals of an epoch are here, and not stale.
@@ -134,9 +134,9 @@ impl DutyCache {
         &self,
         period: u64,
         asked: &BTreeSet<ValidatorIndex>,
-        fit: Coverage,
+        coverage: Coverage,
     ) -> bool {
-        self.read().periods.get(&period).is_some_and(|page| fit.holds(&page.asked, asked))
+        self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
     /// Marks the pages that depend on another chain than this head's, which is of `epoch`; returns the epochs of those that were not
@@ -228,9 +228,9 @@ impl DutyCache {
         &self,
         epoch: Epoch,
         asked: &BTreeSet<ValidatorIndex>,
-        fit: Coverage,
+        coverage: Coverage,
     ) -> bool {
-        self.read().payloads.fresh(epoch).is_some_and(|page| fit.holds(&page.asked, asked))
+        self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
     /// Writes the votes on payloads of an epoch.
@@ -267,8 +267,8 @@ impl DutyCache {
     ) {
         self.add_sync_members(period, &duties);
         let mut pages = self.write();
-        pages.periods.insert(period, PeriodPage { asked, duties });
-        while pages.periods.len() > PERIODS {
+        pages.periods.insert(period, SyncPeriodEntry { asked, duties });
+        while pages.periods.len() > KEPT_PERIODS {
             drop_farthest(&mut pages.periods, |other| other.abs_diff(period));
         }
     }
@@ -277,13 +277,13 @@ impl DutyCache {
     pub(crate) fn add_sync_members(&self, period: u64, duties: &[SyncDuty]) {
         let mut pages = self.write();
         pages.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
-        while pages.seated.len() > PERIODS {
+        while pages.seated.len() > KEPT_PERIODS {
             drop_farthest(&mut pages.seated, |other| other.abs_diff(period));
         }
     }
 
     /// The attester duties of an epoch, in the order of their slots.
-    pub(crate) fn votes(&self, epoch: Epoch) -> Vec<AttesterDuty> {
+    pub(crate) fn epoch_attesters(&self, epoch: Epoch) -> Vec<AttesterDuty> {
         let pages = self.read();
         let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         let mut duties: Vec<_> = duties.copied().collect();
@@ -321,11 +321,11 @@ impl DutyCache {
         self.read().periods.get(&period).map(|page| page.duties.clone()).unwrap_or_default()
     }
 
-    fn read(&self) -> RwLockReadGuard<'_, Pages> {
+    fn read(&self) -> RwLockReadGuard<'_, CachedDuties> {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, Pages> {
+    fn write(&self) -> RwLockWriteGuard<'_, CachedDuties> {
         self.0.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

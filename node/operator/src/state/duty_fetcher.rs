@@ -51,14 +51,14 @@ struct LastSent {
 /// One wake-up for each kind of request, so that none waits for the answer to another, and one that fails or is never answered costs
 /// no other duty.
 #[derive(Debug, Default)]
-struct Due {
+struct Wakeups {
     statuses: Notify,
     strangers: Notify,
     seats: Notify,
     attesters: Notify,
     proposers: Notify,
     sync_committees: Notify,
-    payload_votes: Notify,
+    payload_attesters: Notify,
     preferences: Notify,
     recipients: Notify,
     subscriptions: Notify,
@@ -79,21 +79,21 @@ enum Page {
     Subscriptions,
 }
 
-impl Due {
+impl Wakeups {
     const fn of(&self, page: Page) -> &Notify {
         match page {
             Page::Attesters => &self.attesters,
             Page::Proposers => &self.proposers,
             Page::SyncCommittees => &self.sync_committees,
-            Page::PayloadVotes => &self.payload_votes,
+            Page::PayloadVotes => &self.payload_attesters,
             Page::Preferences => &self.preferences,
             Page::Recipients => &self.recipients,
             Page::Subscriptions => &self.subscriptions,
         }
     }
 
-    fn wake_pages(&self) {
-        let own = [&self.attesters, &self.proposers, &self.sync_committees, &self.payload_votes];
+    fn wake_requests(&self) {
+        let own = [&self.attesters, &self.proposers, &self.sync_committees, &self.payload_attesters];
         for page in own.into_iter().chain([&self.preferences, &self.recipients, &self.subscriptions]) {
             page.notify_one();
         }
@@ -103,25 +103,25 @@ impl Due {
 impl DutyFetcher {
     /// Runs for ever: a round at each slot, and whenever the bell rings.
     pub(crate) async fn run(self) {
-        let due = Due::default();
+        let due = Wakeups::default();
         tokio::join!(
-            self.start_rounds(&due),
-            self.start_turns(&due),
-            self.keep_statuses(&due),
-            self.keep_strangers(&due),
-            self.keep_seats(&due),
-            self.keep(&due, Page::Attesters),
-            self.keep(&due, Page::Proposers),
-            self.keep(&due, Page::SyncCommittees),
-            self.keep(&due, Page::PayloadVotes),
-            self.keep(&due, Page::Preferences),
-            self.keep(&due, Page::Recipients),
-            self.keep(&due, Page::Subscriptions),
+            self.trigger_updates(&due),
+            self.trigger_quiet_updates(&due),
+            self.keep_own_statuses(&due),
+            self.keep_foreign_statuses(&due),
+            self.keep_sync_members(&due),
+            self.keep_updated(&due, Page::Attesters),
+            self.keep_updated(&due, Page::Proposers),
+            self.keep_updated(&due, Page::SyncCommittees),
+            self.keep_updated(&due, Page::PayloadVotes),
+            self.keep_updated(&due, Page::Preferences),
+            self.keep_updated(&due, Page::Recipients),
+            self.keep_updated(&due, Page::Subscriptions),
         );
     }
 
     /// Begins the rounds. A directory that is new is shown to validation before anything is asked about it.
-    async fn start_rounds(&self, due: &Due) {
+    async fn trigger_updates(&self, due: &Wakeups) {
         let mut shown = None;
         loop {
             let directory = self.directory.load_full();
@@ -130,7 +130,7 @@ impl DutyFetcher {
                 shown = Some(directory);
             }
             due.statuses.notify_one();
-            due.wake_pages();
+            due.wake_requests();
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 // Also when the clock is set back: `next` may be hours away then.
@@ -157,7 +157,7 @@ impl DutyFetcher {
     }
 
     /// Keeps one page up to date whenever it is woken.
-    async fn keep(&self, due: &Due, page: Page) {
+    async fn keep_updated(&self, due: &Wakeups, page: Page) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
             let is_round = self.wait(due.of(page), std::mem::take(&mut has_failed)).await;
@@ -166,7 +166,7 @@ impl DutyFetcher {
                 Page::Attesters => self.attesters(epoch).await,
                 Page::Proposers => self.proposers(epoch).await,
                 Page::SyncCommittees => self.sync_committees(epoch).await,
-                Page::PayloadVotes => self.payload_votes(epoch).await,
+                Page::PayloadVotes => self.payload_attesters(epoch).await,
                 Page::Preferences => self.preferences(epoch).await,
                 // An observer only asks: its beacon nodes build nothing for these validators.
                 Page::Recipients | Page::Subscriptions if self.directory.load().is_observer => Ok(()),
@@ -199,7 +199,7 @@ impl DutyFetcher {
                 || (directory.has_several_owners && (told.0, told.1) == (now.0, now.1) && has_all(&told.2))
         });
         if !is_told {
-            unless_final(self.beacon.prepare_proposers(&now.2).await)?;
+            ignore_final_error(self.beacon.prepare_proposers(&now.2).await)?;
             sent.recipients = Some(now);
         }
         Ok(())
@@ -209,7 +209,7 @@ impl DutyFetcher {
     async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         // One that is refused does not keep the other back.
         let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
-        self.subscribe_seats(epoch, &mut sent.seats).await.and(committees)
+        self.subscribe_sync_committees(epoch, &mut sent.seats).await.and(committees)
     }
 
     async fn subscribe_committees(
@@ -228,23 +228,23 @@ impl DutyFetcher {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
             let subscriptions: Vec<_> = coming.map(committee_subscription).collect();
-            unless_final(self.beacon.subscribe_committees(&subscriptions).await)?;
+            ignore_final_error(self.beacon.subscribe_committees(&subscriptions).await)?;
             *sent = Some(now);
         }
         Ok(())
     }
 
-    async fn subscribe_seats(
+    async fn subscribe_sync_committees(
         &self,
         epoch: Epoch,
         sent: &mut Sent<Vec<SyncSubscription>>,
     ) -> Result<(), BeaconError> {
-        let now = (epoch, *self.beacon.uninformed().borrow(), self.seats(epoch));
+        let now = (epoch, *self.beacon.uninformed().borrow(), self.sync_subscriptions(epoch));
         if sent.as_ref() != Some(&now) {
             // A validator keeps its seat after it has left, but Prysm refuses every list that names one.
             let (leaving, active): (Vec<_>, Vec<_>) =
                 now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
-            unless_final(self.beacon.subscribe_sync_committees(&active).await)?;
+            ignore_final_error(self.beacon.subscribe_sync_committees(&active).await)?;
             self.beacon
                 .subscribe_sync_committees(&leaving)
                 .await
@@ -255,7 +255,7 @@ impl DutyFetcher {
     }
 
     /// The seats of our validators in the sync committee of this period, and of the next one when it is near.
-    fn seats(&self, epoch: Epoch) -> Vec<SyncSubscription> {
+    fn sync_subscriptions(&self, epoch: Epoch) -> Vec<SyncSubscription> {
         let (directory, network) = (self.directory.load_full(), &self.clock.rules().network);
         let per_period = network.preset.epochs_per_sync_committee_period();
         let is_own = |duty: &SyncDuty| directory.is_running(&duty.public_key);
@@ -275,14 +275,18 @@ impl DutyFetcher {
 
     /// The attesters of this epoch, and of the next one when it is near.
     async fn attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        self.attester_page(epoch).await?;
-        if self.is_late_in(epoch) { self.attester_page(epoch.saturating_add(1)).await } else { Ok(()) }
+        self.fetch_attesters(epoch).await?;
+        if self.is_in_second_half(epoch) {
+            self.fetch_attesters(epoch.saturating_add(1)).await
+        } else {
+            Ok(())
+        }
     }
 
     /// The proposers of this epoch, and of the next one when it is near.
     async fn proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        self.proposer_page(epoch).await?;
-        if self.is_late_in(epoch) {
+        self.fetch_proposers(epoch).await?;
+        if self.is_in_second_half(epoch) {
             self.coming_proposers(epoch.saturating_add(1)).await;
         }
         Ok(())
@@ -291,22 +295,22 @@ impl DutyFetcher {
     /// The sync committee of this period, and of the next one when it is near.
     async fn sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
         for epoch in period_epochs(&self.clock.rules().network, epoch) {
-            self.period_page(epoch).await?;
+            self.fetch_period_if_missing(epoch).await?;
         }
         Ok(())
     }
 
     /// This epoch from Gloas on, and the next one when it is near.
     fn gloas_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
-        let next = self.is_late_in(epoch).then(|| epoch.saturating_add(1));
+        let next = self.is_in_second_half(epoch).then(|| epoch.saturating_add(1));
         let rules = Arc::clone(self.clock.rules());
         std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
     }
 
     /// Who votes on payloads. Not every node knows those of the fork's first epoch before it has begun.
-    async fn payload_votes(&self, now: Epoch) -> Result<(), BeaconError> {
+    async fn payload_attesters(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
-            match self.payload_page(epoch).await {
+            match self.fetch_ptc_duties(epoch).await {
                 Err(error) if !self.clock.rules().beacon.fork_at(now).is_gloas() => {
                     tracing::debug!(%epoch, %error, "payload attestation duties are not known yet");
                 }
@@ -316,9 +320,9 @@ impl DutyFetcher {
         Ok(())
     }
 
-    async fn payload_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.fit()) {
+        if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
             return Ok(());
         }
         let indices: Vec<_> = asked.iter().copied().collect();
@@ -338,18 +342,18 @@ impl DutyFetcher {
         Ok(())
     }
 
-    fn fit(&self) -> Coverage {
+    fn coverage(&self) -> Coverage {
         Coverage::of(&self.directory.load())
     }
 
     /// Whether half of the epoch is over.
-    fn is_late_in(&self, epoch: Epoch) -> bool {
+    fn is_in_second_half(&self, epoch: Epoch) -> bool {
         let network = &self.clock.rules().network;
         let into_epoch = self.clock.slot().saturating_sub(network.first_slot(epoch).get()).get();
         into_epoch.saturating_mul(2) >= network.slots_per_epoch()
     }
 
-    async fn proposer_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn fetch_proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         if !self.duty_cache.has_proposers(epoch) {
             let duties = self.beacon.proposer_duties(epoch).await?;
             self.duty_cache.put_proposers(epoch, duties);
@@ -360,15 +364,15 @@ impl DutyFetcher {
     /// The proposers of the next epoch, so that its first slot needs no question. Not every node knows them before it has begun; those that
     /// are told too early go stale with the first head of the epoch.
     async fn coming_proposers(&self, epoch: Epoch) {
-        if let Err(error) = self.proposer_page(epoch).await {
+        if let Err(error) = self.fetch_proposers(epoch).await {
             tracing::debug!(%epoch, %error, "the proposers of the next epoch are not known yet");
         }
     }
 
-    async fn attester_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
-        let is_known = self.duty_cache.has_attesters(epoch, &asked, self.fit());
+        let is_known = self.duty_cache.has_attesters(epoch, &asked, self.coverage());
         if asked.is_empty() || (is_known && self.duty_cache.has_attester_duty_for_each(epoch, &attesters)) {
             return Ok(());
         }
@@ -382,14 +386,15 @@ impl DutyFetcher {
     }
 
     /// Our validators that can sit in the sync committee of this epoch.
-    fn syncing_in(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+    fn sync_committee_candidates(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
         let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
         self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
     }
 
-    async fn period_page(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let (period, asked) = (self.clock.rules().network.sync_period_of(epoch), self.syncing_in(epoch));
-        if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.fit()) {
+    async fn fetch_period_if_missing(&self, epoch: Epoch) -> Result<(), BeaconError> {
+        let (period, asked) =
+            (self.clock.rules().network.sync_period_of(epoch), self.sync_committee_candidates(epoch));
+        if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.coverage()) {
             return Ok(());
         }
         self.fetch_period(epoch, asked).await
@@ -408,7 +413,7 @@ impl DutyFetcher {
 }
 
 /// An announcement that every node finds fault with counts as made: it is made anew when it changes, and in the next epoch.
-fn unless_final(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
+fn ignore_final_error(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match told {
         Err(error) if error.is_final() => {
             tracing::warn!(%error, "the beacon nodes rejected the duty preparation requests; retrying in the next epoch");

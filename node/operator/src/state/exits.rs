@@ -15,7 +15,7 @@
 //!   of a later epoch replaces.
 //! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
 //!
-//! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`ANNOUNCED`]; beyond
+//! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`MAX_ANNOUNCEMENTS`]; beyond
 //! it the oldest leaves.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,10 +34,10 @@ use crate::clock::{SlotClock, duty_slot_of_event};
 /// Slots for which announcements of foreign exits are kept.
 const KEPT_SLOTS: u64 = 32;
 /// Announcements kept.
-const ANNOUNCED: usize = 1 << 16;
+const MAX_ANNOUNCEMENTS: usize = 1 << 16;
 
 /// Exits that are offered at once. Hundreds of refused ones would otherwise take every connection, slot after slot.
-const OFFERS: usize = 8;
+const MAX_CONCURRENT_SUBMISSIONS: usize = 8;
 /// The time between two repeated partial signatures of this node, whatever their exits: a peer that penalises them after all sees few.
 const BETWEEN_REPETITIONS: Duration = Duration::from_mins(5);
 
@@ -46,7 +46,7 @@ pub(crate) struct Exits {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
     requests: Mutex<Requests>,
-    /// For requests to the beacon nodes: [`OFFERS`] at once.
+    /// For requests to the beacon nodes: [`MAX_CONCURRENT_SUBMISSIONS`] at once.
     pub offers: Semaphore,
     /// One erasure at a time: thousands of commits would hold up every signature that needs the history.
     erasing: Semaphore,
@@ -84,7 +84,13 @@ impl Exits {
         }
         let announced = pending.iter().map(|exit| ((exit.slot, exit.validator), 1)).collect();
         let requests = Mutex::new(Requests { announced, pending, ..Requests::default() });
-        Ok(Self { vault, clock, requests, offers: Semaphore::new(OFFERS), erasing: Semaphore::new(1) })
+        Ok(Self {
+            vault,
+            clock,
+            requests,
+            offers: Semaphore::new(MAX_CONCURRENT_SUBMISSIONS),
+            erasing: Semaphore::new(1),
+        })
     }
 
     /// Takes requests on until the registry ends.
@@ -242,7 +248,7 @@ impl Requests {
     fn announce(&mut self, exit: PendingExit) {
         let count = self.announced.entry((exit.slot, exit.validator)).or_default();
         *count = count.saturating_add(1);
-        while self.announced.len() > ANNOUNCED {
+        while self.announced.len() > MAX_ANNOUNCEMENTS {
             self.announced.pop_first();
         }
     }

@@ -8,18 +8,18 @@ use beacon::{Validator, ValidatorStatus};
 use types::{Epoch, PublicKeyBytes};
 
 use crate::state::directory::Directory;
-use crate::state::moment::Moment;
+use crate::state::moment::EpochPosition;
 use crate::state::registrations::slot_offset_of;
 use crate::state::validator_statuses::Statuses;
 
 /// Validators of one turn, if there are not more than an epoch has room for. So few are not spread at all.
-const IN_A_TURN: usize = 32;
+const VALIDATORS_PER_GROUP: usize = 32;
 
 /// In which epoch each validator of ours was last asked for.
 #[derive(Default)]
-pub(crate) struct Inquiry(HashMap<PublicKeyBytes, Epoch>);
+pub(crate) struct OwnStatusRefresh(HashMap<PublicKeyBytes, Epoch>);
 
-impl Inquiry {
+impl OwnStatusRefresh {
     /// For whom to ask now. At once for those that are new, and in every round for those that the chain does not know, as a deposit may take
     /// days. When an epoch begins for those whose duties may begin or end with it. For the others in their turn, at a quiet moment.
     ///
@@ -29,10 +29,11 @@ impl Inquiry {
         &mut self,
         directory: &Directory,
         known: &Statuses,
-        now: Moment,
+        now: EpochPosition,
     ) -> Vec<PublicKeyBytes> {
         self.0.retain(|key, _| directory.is_running(key));
-        let turns = u64::try_from(self.0.len().div_ceil(IN_A_TURN)).unwrap_or(u64::MAX).min(now.slots);
+        let turns =
+            u64::try_from(self.0.len().div_ceil(VALIDATORS_PER_GROUP)).unwrap_or(u64::MAX).min(now.slots);
         let has_turn = |key: &PublicKeyBytes| {
             turns <= 1 || slot_offset_of(key, turns) < Some(now.place + u64::from(now.is_quiet))
         };

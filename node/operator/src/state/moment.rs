@@ -5,11 +5,11 @@ use types::{ChainRules, Epoch, Slot};
 /// Epochs over which a question about all strangers is spread. An activation is scheduled five epochs ahead, so it is known in time.
 const PASS_EPOCHS: usize = 4;
 /// Fewer validators are not worth a request of their own.
-const SMALLEST_PORTION: usize = 64;
+const MIN_BATCH_VALIDATORS: usize = 64;
 
 /// A moment, as those see it who spread their questions.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Moment {
+pub(crate) struct EpochPosition {
     pub slot: Slot,
     pub epoch: Epoch,
     /// Slots of the epoch before this one.
@@ -20,7 +20,7 @@ pub(crate) struct Moment {
     pub is_quiet: bool,
 }
 
-impl Moment {
+impl EpochPosition {
     /// The moment of so many milliseconds since 1970.
     pub(crate) fn at(rules: &ChainRules, unix_millis: u64) -> Self {
         let (network, slot) = (&rules.network, rules.slot_at(unix_millis).unwrap_or(Slot(0)));
@@ -40,18 +40,18 @@ impl Moment {
     }
 
     /// Whether a portion of a question about strangers may be asked.
-    pub(crate) fn is_for_strangers(self) -> bool {
-        self.is_quiet && self.has_room(self.place)
+    pub(crate) fn allows_background_requests(self) -> bool {
+        self.is_quiet && self.is_calm_slot(self.place)
     }
 
     /// Not around an epoch's start, when beacon nodes are busiest, nor in its middle, when the next epoch's duties are asked for.
-    fn has_room(self, place: u64) -> bool {
+    fn is_calm_slot(self, place: u64) -> bool {
         (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&place) && place != self.slots / 2
     }
 
     /// How many of so many strangers are asked about in a slot.
-    pub(crate) fn portion_of(self, strangers: usize) -> usize {
-        let turns = (0..self.slots).filter(|place| self.has_room(*place)).count() * PASS_EPOCHS;
-        strangers.div_ceil(turns.max(1)).max(SMALLEST_PORTION)
+    pub(crate) fn batch_size(self, strangers: usize) -> usize {
+        let turns = (0..self.slots).filter(|place| self.is_calm_slot(*place)).count() * PASS_EPOCHS;
+        strangers.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }
 }

@@ -16,7 +16,7 @@ use crate::pool::Priority;
 use crate::state::directory::Directory;
 
 /// Warnings about committees that are not established, until the budget is renewed.
-const WARNINGS: u64 = 32;
+const MAX_WARNINGS: u64 = 32;
 
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
@@ -107,14 +107,14 @@ impl RankTable {
 
 /// How the votes of a cluster went. Two in a row change its rank: one may be luck.
 #[derive(Debug, Clone, Copy)]
-struct Record {
+struct TrackRecord {
     is_established: bool,
     /// Its last vote spoke against its rank.
     is_in_doubt: bool,
     judged: Option<Slot>,
 }
 
-impl Record {
+impl TrackRecord {
     /// A cluster that was there when the node started is taken to work, until one vote fails.
     const fn new(was_there: bool) -> Self {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
@@ -132,7 +132,7 @@ impl Record {
 /// How the votes of all clusters went.
 #[derive(Debug, Default)]
 pub(crate) struct TrackRecords {
-    clusters: HashMap<Cluster, Record>,
+    clusters: HashMap<Cluster, TrackRecord>,
     last_completed: Option<Slot>,
 }
 
@@ -164,7 +164,7 @@ impl TrackRecords {
         let (is_ranked, last_completed) = (directory.has_several_owners, self.last_completed);
         let mut order = RankTable { is_ranked, last_completed, ..RankTable::default() };
         for ((committee, owner), was_there) in present {
-            let record = self.clusters.entry((committee, owner)).or_insert(Record::new(was_there));
+            let record = self.clusters.entry((committee, owner)).or_insert(TrackRecord::new(was_there));
             let earned = if record.is_established { Rank::Established } else { Rank::Unproven };
             let rank = if serve_last.contains(&owner) { Rank::Last } else { earned };
             order.clusters.insert((committee, owner), rank);
@@ -193,12 +193,12 @@ impl Ranks {
 
     /// Whether a warning about work of this rank goes into the log: hundreds of dead committees would bury those about the others.
     pub(crate) fn may_warn(&self, rank: Rank) -> bool {
-        rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < WARNINGS
+        rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }
 
     /// Renews the budget of warnings; returns how many were left out.
     pub(crate) fn renew_warnings(&self) -> u64 {
-        self.warnings.swap(0, Ordering::Relaxed).saturating_sub(WARNINGS)
+        self.warnings.swap(0, Ordering::Relaxed).saturating_sub(MAX_WARNINGS)
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A proposer may reorg one block that came late. Any other block that it leaves out has more attestations than the proposer boost outweighs.
 //!
-//! **Bound**: [`KEPT`] heads; the oldest leaves.
+//! **Bound**: [`MAX_HEADS`] heads; the oldest leaves.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,9 +10,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use types::{Root, Slot};
 
 /// Two epochs of the public networks.
-const KEPT: usize = 64;
+const MAX_HEADS: usize = 64;
 /// Slots by which a reorg is taken to set the head back at most. An older head is that of a beacon node that is catching up.
-const DEEPEST: u64 = 8;
+const MAX_REORG_SLOTS: u64 = 8;
 
 /// A block that was the head.
 #[derive(Debug, Clone, Copy)]
@@ -42,12 +42,14 @@ impl RecentHeads {
     /// A new head displaces those of its slot and of later ones. One that is known comes from a beacon node that is catching up.
     pub(crate) fn note(&self, head: RecentHead) {
         let mut heads = self.lock();
-        if heads.iter().any(|known| known.root == head.root || known.slot > head.slot.saturating_add(DEEPEST))
+        if heads
+            .iter()
+            .any(|known| known.root == head.root || known.slot > head.slot.saturating_add(MAX_REORG_SLOTS))
         {
             return;
         }
         heads.retain(|known| known.slot < head.slot);
-        if heads.len() >= KEPT {
+        if heads.len() >= MAX_HEADS {
             heads.pop_front();
         }
         heads.push_back(head);
@@ -130,6 +132,6 @@ mod tests {
         far_behind.return_to(Root::repeat_byte(18));
         assert_eq!(far_behind.judge(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
         let many: Vec<_> = (0..200).map(|number| (number, true)).collect();
-        assert_eq!(heads(&many).lock().len(), KEPT);
+        assert_eq!(heads(&many).lock().len(), MAX_HEADS);
     }
 }

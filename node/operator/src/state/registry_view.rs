@@ -20,15 +20,15 @@ pub(crate) struct DirectoryView {
     directory: Arc<Directory>,
     statuses: Statuses,
     indices: Indices,
-    shortcuts: Shortcuts,
+    lookup: ValidatorLookup,
 }
 
 /// What both the directory and the statuses have of a validator, by eight bytes of its key. Most messages are of a validator that was not looked
 /// up for minutes, and this misses the processor's cache far less often. Of two with the same bytes, one at most is here.
 #[derive(Debug, Default, Clone)]
-struct Shortcuts(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
+struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
-impl Shortcuts {
+impl ValidatorLookup {
     fn short(key: &PublicKeyBytes) -> u64 {
         key.0.as_chunks().0.iter().fold(0, |short, word| short ^ u64::from_le_bytes(*word))
     }
@@ -100,21 +100,21 @@ impl DirectoryView {
 
     /// The view of another moment. It costs as much as has changed.
     fn followed_by(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
-        let (mut indices, mut shortcuts) = (self.indices.clone(), self.shortcuts.clone());
+        let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
         // The first directory is all new, and comes before any status.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
                 indices.shift(place(before, known), place(after, known));
-                shortcuts.set(key, after, known);
+                lookup.set(key, after, known);
             }
         }
         for (key, before, after) in self.statuses.changes_to(&statuses) {
             let registered = directory.validators.get(&key);
             indices.shift(place(registered, before), place(registered, after));
-            shortcuts.set(key, registered, after);
+            lookup.set(key, registered, after);
         }
-        Self { directory, statuses, indices, shortcuts }
+        Self { directory, statuses, indices, lookup }
     }
 }
 
@@ -152,7 +152,7 @@ impl RegistryView for DirectoryView {
     }
 
     fn validator(&self, key: &PublicKeyBytes) -> Option<ValidatorView<'_>> {
-        let (Registered { committee, liquidated }, standing) = self.shortcuts.get(key).or_else(|| {
+        let (Registered { committee, liquidated }, standing) = self.lookup.get(key).or_else(|| {
             let standing = self.statuses.get(key).copied().map_or(ValidatorStanding::Unknown, standing);
             Some((*self.directory.validators.get(key)?, standing))
         })?;

@@ -9,17 +9,17 @@ use std::collections::BTreeMap;
 use beacon::Validator;
 use types::{Epoch, NetworkRules, Slot, ValidatorIndex};
 
-use crate::state::moment::Moment;
-use crate::state::validator_statuses::{PORTION, Statuses};
+use crate::state::moment::EpochPosition;
+use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, Statuses};
 
 /// How long before a sync committee period all its seats are to be known, in epochs.
 pub(crate) const PERIOD_AHEAD_EPOCHS: u64 = 2;
 /// How long before it the portions begin: a pass, and time to spare.
-const PORTIONS_AHEAD_EPOCHS: u64 = 8;
+const BATCHES_AHEAD_EPOCHS: u64 = 8;
 
 /// The question for the seats of some validators.
 #[derive(Debug)]
-pub(crate) struct Question {
+pub(crate) struct SyncDutiesRequest {
     pub period: u64,
     /// One of the period's.
     pub epoch: Epoch,
@@ -35,19 +35,24 @@ struct Period {
 
 /// How far the questions for each period have come.
 #[derive(Default)]
-pub(crate) struct Seats {
+pub(crate) struct SyncMembership {
     periods: BTreeMap<u64, Period>,
     last_turn: Option<Slot>,
 }
 
-impl Seats {
+impl SyncMembership {
     /// What to ask now, if anything; the same again until [`Self::note`] is told.
-    pub(crate) fn next(&mut self, network: &NetworkRules, now: Moment, known: &Statuses) -> Option<Question> {
+    pub(crate) fn next(
+        &mut self,
+        network: &NetworkRules,
+        now: EpochPosition,
+        known: &Statuses,
+    ) -> Option<SyncDutiesRequest> {
         let length = network.preset.epochs_per_sync_committee_period();
         let period_in = |epochs| network.sync_period_of(now.epoch.saturating_add(epochs));
-        let wanted = period_in(0)..=period_in(PORTIONS_AHEAD_EPOCHS.min(length / 2));
+        let wanted = period_in(0)..=period_in(BATCHES_AHEAD_EPOCHS.min(length / 2));
         self.periods.retain(|period, _| wanted.contains(period));
-        let has_turn = now.is_for_strangers() && self.last_turn != Some(now.slot);
+        let has_turn = now.allows_background_requests() && self.last_turn != Some(now.slot);
         for period in wanted {
             let epoch = now.epoch.max(Epoch(period.saturating_mul(length)));
             let Period { listed, open } = self.periods.entry(period).or_default();
@@ -58,15 +63,15 @@ impl Seats {
             open.extend(changes.filter_map(|(before, after)| after.filter(|_| before != after)));
             *listed = known.clone();
             let most = if period <= period_in(PERIOD_AHEAD_EPOCHS) {
-                PORTION
+                MAX_BATCH_VALIDATORS
             } else if has_turn {
-                now.portion_of(known.len())
+                now.batch_size(known.len())
             } else {
                 0
             };
             let indices: Vec<_> = open.iter().rev().take(most).copied().collect();
             if !indices.is_empty() {
-                return Some(Question { period, epoch, indices });
+                return Some(SyncDutiesRequest { period, epoch, indices });
             }
             open.shrink_to_fit();
         }
@@ -74,7 +79,7 @@ impl Seats {
     }
 
     /// The last question was answered.
-    pub(crate) fn note(&mut self, question: &Question, now: Moment) {
+    pub(crate) fn note(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
         if let Some(Period { open, .. }) = self.periods.get_mut(&question.period) {
             open.truncate(open.len().saturating_sub(question.indices.len()));
         }

@@ -15,12 +15,12 @@ use types::{
 use validation::{RegistryView, ValidatorStanding};
 
 use super::directory::{Committee, Directory, OwnValidator, Registered};
-use super::inquiry::Inquiry;
-use super::moment::Moment;
+use super::inquiry::OwnStatusRefresh;
+use super::moment::EpochPosition;
 use super::registry_view::DirectoryView;
-use super::seats::Seats;
+use super::seats::SyncMembership;
 use super::selection::{Selected, Selection};
-use super::strangers::Strangers;
+use super::strangers::ForeignStatusRefresh;
 use super::survey::Surveyor;
 use super::validator_statuses::ValidatorStatuses;
 
@@ -79,9 +79,9 @@ struct Node {
     rules: ChainRules,
     directory: Arc<Directory>,
     statuses: ValidatorStatuses,
-    inquiry: Inquiry,
-    strangers: Strangers,
-    seats: Seats,
+    inquiry: OwnStatusRefresh,
+    strangers: ForeignStatusRefresh,
+    seats: SyncMembership,
 }
 
 impl Node {
@@ -90,15 +90,15 @@ impl Node {
             rules: chain_rules(mainnet(), 1_000, Root::ZERO, &[], &[]),
             directory: Arc::new(directory),
             statuses: ValidatorStatuses::default(),
-            inquiry: Inquiry::default(),
-            strangers: Strangers::default(),
-            seats: Seats::default(),
+            inquiry: OwnStatusRefresh::default(),
+            strangers: ForeignStatusRefresh::default(),
+            seats: SyncMembership::default(),
         }
     }
 
     /// So many seconds into a slot.
     fn ask(&mut self, slot: u64, second: u64) -> Asked {
-        let now = Moment::at(&self.rules, self.rules.slot_start_millis(Slot(slot)) + second * 1_000);
+        let now = EpochPosition::at(&self.rules, self.rules.slot_start_millis(Slot(slot)) + second * 1_000);
         let answer = |keys: &[PublicKeyBytes]| {
             self.statuses.apply_response(keys, &keys.iter().map(active).collect::<Vec<_>>())
         };
@@ -107,10 +107,10 @@ impl Node {
         answer(&asked.own);
         self.inquiry.note(&asked.own, now.epoch);
         self.strangers.follow(&self.directory, FORKS, &self.statuses);
-        while let Some(portion) = self.strangers.next(now, &self.statuses) {
-            answer(&portion.keys);
-            self.strangers.note(&portion);
-            asked.strangers.push(portion.keys);
+        while let Some(batch) = self.strangers.next(now, &self.statuses) {
+            answer(&batch.keys);
+            self.strangers.note(&batch);
+            asked.strangers.push(batch.keys);
         }
         while let Some(question) = self.seats.next(&self.rules.network, now, &self.statuses.all()) {
             assert_eq!(self.rules.network.sync_period_of(question.epoch), question.period);

@@ -12,13 +12,13 @@ use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 use crate::state::directory::Directory;
 
 /// Validators asked for before what was learned of them is seen; the beacon nodes are asked in smaller batches.
-pub(crate) const PORTION: usize = 4_096;
+pub(crate) const MAX_BATCH_VALIDATORS: usize = 4_096;
 
 /// What the beacon chain knows of validators, by their keys.
 pub type Statuses = SharedMap<PublicKeyBytes, Validator>;
 
 #[derive(Clone, Default)]
-struct Answers {
+struct KnownStatuses {
     found: Statuses,
     /// Those that were asked for and that the chain does not know.
     absent: SharedMap<PublicKeyBytes, ()>,
@@ -26,7 +26,7 @@ struct Answers {
     leaving: SharedMap<ValidatorIndex, ()>,
 }
 
-impl Answers {
+impl KnownStatuses {
     fn add(&mut self, validator: &Validator) {
         if self.found.get(&validator.public_key) == Some(validator) {
             return;
@@ -49,7 +49,7 @@ impl Answers {
 /// The last answers of the beacon nodes.
 #[derive(Clone, Default)]
 pub(crate) struct ValidatorStatuses {
-    answers: Arc<ArcSwap<Answers>>,
+    answers: Arc<ArcSwap<KnownStatuses>>,
     /// Since which epoch the question for our own validators fails, and with what.
     failure: Arc<ArcSwapOption<(Epoch, String)>>,
 }
@@ -69,7 +69,7 @@ impl ValidatorStatuses {
     /// How many of our validators may have duties that nobody asks for: no beacon node has told about them, or they were not active yet, and the question
     /// has failed for more than an epoch since.
     pub(crate) fn unknown(&self, directory: &Directory, epoch: Epoch) -> usize {
-        let Answers { found, absent, .. } = &**self.answers.load();
+        let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
         let is_unknown = |key: &PublicKeyBytes| match found.get(key) {
             Some(validator) => is_outdated && validator.activation_epoch == Epoch::FAR_FUTURE,
@@ -94,7 +94,7 @@ impl ValidatorStatuses {
     }
 
     /// Whether the chain knows that a validator leaves or has left.
-    pub(crate) fn leaves(&self, index: ValidatorIndex) -> bool {
+    pub(crate) fn has_exit_epoch(&self, index: ValidatorIndex) -> bool {
         self.answers.load().leaving.contains_key(&index)
     }
 
@@ -109,7 +109,7 @@ impl ValidatorStatuses {
     }
 
     /// Takes over the answer to a question: those that the chain does not know are forgotten. True if any status is another than before.
-    pub(crate) fn learn(&self, asked: &[PublicKeyBytes], found: &[Validator]) -> bool {
+    pub(crate) fn apply_response(&self, asked: &[PublicKeyBytes], found: &[Validator]) -> bool {
         let answered: HashSet<_> = found.iter().map(|validator| validator.public_key).collect();
         self.change(|answers| {
             for key in asked.iter().filter(|key| !answered.contains(*key)) {
@@ -123,7 +123,7 @@ impl ValidatorStatuses {
     /// Takes over what was found; true if anything is another than before.
     #[cfg(test)]
     pub(crate) fn add(&self, found: &[Validator]) -> bool {
-        self.learn(&[], found)
+        self.apply_response(&[], found)
     }
 
     /// Forgets that these were ever asked for.
@@ -134,10 +134,10 @@ impl ValidatorStatuses {
     }
 
     /// Nobody waits for another: a change that was overtaken is made again. True if any status is another than before.
-    fn change(&self, change: impl Fn(&mut Answers)) -> bool {
+    fn change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
         let mut is_news = false;
         self.answers.rcu(|before| {
-            let mut answers = Answers::clone(before);
+            let mut answers = KnownStatuses::clone(before);
             change(&mut answers);
             is_news = answers.found != before.found;
             answers

@@ -8,17 +8,17 @@ use beacon::BeaconError;
 use tokio::task::spawn_blocking;
 use types::Epoch;
 
-use super::{Due, DutyFetcher};
+use super::{DutyFetcher, Wakeups};
 use crate::clock::unix_millis;
-use crate::state::inquiry::Inquiry;
-use crate::state::moment::Moment;
+use crate::state::inquiry::OwnStatusRefresh;
+use crate::state::moment::EpochPosition;
 use crate::state::registry_view::DirectoryView;
-use crate::state::seats::Seats;
-use crate::state::strangers::Strangers;
-use crate::state::validator_statuses::PORTION;
+use crate::state::seats::SyncMembership;
+use crate::state::strangers::ForeignStatusRefresh;
+use crate::state::validator_statuses::MAX_BATCH_VALIDATORS;
 
 /// Does some work on a state, off the runtime's threads. Work that is lost takes the state with it, which then begins anew.
-async fn aside<S: Default + Send + 'static, T: Send + 'static>(
+async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
     state: &mut S,
     work: impl FnOnce(&mut S) -> T + Send + 'static,
 ) -> Option<T> {
@@ -29,28 +29,28 @@ async fn aside<S: Default + Send + 'static, T: Send + 'static>(
 }
 
 impl DutyFetcher {
-    fn now(&self) -> Moment {
-        Moment::at(self.clock.rules(), unix_millis())
+    fn now(&self) -> EpochPosition {
+        EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
     /// Wakes the questions that can wait, when a slot's duties are done.
-    pub(super) async fn start_turns(&self, due: &Due) {
+    pub(super) async fn trigger_quiet_updates(&self, due: &Wakeups) {
         loop {
             let now = self.now();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
-            if self.clock.try_sleep_until(Moment::quiet_from(self.clock.rules(), slot)).await {
+            if self.clock.try_sleep_until(EpochPosition::quiet_from(self.clock.rules(), slot)).await {
                 due.statuses.notify_one();
                 due.seats.notify_one();
             }
         }
     }
 
-    pub(super) async fn keep_statuses(&self, due: &Due) {
-        let (mut inquiry, mut has_failed) = (Inquiry::default(), false);
+    pub(super) async fn keep_own_statuses(&self, due: &Wakeups) {
+        let (mut inquiry, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
             let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
             let now = self.now();
-            if let Err(error) = self.inquire(&mut inquiry, now, due).await
+            if let Err(error) = self.refresh_own_statuses(&mut inquiry, now, due).await
                 && is_round
                 && !now.is_quiet
             {
@@ -62,28 +62,33 @@ impl DutyFetcher {
     }
 
     /// Asks the chain for our own validators; what is learned is seen at once, and duties are asked for with it.
-    async fn inquire(&self, inquiry: &mut Inquiry, now: Moment, due: &Due) -> Result<(), BeaconError> {
+    async fn refresh_own_statuses(
+        &self,
+        inquiry: &mut OwnStatusRefresh,
+        now: EpochPosition,
+        due: &Wakeups,
+    ) -> Result<(), BeaconError> {
         let keys = inquiry.due(&self.directory.load(), &self.statuses.all(), now);
-        for keys in keys.chunks(PORTION) {
+        for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
             let found = self.beacon.validators(keys).await;
             self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
             let is_news = self.statuses.apply_response(keys, &found?);
             inquiry.note(keys, now.epoch);
             if is_news {
                 self.update_view();
-                due.wake_pages();
+                due.wake_requests();
                 due.seats.notify_one();
             }
         }
         Ok(())
     }
 
-    pub(super) async fn keep_strangers(&self, due: &Due) {
-        let mut strangers = Strangers::default();
+    pub(super) async fn keep_foreign_statuses(&self, due: &Wakeups) {
+        let mut strangers = ForeignStatusRefresh::default();
         loop {
             due.strangers.notified().await;
             let now = self.now();
-            if let Err(error) = self.ask_for_strangers(&mut strangers, due).await
+            if let Err(error) = self.refresh_foreign_statuses(&mut strangers, due).await
                 && now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
@@ -92,44 +97,48 @@ impl DutyFetcher {
     }
 
     /// Asks for what is due, portion by portion; what is learned is seen at once.
-    async fn ask_for_strangers(&self, strangers: &mut Strangers, due: &Due) -> Result<(), BeaconError> {
+    async fn refresh_foreign_statuses(
+        &self,
+        strangers: &mut ForeignStatusRefresh,
+        due: &Wakeups,
+    ) -> Result<(), BeaconError> {
         let mut answer = None;
         loop {
             let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
             let (statuses, now) = (self.statuses.clone(), self.now());
             let forks = self.clock.rules().network.subscribed_forks(now.slot);
-            let work = move |strangers: &mut Strangers| {
-                let is_news = answer.is_some_and(|(portion, found): (_, Vec<_>)| {
-                    strangers.note(&portion);
-                    statuses.apply_response(&portion.keys, &found)
+            let work = move |strangers: &mut ForeignStatusRefresh| {
+                let is_news = answer.is_some_and(|(batch, found): (_, Vec<_>)| {
+                    strangers.note(&batch);
+                    statuses.apply_response(&batch.keys, &found)
                 });
                 strangers.follow(&directory.load_full(), &forks, &statuses);
                 let next = strangers.next(now, &statuses);
                 DirectoryView::update(&view, &directory, &statuses);
                 (is_news, next)
             };
-            let (is_news, next) = aside(strangers, work).await.unwrap_or_default();
+            let (is_news, next) = run_blocking(strangers, work).await.unwrap_or_default();
             if is_news {
                 due.seats.notify_one();
             }
-            let Some(portion) = next else { return Ok(()) };
-            let found = self.beacon.validators(&portion.keys).await?;
-            answer = Some((portion, found));
+            let Some(batch) = next else { return Ok(()) };
+            let found = self.beacon.validators(&batch.keys).await?;
+            answer = Some((batch, found));
         }
     }
 
-    pub(super) async fn keep_seats(&self, due: &Due) {
-        let (mut seats, mut checked) = (Seats::default(), None);
+    pub(super) async fn keep_sync_members(&self, due: &Wakeups) {
+        let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
             due.seats.notified().await;
-            if let Err(error) = self.ask_for_seats(&mut seats).await {
+            if let Err(error) = self.fetch_sync_members(&mut seats).await {
                 // Our own are asked for apart, and their failure is a warning.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
             let now = self.now();
-            if now.is_for_strangers()
+            if now.allows_background_requests()
                 && checked.replace(now.epoch) != Some(now.epoch)
-                && let Err(error) = self.check_seats(now.epoch).await
+                && let Err(error) = self.verify_sync_members(now.epoch).await
             {
                 tracing::debug!(%error, "the sync committee could not be checked");
             }
@@ -137,11 +146,11 @@ impl DutyFetcher {
     }
 
     /// Adds the members of the sync committee that earlier answers have left out, ours too: each validator is named only once for a period.
-    async fn check_seats(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn verify_sync_members(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let period = self.clock.rules().network.sync_period_of(epoch);
         let members = self.beacon.sync_committee(epoch).await?;
         let mut missing: BTreeSet<_> = members.into_iter().collect();
-        let own = self.syncing_in(epoch);
+        let own = self.sync_committee_candidates(epoch);
         let planned: BTreeSet<_> =
             self.duty_cache.sync_members(period).iter().map(|duty| duty.validator_index).collect();
         if own.intersection(&missing).any(|index| !planned.contains(index)) {
@@ -155,10 +164,10 @@ impl DutyFetcher {
         Ok(())
     }
 
-    async fn ask_for_seats(&self, seats: &mut Seats) -> Result<(), BeaconError> {
+    async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
             let (rules, now, known) = (Arc::clone(self.clock.rules()), self.now(), self.statuses.all());
-            let next = aside(seats, move |seats| seats.next(&rules.network, now, &known)).await;
+            let next = run_blocking(seats, move |seats| seats.next(&rules.network, now, &known)).await;
             let Some(question) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
             self.duty_cache.add_sync_members(question.period, &seated.duties);

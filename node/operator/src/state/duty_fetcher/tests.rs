@@ -123,7 +123,7 @@ async fn among_several_owners_a_removal_causes_no_request() {
     let (epoch, mut sent) = (fetcher.clock.epoch(), LastSent::default());
     let mut round = async |directory: &Directory| {
         fetcher.directory.store(Arc::new(directory.clone()));
-        fetcher.period_page(epoch).await.unwrap();
+        fetcher.fetch_period_if_missing(epoch).await.unwrap();
         fetcher.prepare_proposers(epoch, &mut sent).await.unwrap();
         ["/eth/v1/validator/duties/sync/", RECIPIENTS].map(|path| node.seen(path).len())
     };
@@ -136,12 +136,14 @@ async fn among_several_owners_a_removal_causes_no_request() {
 
 #[test]
 fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot_are_done() {
-    use crate::state::{inquiry::Inquiry, moment::Moment};
+    use crate::state::{inquiry::OwnStatusRefresh, moment::EpochPosition};
 
     let (rules, directory) = (chain(), directory_of(&[(1, OLD), (2, A_STRANGER)]));
-    let due = |millis| Inquiry::default().due(&directory, &Statuses::default(), Moment::at(&rules, millis));
+    let due = |millis| {
+        OwnStatusRefresh::default().due(&directory, &Statuses::default(), EpochPosition::at(&rules, millis))
+    };
     assert_eq!(due(rules.slot_start_millis(types::Slot(5)) + 2_000), [key(0)]);
-    assert!(due(Moment::quiet_from(&rules, types::Slot(5))).contains(&key(1)));
+    assert!(due(EpochPosition::quiet_from(&rules, types::Slot(5))).contains(&key(1)));
 }
 
 #[tokio::test]
@@ -218,8 +220,8 @@ async fn an_exiting_validator_needs_no_attester_duty_from_its_exit_epoch_on() {
     // The beacon node has no duty in either epoch, which is wrong in the first alone.
     for (epoch, attesters, questions) in [(last, 1, 2), (exit_epoch, 0, 1)] {
         let before = node.seen(ATTESTERS).len();
-        duties.attester_page(epoch).await.unwrap();
-        duties.attester_page(epoch).await.unwrap();
+        duties.fetch_attesters(epoch).await.unwrap();
+        duties.fetch_attesters(epoch).await.unwrap();
         assert_eq!(node.seen(ATTESTERS).len() - before, questions, "epoch {epoch}");
         assert_eq!(duties.statuses.attesters(&duties.directory.load(), epoch).len(), attesters);
     }
@@ -320,7 +322,7 @@ async fn seats_that_an_answer_has_left_out_are_found() {
     let path = "/eth/v1/validator/duties/sync/";
     node.on(path, Answer::ok(r#"{"data":[]}"#));
     fetcher.statuses.add(&fetcher.beacon.validators(&[own]).await.unwrap());
-    fetcher.period_page(Epoch(10)).await.unwrap();
+    fetcher.fetch_period_if_missing(Epoch(10)).await.unwrap();
 
     let seated = move |seen: &Seen| {
         let seat = |index: &str| {
