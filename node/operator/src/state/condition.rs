@@ -219,7 +219,7 @@ impl Assigned {
 }
 
 /// All validators of this operator by the order of their keys.
-pub(crate) fn survey(
+pub(crate) fn of_own_validators(
     directory: &Directory,
     statuses: &ValidatorStatuses,
     stopped: &HashSet<PublicKeyBytes>,
@@ -261,13 +261,13 @@ pub(crate) fn survey(
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct ConditionHistory {
     last: BTreeMap<PublicKeyBytes, Assigned>,
     removed: VecDeque<Assigned>,
     entered: BTreeMap<Condition, u64>,
 }
 
-impl Seen {
+impl ConditionHistory {
     /// Those that were not known to be slashed at the last look. After a start that is all of them: it may have happened meanwhile.
     fn newly_slashed<'a>(&self, now: &'a [Assigned]) -> Vec<&'a Assigned> {
         let was_slashed =
@@ -280,11 +280,11 @@ impl Seen {
 ///
 /// **Bound**: one entry for each validator of ours, and [`REMOVED_KEPT`] removed ones.
 #[derive(Debug, Default)]
-pub(crate) struct Conditions(Mutex<Seen>);
+pub(crate) struct Conditions(Mutex<ConditionHistory>);
 
 impl Conditions {
     /// Compares with the last look, and writes to the log what has changed. `is_removed`: the contract does not know this operator any more.
-    pub(crate) fn look(&self, now: Vec<Assigned>, is_removed: bool) {
+    pub(crate) fn update(&self, now: Vec<Assigned>, is_removed: bool) {
         let mut seen = self.seen();
         // Both are in the order of their keys, and in most slots nothing has changed.
         if seen.last.values().eq(&now) {
@@ -329,7 +329,7 @@ impl Conditions {
     }
 
     // The lock is held for plain map operations that do not panic half-way.
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+    fn seen(&self) -> MutexGuard<'_, ConditionHistory> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

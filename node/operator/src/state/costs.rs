@@ -43,7 +43,7 @@ impl Cost {
         Self { received: 1, micros: micros(took), ..Self::default() }
     }
 
-    fn with(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
+    fn combine(self, other: Self, join: impl Fn(u64, u64) -> u64) -> Self {
         Self {
             duties: join(self.duties, other.duties),
             failed_votes: join(self.failed_votes, other.failed_votes),
@@ -54,7 +54,7 @@ impl Cost {
     }
 
     fn add(&mut self, other: Self) {
-        *self = self.with(other, u64::saturating_add);
+        *self = self.combine(other, u64::saturating_add);
     }
 }
 
@@ -105,7 +105,7 @@ impl Costs {
             let shared = sums.get(&(*committee, None)).copied().unwrap_or_default();
             let all = duties.get(committee).copied().unwrap_or_default();
             let part = |shared: u64| shared.saturating_mul(own.duties).checked_div(all).unwrap_or(0);
-            let cost = own.with(shared, |own, shared| own.saturating_add(part(shared)));
+            let cost = own.combine(shared, |own, shared| own.saturating_add(part(shared)));
             owners.entry(*owner).or_default().add(cost);
         }
         owners

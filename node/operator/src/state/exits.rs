@@ -97,7 +97,7 @@ impl Exits {
     pub(crate) async fn run(self: Arc<Self>, mut requests: broadcast::Receiver<ExitRequest>) {
         loop {
             match requests.recv().await {
-                Ok(request) => self.ask(request).await,
+                Ok(request) => self.on_request(request).await,
                 Err(RecvError::Lagged(lost)) => {
                     tracing::warn!(
                         lost,
@@ -110,7 +110,7 @@ impl Exits {
         }
     }
 
-    pub(crate) async fn ask(self: &Arc<Self>, request: ExitRequest) {
+    pub(crate) async fn on_request(self: &Arc<Self>, request: ExitRequest) {
         let exit = pending(&self.clock, &request);
         self.requests().announce(exit);
         if request.own {

@@ -69,7 +69,7 @@ impl RecentHeads {
     }
 
     /// Judges the parent of a block of `slot`.
-    pub(crate) fn judge(&self, parent: Root, slot: Slot) -> Parent {
+    pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> Parent {
         let heads = self.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
         // The parent of a late block is the only other one to build on.
@@ -101,8 +101,8 @@ mod tests {
         heads
     }
 
-    fn judge(all: &[(u8, bool)], parent: u8) -> Parent {
-        heads(all).judge(Root::repeat_byte(parent), Slot(10))
+    fn check_parent(all: &[(u8, bool)], parent: u8) -> Parent {
+        heads(all).check_parent(Root::repeat_byte(parent), Slot(10))
     }
 
     #[test]
@@ -128,9 +128,9 @@ mod tests {
         assert_eq!(judge(&[(6, true), (9, true), (8, true)], 8), Parent::Plausible);
         assert_eq!(judge(&[(8, true), (9, true), (8, true)], 8), Parent::Old);
         let far_behind = heads(&[(18, true), (19, true), (1, true)]);
-        assert_eq!(far_behind.judge(Root::repeat_byte(18), Slot(20)), Parent::Old);
+        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Old);
         far_behind.return_to(Root::repeat_byte(18));
-        assert_eq!(far_behind.judge(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
+        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
         let many: Vec<_> = (0..200).map(|number| (number, true)).collect();
         assert_eq!(heads(&many).lock().len(), MAX_HEADS);
     }
