@@ -226,7 +226,7 @@ impl Conductor {
             precedence: Precedence::default(),
             costs: Costs::default(),
             recombiner,
-            votes,
+            batches,
             drops: Drops::default(),
             registrations: Registrations::default(),
             preferences: Preferences::of_records(&earlier),

@@ -121,7 +121,7 @@ impl Signer {
     }
 
     /// The latest slot of which a record of consensus counts.
-    pub(crate) fn reach(&self) -> Slot {
+    pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::reach(self.clock.rules(), unix_millis(), &self.witness())
     }
 
@@ -166,7 +166,8 @@ impl Signer {
         slot: Slot,
         used_reach: Option<u64>,
     ) -> Vec<ConsensusStart> {
-        let (vault, reach, _wait) = (Arc::clone(&self.vault), self.reach(), self.waits.begin());
+        let (vault, reach, _wait) =
+            (Arc::clone(&self.vault), self.latest_plausible_slot(), self.waits.begin());
         let write = move || match used_reach {
             Some(used_reach) => vault.record_slot_and_starts(slot, used_reach, &keys, reach),
             None => vault.begin_consensus_within(&keys, slot, reach),
@@ -183,7 +184,7 @@ impl Signer {
 
     /// The last slots in whose votes this operator has spoken, in the order of the committees. None if the history is not readable.
     pub(crate) async fn last_committee_duty_slots(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
-        let (vault, reach) = (Arc::clone(&self.vault), self.reach());
+        let (vault, reach) = (Arc::clone(&self.vault), self.latest_plausible_slot());
         let last =
             move |id| Ok(vault.last_consensus_of(id, RunnerRole::Committee)?.filter(|slot| *slot <= reach));
         let read = move || committees.into_iter().map(last).collect::<Result<_, vault::HistoryError>>();
@@ -245,17 +246,17 @@ impl Signer {
     }
 
     /// How many shares can sign.
-    pub(crate) fn ready(&self) -> usize {
+    pub(crate) fn ready_shares(&self) -> usize {
         self.vault.ready()
     }
 
     /// How many shares wait until the clock is certain.
-    pub(crate) fn waiting(&self) -> usize {
+    pub(crate) fn shares_awaiting_clock(&self) -> usize {
         self.vault.open_floors(Certainty::OpenTime)
     }
 
     /// How many shares are held to the plain floor until a beacon node tells the justified epoch.
-    pub(crate) fn open_sources(&self) -> usize {
+    pub(crate) fn shares_awaiting_source(&self) -> usize {
         self.vault.open_floors(Certainty::OpenSource)
     }
 
@@ -272,11 +273,11 @@ impl Signer {
 
     /// Why the history takes no writes at the moment.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.vault.failure().or_else(|| self.hang())
+        self.vault.failure().or_else(|| self.stalled_write())
     }
 
     /// Tells of a write that has not ended for a slot. A disk that hangs reports no error.
-    pub(crate) fn hang(&self) -> Option<String> {
+    pub(crate) fn stalled_write(&self) -> Option<String> {
         let waited =
             self.waits.oldest_without(&self.times.etcd).saturating_sub(self.times.remote_signer.oldest());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
@@ -291,7 +292,7 @@ impl Signer {
     }
 
     /// Shares that stopped because their record could not be written.
-    pub(crate) fn stopped(&self) -> HashSet<PublicKeyBytes> {
+    pub(crate) fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
         self.vault.stopped().into_iter().collect()
     }
 
