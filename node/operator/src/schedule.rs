@@ -486,7 +486,7 @@ impl Schedule {
     }
 
     /// Gives votes the word to start, on the head of the slot or on the clock.
-    async fn detect_after(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
+    async fn begin(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
         let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));

@@ -24,7 +24,7 @@ const fn preferences(proposal_slot: Slot, dependent_root: Root) -> ProposerPrefe
 }
 
 /// What the schedule does with the preferences for a proposal that depends on this block.
-async fn detect_after(world: &mut World, proposal: Slot, dependent_root: Root) -> RunId {
+async fn begin(world: &mut World, proposal: Slot, dependent_root: Root) -> RunId {
     let preferences = preferences(proposal, dependent_root);
     let plan = |duty| Plan { preferences: vec![(duty, preferences)], ..Plan::default() };
     begin_signing(world, BeaconRole::ProposerPreferences, proposal, plan).await

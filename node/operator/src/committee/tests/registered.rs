@@ -61,7 +61,7 @@ pub(super) async fn begin_signing(
 }
 
 /// The registration of the world's validator, begun.
-async fn detect_after(world: &mut World, ours: ValidatorRegistration) -> RunId {
+async fn begin(world: &mut World, ours: ValidatorRegistration) -> RunId {
     let plan = |duty| Plan { registrations: vec![(duty, ours)], ..Plan::default() };
     let slot = world.slot;
     begin_signing(world, BeaconRole::ValidatorRegistration, slot, plan).await
