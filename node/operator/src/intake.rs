@@ -102,7 +102,7 @@ impl Intake {
         let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
             if question.is_some() {
-                own.heard_question(slot);
+                own.record_probe(slot);
             }
             return false;
         }
@@ -151,7 +151,7 @@ impl Intake {
         };
         // Preferences are about slots to come, and no sign of life in these.
         let spoken = slot.min(self.context.clock.slot().next());
-        self.context.guards.quorums.hear_message(&candidate, spoken);
+        self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
         let (now, cost) = (self.context.clock.slot(), Cost::of_receiving(took));
         self.context.costs.charge_message(now, &self.context.directory.load(), &id.message_id, cost);
@@ -163,7 +163,7 @@ impl Intake {
                     .iter()
                     .copied()
                     .filter(|id| *id != self.context.identity.id);
-                own.heard_vote(committee, Thresholds::of_size(size), others, slot);
+                own.record_committee_message(committee, Thresholds::of_size(size), others, slot);
             }
             if !own.needs(slot) {
                 return;
@@ -205,7 +205,7 @@ impl MessageHandler for Intake {
             && !self.is_duplicate_instance(&candidate, &from)
         {
             if Probe::parse(&candidate.message.ssv_message).is_some() {
-                context.guards.quorums.hear_probe(candidate.committee, candidate.slot());
+                context.guards.quorums.record_probe(candidate.committee, candidate.slot());
             } else {
                 self.deliver(candidate, began.elapsed());
             }

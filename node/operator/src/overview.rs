@@ -173,7 +173,7 @@ impl Overview {
             registry_age: self.freshness.age(),
             clock: guards.clock(),
             disagreements: guards.disagreements.all(),
-            strange_blocks: guards.strange_blocks(),
+            strange_blocks: guards.wrong_recipient_blocks(),
             results: guards.results.at(slot, self.clock.rules().network.slots_per_epoch()),
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
@@ -226,9 +226,9 @@ impl Overview {
     /// [`Status::committee_ahead`], by the word of established committees.
     fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
         let order = self.rank_table();
-        self.guards
-            .quorums
-            .ahead(directory, now, |committee| order.of_committee(committee) == Rank::Established)
+        self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
+            order.of_committee(committee) == Rank::Established
+        })
     }
 
     /// The rank of an owner's cluster in a committee; `None` in a node that signs nothing.

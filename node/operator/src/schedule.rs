@@ -393,7 +393,7 @@ impl Schedule {
                 .iter()
                 .any(|duty| matches!(duty.role, BeaconRole::Attester | BeaconRole::SyncCommittee))
             {
-                self.context.guards.quorums.has_duty(committee, slot);
+                self.context.guards.quorums.record_duty(committee, slot);
             }
         }
     }

@@ -163,11 +163,11 @@ impl Interpreter {
     /// A decided vote tells who is silent, and whether the others skip them too.
     fn note_decision(&self, run: &Run, round: Round) {
         let (clock, quorums, slot) = (&self.context.clock, &self.context.guards.quorums, run.id.slot);
-        quorums.has_decided(self.committee, slot);
+        quorums.record_decision(self.committee, slot);
         if run.skipped >= Round::FIRST {
             let millis = unix_millis().saturating_sub(clock.start_of(slot));
             let together = round > Round::FIRST && is_before_first_timeout(clock.rules(), slot, millis);
-            quorums.has_skipped(self.committee, slot, together);
+            quorums.record_leader_skip(self.committee, slot, together);
         }
     }
 

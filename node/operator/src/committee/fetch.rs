@@ -103,7 +103,7 @@ async fn paying_block(
     let Some(((own, paid), validator)) = own.and_then(stranger).zip(scope.validator) else {
         return Some(first);
     };
-    context.guards.note_strange_block(own, slot, paid);
+    context.guards.note_wrong_recipient(own, slot, paid);
     context.ledger.update_records(scope, |record| warn(record, Warning::OtherFeeRecipient));
     context.beacon.tell_again();
 

@@ -13,7 +13,7 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 /// Notes who signed a message that was refused as too early. Its signature is verified only while its signer is not heard in time.
 pub(super) fn note(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified_signer(context, data) {
-        context.guards.quorums.hear_early(committee, operator, slot);
+        context.guards.quorums.record_early(committee, operator, slot);
     }
 }
 

@@ -51,7 +51,7 @@ impl MessageHandler for GossipHandler {
             return;
         }
         // Preferences are about slots to come, and no sign of life in these.
-        guards.quorums.hear_message(&candidate, slot.min(clock.slot().next()));
+        guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
             dry_run.on_message(&candidate, &directory.load(), micros);

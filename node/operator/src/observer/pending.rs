@@ -112,7 +112,7 @@ impl PendingDuties {
         };
         for (committee, plan) in plan::plan(&known, slot) {
             if !plan.committee_duties.is_empty() {
-                node.guards.quorums.has_duty(committee, slot);
+                node.guards.quorums.record_duty(committee, slot);
             }
             let blocks =
                 plan.proposals.into_iter().filter(|duty| is_past_waiting_period(duty.public_key, epoch));
@@ -143,7 +143,7 @@ impl PendingDuties {
                 && record.role != DutyRole::Proposer
                 && slot.saturating_add(UNDECIDED_AFTER_SLOTS) == now
             {
-                self.node.guards.quorums.has_not_decided(record.committee_id, slot);
+                self.node.guards.quorums.record_no_decision(record.committee_id, slot);
             }
             let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };
             ledger.update_record(slot, (validator, role), |kept| {

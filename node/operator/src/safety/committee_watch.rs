@@ -78,7 +78,7 @@ impl CommitteeWatch {
             }
         });
         let early = FIRST_EPOCHS.saturating_mul(rules.slots_per_epoch());
-        let is_early = quorums.began().is_none_or(|began| now < began.saturating_add(early));
+        let is_early = quorums.first_duty_slot().is_none_or(|began| now < began.saturating_add(early));
         let all = Arc::new(Committees::new(all, is_early));
         let written_off = all.iter().filter(|one| one.is_written_off());
         ledger.write_off(written_off.map(|one| (one.id, one.is_acknowledged)), now);

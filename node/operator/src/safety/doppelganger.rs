@@ -256,7 +256,7 @@ impl Watch {
     }
 
     /// No beacon node has answered the last question.
-    pub(crate) fn nobody_answers(&self) {
+    pub(crate) fn record_query_failure(&self) {
         if let Some(mut rules) = self.rules() {
             rules.is_unanswered = true;
         }
@@ -469,7 +469,7 @@ mod tests {
     fn silence_of_the_beacon_nodes_is_told_until_one_answers() {
         let (watch, own) = (Watch::new(true), own(&[A]));
         watch.tick(first(10), &own).unwrap();
-        watch.nobody_answers();
+        watch.record_query_failure();
         assert!(watch.observation().unwrap().is_unanswered);
         watch.tick(last(11), &own).unwrap();
         watch.answer(Epoch(10), &[(A, false)]);

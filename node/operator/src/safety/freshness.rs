@@ -80,7 +80,7 @@ impl Freshness {
     }
 
     /// Whether this node has read every block that another operator can have applied by this slot: those lie the follow distance back.
-    pub(crate) fn is_abreast(&self, slot: Slot) -> bool {
+    pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(LEAST_ROOM);
         self.age_in(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
     }

@@ -126,7 +126,7 @@ impl Guards {
     }
 
     /// The own beacon node has built a block that pays somebody whom the owner has not named.
-    pub(crate) fn note_strange_block(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
+    pub(crate) fn note_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
         self.strange_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             %slot, validator = %own.public_key, wanted = %own.fee_recipient, %paid,
@@ -136,7 +136,7 @@ impl Guards {
     }
 
     /// Local blocks whose fees go elsewhere.
-    pub(crate) fn strange_blocks(&self) -> u64 {
+    pub(crate) fn wrong_recipient_blocks(&self) -> u64 {
         self.strange_blocks.load(Ordering::Relaxed)
     }
 }
@@ -254,11 +254,11 @@ impl Monitors {
                 tracing::info!(%epoch, asked = validators.len(), still_watched = open.watched, "doppelganger check in progress");
             }
             Ok(Err(error)) => {
-                watch.nobody_answers();
+                watch.record_query_failure();
                 tracing::warn!(%epoch, %error, "doppelganger check: no beacon node reports validator liveness; {LIVENESS_FLAGS}");
             }
             Err(_) => {
-                watch.nobody_answers();
+                watch.record_query_failure();
                 tracing::warn!(%epoch, "doppelganger check: the liveness query timed out on all beacon nodes");
             }
         }

@@ -82,18 +82,18 @@ impl OwnSlots {
         self.claimed().slots.contains(&slot)
     }
 
-    pub(crate) fn set_spoken(&self, slot: Option<Slot>) {
+    pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
         self.claimed().spoken = slot;
     }
 
-    pub(crate) fn heard_question(&self, slot: Slot) {
+    pub(crate) fn record_probe(&self, slot: Slot) {
         let mut claimed = self.claimed();
         claimed.asked = claimed.asked.max(Some(slot));
     }
 
     /// Other operators have spoken in a vote. It counts from f + 1 of them on: a liar could speak to one machine alone, and so make
     /// the others look cut off.
-    pub(crate) fn heard_vote(
+    pub(crate) fn record_committee_message(
         &self,
         committee: CommitteeId,
         thresholds: Thresholds,

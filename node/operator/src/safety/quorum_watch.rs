@@ -112,7 +112,7 @@ pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Heard>>);
 
 impl QuorumWatch {
     /// A committee of ours has a duty in this slot.
-    pub(crate) fn has_duty(&self, committee: CommitteeId, slot: Slot) {
+    pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.lock();
         let heard = all.entry(committee).or_insert_with(|| Heard::new(slot));
         // The clock may have been set back.
@@ -121,7 +121,7 @@ impl QuorumWatch {
     }
 
     /// This node has seen the committee decide its vote of this slot.
-    pub(crate) fn has_decided(&self, committee: CommitteeId, slot: Slot) {
+    pub(crate) fn record_decision(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.decisions.add(slot);
             heard.evidence.decide(slot);
@@ -129,14 +129,14 @@ impl QuorumWatch {
     }
 
     /// The vote of this slot is late and not decided, for no cause of this node's.
-    pub(crate) fn has_not_decided(&self, committee: CommitteeId, slot: Slot) {
+    pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.evidence.fail_to_decide(slot);
         }
     }
 
     /// This node may not hear these committees now.
-    pub(crate) fn was_deaf(&self, committees: &[CommitteeId], now: Slot) {
+    pub(crate) fn record_disconnected(&self, committees: &[CommitteeId], now: Slot) {
         let mut all = self.lock();
         for committee in committees {
             if let Some(heard) = all.get_mut(committee) {
@@ -146,14 +146,14 @@ impl QuorumWatch {
     }
 
     /// This node has skipped the leader of this slot's vote, alone or with enough others.
-    pub(crate) fn has_skipped(&self, committee: CommitteeId, slot: Slot, together: bool) {
+    pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.skipped_together = together.then_some(slot);
         }
     }
 
     /// An operator has asked for copies of itself. That is no work on a duty, but the other clients count it as a round change.
-    pub(crate) fn hear_probe(&self, committee: CommitteeId, slot: Slot) {
+    pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.probed = heard.probed.max(Some(slot));
         }
@@ -166,7 +166,7 @@ impl QuorumWatch {
     }
 
     /// The operators that were silent while the others decided votes.
-    pub(crate) fn left_out(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
+    pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.lock();
         let Some(heard) = all.get(&committee.id) else { return Vec::new() };
         let Some(since) = heard.decisions.since(now) else { return Vec::new() };
@@ -181,11 +181,11 @@ impl QuorumWatch {
     /// These operators of a committee of ours spoke about its vote of this slot.
     #[cfg(test)]
     pub(crate) fn hear(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
-        self.hear_in(RunnerRole::Committee, committee, operators, slot);
+        self.record_senders(RunnerRole::Committee, committee, operators, slot);
     }
 
     /// These operators of a committee of ours spoke about a duty of this slot; their signatures hold.
-    fn hear_in(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
+    fn record_senders(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
         // Without a duty of ours there is nothing to measure by.
         let Some(heard) = all.get_mut(&committee) else { return };
@@ -198,21 +198,21 @@ impl QuorumWatch {
         }
     }
 
-    /// As [`Self::hear_in`], for an accepted message that counts as one about `slot`.
-    pub(crate) fn hear_message(&self, candidate: &Candidate, slot: Slot) {
+    /// As [`Self::record_senders`], for an accepted message that counts as one about `slot`.
+    pub(crate) fn record_message(&self, candidate: &Candidate, slot: Slot) {
         let (committee, operators) = (candidate.committee, &candidate.message.operator_ids);
         let role = candidate.message.ssv_message.msg_id.role();
-        self.hear_in(role, committee, operators, slot);
+        self.record_senders(role, committee, operators, slot);
         if let Content::PartialSignatures(bundle) = &candidate.content
             && bundle.msg_type == PartialSignatureType::PostConsensus
             && role == RunnerRole::Committee
         {
-            self.hear_signatures(committee, operators, slot);
+            self.record_signers(committee, operators, slot);
         }
     }
 
     /// These operators have signed the decided vote of this slot.
-    fn hear_signatures(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
+    fn record_signers(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
         let Some(heard) = all.get_mut(&committee) else { return };
         for operator in operators {
@@ -236,7 +236,7 @@ impl QuorumWatch {
     }
 
     /// An operator of a committee of ours has signed such a message.
-    pub(crate) fn hear_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
+    pub(crate) fn record_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.early.insert(operator, slot);
         }
@@ -245,7 +245,7 @@ impl QuorumWatch {
     /// A slot, more than one ahead of `now`, that more operators of a committee have reached than may lie. Only those count who said nothing in
     /// time about the last duty: what they once signed under a fast clock can be replayed. And only committees that are witnesses: a
     /// stranger's operators may all lie.
-    pub(crate) fn ahead(
+    pub(crate) fn slot_of_peers_ahead(
         &self,
         directory: &Directory,
         now: Slot,
@@ -281,7 +281,7 @@ impl QuorumWatch {
     }
 
     /// The first duty of the committee that is watched longest.
-    pub(crate) fn began(&self) -> Option<Slot> {
+    pub(crate) fn first_duty_slot(&self) -> Option<Slot> {
         self.lock().values().map(|heard| heard.evidence.first).min()
     }
 

@@ -41,7 +41,7 @@ impl Schedule {
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
-                own.set_spoken(self.last_committee_duty_slot().await);
+                own.set_last_consensus(self.last_committee_duty_slot().await);
             }
             let has_searched = silent.take().map(Slot::next) == Some(slot);
             let is_alone =

@@ -84,7 +84,7 @@ impl Context {
 
     /// The same for judging other operators: nobody, if they may have read blocks that this node has not.
     pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
-        if self.freshness.is_abreast(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
+        if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
 
     /// What speaks against the parent of a block of this slot, by the heads of the own beacon nodes.

@@ -52,7 +52,7 @@ impl SlotLeaders {
         }
         let committee = Arc::clone(context.directory.load().committee(committee)?);
         let own = context.identity.id;
-        let mut silent = context.guards.quorums.left_out(&committee, context.clock.slot());
+        let mut silent = context.guards.quorums.silent_operators(&committee, context.clock.slot());
         silent.retain(|operator| *operator != own);
         let fork = context.clock.rules().network.fork_at(slot);
         let others_skip = context.guards.quorums.others_skip(committee.id, *silent.first()?);

@@ -46,7 +46,7 @@ impl Context {
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
             && !self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)).is_own
         {
-            self.guards.quorums.has_not_decided(committee, slot);
+            self.guards.quorums.record_no_decision(committee, slot);
         }
         if end == End::Submitted
             || (self.counts_as_node_failure(run.rank, run.id.slot) && !run.waits_for_riders())

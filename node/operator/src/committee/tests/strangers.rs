@@ -120,10 +120,10 @@ impl Joined {
                 slot,
             );
             context.ledger.schedule(context.clock.rules().network.epoch_of(slot), committee, &[duty]);
-            context.guards.quorums.has_duty(committee, slot);
+            context.guards.quorums.record_duty(committee, slot);
             if is_submitted {
                 context.guards.quorums.hear(committee, &members(), slot);
-                context.guards.quorums.has_decided(committee, slot);
+                context.guards.quorums.record_decision(committee, slot);
                 context.ledger.end(slot, ValidatorIndex(index), BeaconRole::Attester, End::Submitted);
             }
         }
@@ -191,7 +191,7 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_vot
     use health::Code::{CommitteeNoQuorum, NoCommitteeWorks};
     let mut joined = Joined::new().await;
     let (context, now) = (Arc::clone(&joined.world.context), joined.world.slot);
-    let theirs = |ago| context.guards.quorums.has_duty(joined.theirs, now.saturating_sub(ago));
+    let theirs = |ago| context.guards.quorums.record_duty(joined.theirs, now.saturating_sub(ago));
     [20, 19].into_iter().for_each(theirs);
     assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
     joined.voted(11, [true, false]).await;

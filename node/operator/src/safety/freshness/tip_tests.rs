@@ -253,7 +253,7 @@ fn a_limit_that_leaves_just_the_least_room_is_not_blamed() {
 fn a_node_is_abreast_of_the_others_up_to_the_follow_distance_after_its_last_block() {
     let node = Node::new("mainnet", 8, None);
     node.read(332, 340);
-    assert_eq!([348, 349].map(|slot| node.freshness.is_abreast(Slot(slot))), [true, false]);
+    assert_eq!([348, 349].map(|slot| node.freshness.has_caught_up(Slot(slot))), [true, false]);
 }
 
 #[test]

@@ -101,7 +101,7 @@ async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_ha
 async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
     let ((monitors, _node, _registry), log) = (monitors(0).await, Log::start());
     let quorums = &monitors.guards.quorums;
-    (80..100).for_each(|slot| quorums.has_duty(COMMITTEE, Slot(slot)));
+    (80..100).for_each(|slot| quorums.record_duty(COMMITTEE, Slot(slot)));
     let told = [&[][..], &[2], &[3], &[]].map(|heard| {
         quorums.hear(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
         monitors.look_at_committees();

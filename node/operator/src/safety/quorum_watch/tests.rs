@@ -36,9 +36,9 @@ fn undecided(watch: &QuorumWatch, slots: std::ops::Range<u64>, nth: u64, speaker
     let pass = |slot: u64| {
         let state = health(watch, &directory, Slot(slot)).unwrap_or_default().state;
         if slot.is_multiple_of(nth) {
-            watch.has_duty(id, Slot(slot));
+            watch.record_duty(id, Slot(slot));
             watch.hear(id, &speakers, Slot(slot));
-            watch.has_not_decided(id, Slot(slot));
+            watch.record_no_decision(id, Slot(slot));
         }
         state
     };
@@ -52,7 +52,7 @@ fn an_even_split_never_decides_with_many_duties_and_with_few_until_the_next_deci
         let states = undecided(&watch, 64..200, nth, &[2, 3, 4]);
         assert!(states[..noticed].iter().all(|state| *state == State::Unknown), "{states:?}");
         assert!(states[noticed..].iter().all(|state| *state == State::NeverDecides), "{states:?}");
-        watch.has_decided(id, Slot(200));
+        watch.record_decision(id, Slot(200));
         assert_eq!(health(&watch, &directory, Slot(201)).unwrap().state, State::Working);
     }
 }
@@ -62,7 +62,7 @@ fn a_committee_that_decides_without_this_node_works_but_not_on_the_word_of_one()
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     undecided(&watch, 1..20, 1, &[2, 3, 4]);
     let states = [2, 3].map(|signer| {
-        watch.hear_signatures(id, &[OperatorId(signer)], Slot(19));
+        watch.record_signers(id, &[OperatorId(signer)], Slot(19));
         health(&watch, &directory, Slot(20)).unwrap().state
     });
     assert_eq!(states, [State::NeverDecides, State::Working]);
@@ -72,7 +72,7 @@ fn a_committee_that_decides_without_this_node_works_but_not_on_the_word_of_one()
 fn a_lost_quorum_is_no_disagreement_when_it_goes_or_when_it_returns() {
     let ((_, id), watch) = (directory(), QuorumWatch::default());
     undecided(&watch, 9..10, 1, &[2, 3, 4]);
-    watch.has_decided(id, Slot(9));
+    watch.record_decision(id, Slot(9));
     let mut states = undecided(&watch, 10..40, 1, &[2]);
     states.extend(undecided(&watch, 40..43, 1, &[2, 3]));
     states.dedup();
@@ -83,13 +83,13 @@ fn a_lost_quorum_is_no_disagreement_when_it_goes_or_when_it_returns() {
 fn a_committee_that_never_decides_does_not_work_because_its_operators_paused() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     undecided(&watch, 9..10, 1, &[2, 3, 4]);
-    watch.has_decided(id, Slot(9));
+    watch.record_decision(id, Slot(9));
     let mut states = undecided(&watch, 10..30, 1, &[2, 3, 4]);
     states.extend(undecided(&watch, 30..50, 1, &[2]));
     states.extend(undecided(&watch, 50..70, 1, &[2, 3, 4]));
     states.dedup();
     assert_eq!(states, [State::Working, State::NeverDecides, State::NoQuorum, State::NeverDecides]);
-    watch.has_decided(id, Slot(69));
+    watch.record_decision(id, Slot(69));
     assert_eq!(health(&watch, &directory, Slot(70)).unwrap().state, State::Working);
 }
 
@@ -98,15 +98,15 @@ fn a_committee_that_never_decides_does_not_work_because_its_operators_paused() {
 fn an_operator_that_sends_registrations_and_no_votes_is_silent_and_still_leads_its_rounds() {
     let ((directory, id), watch, idle) = (directory(), QuorumWatch::default(), OperatorId(4));
     for slot in (1..=20).map(Slot) {
-        watch.has_duty(id, slot);
+        watch.record_duty(id, slot);
         watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], slot);
-        watch.hear_in(RunnerRole::ValidatorRegistration, id, &[idle], slot);
-        watch.has_decided(id, slot);
+        watch.record_senders(RunnerRole::ValidatorRegistration, id, &[idle], slot);
+        watch.record_decision(id, slot);
         health(&watch, &directory, slot);
     }
     let verdict = health(&watch, &directory, Slot(21)).unwrap();
     assert_eq!((verdict.state, verdict.silent), (State::NeedsEveryone, [(idle, Slot(1))].into()));
-    assert_eq!(watch.left_out(directory.committee(id).unwrap(), Slot(21)), []);
+    assert_eq!(watch.silent_operators(directory.committee(id).unwrap(), Slot(21)), []);
     watch.hear(id, &[idle], Slot(20));
     assert_eq!(health(&watch, &directory, Slot(21)).unwrap().state, State::Working);
 }
@@ -117,8 +117,8 @@ fn nobody_is_named_while_the_votes_are_in_the_chain_or_this_node_is_deaf() {
         [(false, false, State::NoQuorum), (true, false, State::NotHeard), (false, true, State::NotHeard)]
     {
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
-        (1..20).for_each(|slot| watch.has_duty(id, Slot(slot)));
-        watch.was_deaf(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
+        (1..20).for_each(|slot| watch.record_duty(id, Slot(slot)));
+        watch.record_disconnected(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
         let verdicts = watch.judge(&directory, Slot(20), |_| true, |_, _| is_in_chain);
         assert_eq!((verdicts[&id].state, verdicts[&id].silent.is_empty()), (state, state == State::NotHeard));
     }
@@ -128,11 +128,11 @@ fn nobody_is_named_while_the_votes_are_in_the_chain_or_this_node_is_deaf() {
 fn a_committee_with_two_dead_operators_of_four_is_short_after_two_duties_and_well_again_with_one_back() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     let short = |now| shortages(&watch, &directory, Slot(now));
-    watch.has_duty(id, Slot(10));
+    watch.record_duty(id, Slot(10));
     watch.hear(id, &[OperatorId(2), OperatorId(3), OperatorId(4)], Slot(10));
     assert_eq!(short(12), []);
     for slot in [20, 30] {
-        watch.has_duty(id, Slot(slot));
+        watch.record_duty(id, Slot(slot));
         watch.hear(id, &[OWN, OperatorId(2)], Slot(slot));
     }
     assert_eq!(short(30), [], "the second is not over");
@@ -146,15 +146,15 @@ fn a_committee_with_two_dead_operators_of_four_is_short_after_two_duties_and_wel
 #[test]
 fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_time() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
-    let ahead = |now| watch.ahead(&directory, Slot(now), |_| true);
-    watch.has_duty(id, Slot(10));
-    watch.hear_early(id, OperatorId(2), Slot(900));
+    let ahead = |now| watch.slot_of_peers_ahead(&directory, Slot(now), |_| true);
+    watch.record_duty(id, Slot(10));
+    watch.record_early(id, OperatorId(2), Slot(900));
     assert_eq!(ahead(12), None, "one may lie");
-    watch.hear_early(id, OperatorId(3), Slot(17));
+    watch.record_early(id, OperatorId(3), Slot(17));
     assert_eq!((ahead(12), ahead(15), ahead(16)), (Some(Slot(17)), Some(Slot(17)), None));
     let other = CommitteeId([9; 32]);
-    watch.has_duty(other, Slot(11));
-    watch.has_decided(other, Slot(11));
+    watch.record_duty(other, Slot(11));
+    watch.record_decision(other, Slot(11));
     assert_eq!((ahead(13), ahead(14)), (None, Some(Slot(17))), "another committee has this node's time");
     assert!(watch.wants_early(id, OperatorId(3), Slot(18), Slot(14)));
     watch.hear(id, &[OperatorId(3)], Slot(10));
@@ -166,7 +166,7 @@ fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_t
 fn a_committee_with_a_duty_in_every_slot_is_judged_by_those_that_are_over() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     let mut shortages = (1..=30).map(|slot| {
-        watch.has_duty(id, Slot(slot));
+        watch.record_duty(id, Slot(slot));
         if slot <= 18 {
             watch.hear(id, &[OperatorId(2), OperatorId(3)], Slot(slot));
         }
@@ -178,13 +178,13 @@ fn a_committee_with_a_duty_in_every_slot_is_judged_by_those_that_are_over() {
 #[test]
 fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once_it_is_heard() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
-    let left_out = |now| watch.left_out(directory.committee(id).unwrap(), Slot(now));
-    (1..=20).for_each(|slot| watch.has_duty(id, Slot(slot)));
+    let left_out = |now| watch.silent_operators(directory.committee(id).unwrap(), Slot(now));
+    (1..=20).for_each(|slot| watch.record_duty(id, Slot(slot)));
     assert_eq!(left_out(20), [], "nothing was decided: this node may be cut off");
     for slot in 21..=24 {
-        watch.has_duty(id, Slot(slot));
+        watch.record_duty(id, Slot(slot));
         watch.hear(id, &[OWN, OperatorId(2), OperatorId(3)], Slot(slot));
-        watch.has_decided(id, Slot(slot));
+        watch.record_decision(id, Slot(slot));
     }
     assert_eq!(left_out(25), [OperatorId(4)]);
     watch.hear(id, &[OperatorId(4)], Slot(25));
@@ -194,17 +194,17 @@ fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once
 #[test]
 fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
     let ((_, id), watch, silent) = (directory(), QuorumWatch::default(), OperatorId(4));
-    watch.has_duty(id, Slot(10));
+    watch.record_duty(id, Slot(10));
     assert!(!watch.others_skip(id, silent));
-    watch.has_skipped(id, Slot(10), true);
+    watch.record_leader_skip(id, Slot(10), true);
     assert!(watch.others_skip(id, silent));
     watch.hear(id, &[silent], Slot(10));
     assert!(!watch.others_skip(id, silent));
-    watch.hear_probe(id, Slot(18));
-    watch.has_skipped(id, Slot(18), true);
+    watch.record_probe(id, Slot(18));
+    watch.record_leader_skip(id, Slot(18), true);
     assert!(!watch.others_skip(id, silent), "nor does one beside a probe");
-    watch.has_skipped(id, Slot(22), true);
-    watch.has_skipped(id, Slot(26), false);
+    watch.record_leader_skip(id, Slot(22), true);
+    watch.record_leader_skip(id, Slot(26), false);
     assert!(!watch.others_skip(id, silent), "the last time counts");
 }
 
@@ -212,7 +212,7 @@ fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
 fn a_node_that_starts_has_time_to_find_its_peers() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     for slot in 100..108 {
-        watch.has_duty(id, Slot(slot));
+        watch.record_duty(id, Slot(slot));
         assert_eq!(shortages(&watch, &directory, Slot(slot)), [], "slot {slot}");
     }
     assert_eq!(shortages(&watch, &directory, Slot(108)).len(), 1);
@@ -221,18 +221,18 @@ fn a_node_that_starts_has_time_to_find_its_peers() {
 #[test]
 fn a_committee_without_duties_is_not_judged() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
-    (1..40).for_each(|slot| watch.has_duty(id, Slot(slot)));
+    (1..40).for_each(|slot| watch.record_duty(id, Slot(slot)));
     assert_eq!(shortages(&watch, &directory, Slot(39 + JUDGED)).len(), 1);
     assert_eq!(shortages(&watch, &directory, Slot(40 + JUDGED)), []);
-    watch.has_duty(id, Slot(500));
-    watch.has_duty(id, Slot(501));
+    watch.record_duty(id, Slot(500));
+    watch.record_duty(id, Slot(501));
     assert_eq!(shortages(&watch, &directory, Slot(507)), [], "it begins anew");
 }
 
 #[test]
 fn a_committee_whose_clusters_are_all_liquidated_needs_no_quorum() {
     let ((mut directory, id), watch) = (directory(), QuorumWatch::default());
-    (1..=20).for_each(|slot| watch.has_duty(id, Slot(slot)));
+    (1..=20).for_each(|slot| watch.record_duty(id, Slot(slot)));
     assert_eq!(shortages(&watch, &directory, Slot(20)).len(), 1);
     change_own(&mut directory, |own| own.liquidated = true);
     assert_eq!(shortages(&watch, &directory, Slot(21)), []);
@@ -245,7 +245,7 @@ fn what_is_not_ours_is_forgotten_and_whoever_has_no_duty_takes_no_place() {
     let ((mut directory, id), watch) = (directory(), QuorumWatch::default());
     watch.hear(id, &[OWN], Slot(9));
     assert!(watch.lock().is_empty());
-    (1..99).for_each(|slot| watch.has_duty(id, Slot(slot)));
+    (1..99).for_each(|slot| watch.record_duty(id, Slot(slot)));
     assert_eq!(watch.lock()[&id].duties.0.len(), REMEMBERED);
     directory.committees.clear();
     assert_eq!(shortages(&watch, &directory, Slot(100)), []);

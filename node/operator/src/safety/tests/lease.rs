@@ -64,7 +64,7 @@ async fn a_machine_needs_messages_of_its_own_slots_and_of_those_that_may_become_
 #[tokio::test]
 async fn only_votes_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
     let (_, own) = former_holder().await;
-    own.set_spoken(Some(Slot(11)));
+    own.set_last_consensus(Some(Slot(11)));
     let votes = [10, 11, 12, 14].map(|slot| own.is_exclusive(RunnerRole::Committee, Slot(slot)));
     assert_eq!(votes, [false, false, true, false]);
     assert!(!own.is_exclusive(RunnerRole::Proposer, Slot(12)));
@@ -73,7 +73,7 @@ async fn only_votes_of_own_slots_after_those_of_earlier_holders_are_exclusive() 
 #[tokio::test]
 async fn a_group_is_not_alone_if_a_newcomer_has_asked_since_its_claim() {
     let (_, own) = former_holder().await;
-    own.heard_question(Slot(14));
+    own.record_probe(Slot(14));
     assert_eq!([13, 14, 15].map(|slot| own.is_alone_after(claim(slot))), [false, false, true]);
     assert!(!own.is_alone_after(SlotClaim { is_alone: false, ..claim(15) }));
 }
@@ -83,7 +83,12 @@ async fn a_vote_is_heard_once_and_from_more_operators_of_one_committee_than_may_
     let (group, own) = former_holder().await;
     let heard = |committee, operator, slot| {
         let signers = [OperatorId(operator)].into_iter();
-        own.heard_vote(CommitteeId([committee; 32]), Thresholds::of_size(4), signers, Slot(slot));
+        own.record_committee_message(
+            CommitteeId([committee; 32]),
+            Thresholds::of_size(4),
+            signers,
+            Slot(slot),
+        );
         std::mem::take(&mut *group.heard.lock().unwrap())
     };
     assert_eq!([heard(1, 2, 20), heard(1, 2, 20), heard(2, 3, 22)], [[]; 3]);

@@ -80,14 +80,14 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
 #[test]
 fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
     let watch = QuorumWatch::default();
-    (0..2).for_each(|_| watch.has_duty(COMMITTEE, Slot(10)));
+    (0..2).for_each(|_| watch.record_duty(COMMITTEE, Slot(10)));
     assert!(watch.judge(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
 }
 
 #[test]
 fn a_message_is_early_from_two_slots_ahead_on() {
     let watch = QuorumWatch::default();
-    watch.has_duty(COMMITTEE, Slot(10));
+    watch.record_duty(COMMITTEE, Slot(10));
     assert_eq!(
         [11, 12].map(|slot| watch.wants_early(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
         [false, true]
@@ -97,12 +97,12 @@ fn a_message_is_early_from_two_slots_ahead_on() {
 #[test]
 fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clock_is_behind() {
     let (watch, others) = (QuorumWatch::default(), [2, 3].map(OperatorId));
-    watch.has_duty(COMMITTEE, Slot(5));
+    watch.record_duty(COMMITTEE, Slot(5));
     watch.hear(COMMITTEE, &others, Slot(5));
-    watch.has_duty(COMMITTEE, Slot(10));
-    others.into_iter().for_each(|operator| watch.hear_early(COMMITTEE, operator, Slot(17)));
-    assert_eq!(watch.ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
-    assert_eq!(watch.ahead(&directory(), Slot(12), |_| false), None);
+    watch.record_duty(COMMITTEE, Slot(10));
+    others.into_iter().for_each(|operator| watch.record_early(COMMITTEE, operator, Slot(17)));
+    assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
+    assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| false), None);
 }
 
 #[test]
