@@ -74,7 +74,7 @@ impl Status {
     fn clock_reasons(&self) -> impl Iterator<Item = Reason> {
         let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
             .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
-            .filter(|_| !self.clock.is_unfit());
+            .filter(|_| !self.clock.exceeds_gossip_disparity());
         let silent = self.silent_until.map(|slot| Reason::SilentUntil { slot });
         [self.clock.reason(self.slot_millis), behind, silent].into_iter().flatten()
     }

@@ -82,7 +82,7 @@ impl ClockState {
 
     /// Whether it is so far off that the node is not fit for its duties.
     #[must_use]
-    pub fn is_unfit(&self) -> bool {
+    pub fn exceeds_gossip_disparity(&self) -> bool {
         self.is_off
             && self.ahead_millis.is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > UNFIT)
     }
@@ -98,7 +98,7 @@ impl ClockState {
     #[must_use]
     pub fn reason(&self, slot_millis: u64) -> Option<Reason> {
         let offset = self.problem()?;
-        Some(if self.is_unfit() {
+        Some(if self.exceeds_gossip_disparity() {
             Reason::ClockOff { offset, slot_millis }
         } else {
             Reason::ClockDrifting { offset }
@@ -156,10 +156,10 @@ mod tests {
     #[test]
     fn a_small_offset_is_an_alarm_and_a_big_one_stands_in_the_way() {
         let state = |ahead, error| ClockState::default().after(&[offset(ahead, error)]);
-        assert!(state(-400, 5).problem().is_some() && !state(-400, 5).is_unfit());
-        assert!(state(-501, 5).is_unfit());
-        assert!(!state(600, 550).is_unfit(), "it is not certain that it is off at all");
-        assert!(!ClockState::default().is_unfit());
+        assert!(state(-400, 5).problem().is_some() && !state(-400, 5).exceeds_gossip_disparity());
+        assert!(state(-501, 5).exceeds_gossip_disparity());
+        assert!(!state(600, 550).exceeds_gossip_disparity(), "it is not certain that it is off at all");
+        assert!(!ClockState::default().exceeds_gossip_disparity());
     }
 
     #[test]

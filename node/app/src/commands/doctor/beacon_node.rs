@@ -227,7 +227,7 @@ fn clock(offsets: &[ClockOffset], slot_millis: u64) -> Finding {
     let detail = format!("{ahead:+} ms relative to the beacon nodes, give or take {} ms", state.error_millis);
     Grade::Warning
         .when(state.is_off)
-        .max(Grade::Failed.when(state.is_unfit()))
+        .max(Grade::Failed.when(state.exceeds_gossip_disparity()))
         .of("clock", detail, advice)
         .because(state.reason(slot_millis))
 }

@@ -65,7 +65,7 @@ async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     assert_eq!((witness.newest_block, witness.clocks.len()), (Some(Slot(97)), 1));
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);
-    assert!(guards.clock().is_unfit());
+    assert!(guards.clock().exceeds_gossip_disparity());
     assert_eq!(guards.recipients.since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
 }
 
