@@ -38,7 +38,7 @@ use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{TimeEvidence, reach};
-use crate::safety::doppelganger::Watch;
+use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::duplicate_instance::{DuplicateInstance, Presence};
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
@@ -191,7 +191,7 @@ impl Conductor {
         let statuses = ValidatorStatuses::default();
         let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(&clock)));
         ledger.resume_after(&log);
-        let watch = Watch::new(safety.doppelganger);
+        let watch = DoppelgangerWatch::new(safety.doppelganger);
         let guards = Arc::new(Guards::new(watch.clone()));
         let nodes = beacon.clone();
         let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age)

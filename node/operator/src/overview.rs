@@ -22,7 +22,7 @@ use crate::intake::verdicts::{GossipCounts, Verdicts};
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Balance, Ledger};
 use crate::safety::clock_offset::ClockState;
-use crate::safety::doppelganger::Observation;
+use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::freshness::{Freshness, RegistryAge};
 use crate::safety::guards::Guards;
@@ -68,7 +68,7 @@ pub struct Status {
     /// Accepted messages dropped at a bound, by reason.
     pub drops: Vec<(&'static str, u64)>,
     /// Validators under observation; `None` without doppelganger protection.
-    pub observation: Option<Observation>,
+    pub observation: Option<DoppelgangerStatus>,
     /// How old the registry is.
     pub registry_age: RegistryAge,
     /// Our clock against the beacon nodes'.

@@ -119,7 +119,7 @@ fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     }
 }
 
-/// The head of this slot or of a later one. Waits for ever when nobody tells of heads any more: then the clock starts duties.
+/// The head of this slot or of a later one. CallTimer for ever when nobody tells of heads any more: then the clock starts duties.
 pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
     if let Ok(head) = heads.wait_for(|head| head.is_some_and(|head| head.slot >= slot)).await
         && let Some(head) = *head

@@ -38,7 +38,7 @@ use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
 use crate::committee::signing::signer::{Answer, SignJob};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
-use crate::safety::doppelganger::guarded;
+use crate::safety::doppelganger::withheld_role;
 use crate::state::ranks::Rank;
 
 /// Carries out the effects of one committee's machines.
@@ -416,7 +416,7 @@ impl Interpreter {
         self.answer_later(run.id, async move {
             let stage = request.stage;
             let duties: Vec<_> =
-                request.tasks.iter().map(|task| (task.validator, guarded(&task.object))).collect();
+                request.tasks.iter().map(|task| (task.validator, withheld_role(&task.object))).collect();
             let objects = if is_sign_only {
                 request.tasks.iter().map(|task| task.object.clone()).collect()
             } else {

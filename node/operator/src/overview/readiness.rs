@@ -5,8 +5,8 @@ use health::{Failures, Reason};
 use journal::Party;
 
 use super::Status;
-use crate::safety::doppelganger::Observation;
-use crate::safety::slowness::Slow;
+use crate::safety::doppelganger::DoppelgangerStatus;
+use crate::safety::slowness::SlowParty;
 
 impl Status {
     /// Every obstacle and note of the conductor, with so many peers connected.
@@ -26,7 +26,7 @@ impl Status {
     }
 
     fn share_reasons(&self) -> Vec<Reason> {
-        let Observation { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
+        let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
         // A share may be both blocked and watched.
@@ -102,7 +102,7 @@ impl Status {
     }
 
     fn slow_service_reason(&self) -> Option<Reason> {
-        let Slow { party, millis } = self.results.slow?;
+        let SlowParty { party, millis } = self.results.slow?;
         match party {
             Party::BeaconNode => Some(Reason::BeaconNodeSlow { millis }),
             Party::RemoteSigner => Some(Reason::SignerSlow { millis }),
@@ -174,7 +174,7 @@ mod tests {
     }
 
     fn failing_duties_reason(reason: FailureReason, slow: Option<Party>) -> Status {
-        let slow = slow.map(|party| Slow { party, millis: 1_500 });
+        let slow = slow.map(|party| SlowParty { party, millis: 1_500 });
         let results = Results { judged: 8, failed_here: 4, reason: Some(reason), slow, ..Results::default() };
         Status { results, ..ready() }
     }
@@ -184,7 +184,7 @@ mod tests {
     }
 
     fn watching(watched: usize, is_unanswered: bool) -> Status {
-        Status { observation: Some(Observation { watched, alive: 0, is_unanswered }), ..ready() }
+        Status { observation: Some(DoppelgangerStatus { watched, alive: 0, is_unanswered }), ..ready() }
     }
 
     #[test]

@@ -72,7 +72,7 @@ impl Watched {
 }
 
 /// The duty that an object belongs to, if it is withheld while its validator is under observation.
-pub(crate) const fn guarded(object: &ShareObject) -> Option<BeaconRole> {
+pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     match object {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
             Some(BeaconRole::Proposer)
@@ -91,7 +91,7 @@ pub(crate) const fn guarded(object: &ShareObject) -> Option<BeaconRole> {
 
 /// How many validators are under observation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Observation {
+pub struct DoppelgangerStatus {
     /// Validators that sign nothing slashable yet.
     pub watched: usize,
     /// Those of them that showed life, though this node did not sign for them.
@@ -190,9 +190,9 @@ impl Doppelganger {
         Root::from(<[u8; 32]>::from(hash.finalize()))
     }
 
-    pub(crate) fn observation(&self) -> Observation {
+    pub(crate) fn observation(&self) -> DoppelgangerStatus {
         let open = || self.validators.values().filter(|watched| !watched.is_safe());
-        Observation {
+        DoppelgangerStatus {
             watched: open().count(),
             alive: open().filter(|watched| watched.alive).count(),
             is_unanswered: self.is_unanswered,
@@ -202,9 +202,9 @@ impl Doppelganger {
 
 /// The rules shared by those who feed and those who ask them; without rules everybody is safe.
 #[derive(Clone, Default)]
-pub(crate) struct Watch(Option<Arc<Mutex<Doppelganger>>>);
+pub(crate) struct DoppelgangerWatch(Option<Arc<Mutex<Doppelganger>>>);
 
-impl Watch {
+impl DoppelgangerWatch {
     /// A watch that watches, or one that does not.
     pub(crate) fn new(is_on: bool) -> Self {
         Self(is_on.then(Arc::default))
@@ -275,7 +275,7 @@ impl Watch {
     }
 
     /// `None` when the protection is off.
-    pub(crate) fn observation(&self) -> Option<Observation> {
+    pub(crate) fn observation(&self) -> Option<DoppelgangerStatus> {
         self.rules().map(|rules| rules.observation())
     }
 
@@ -316,7 +316,7 @@ mod tests {
     #[test]
     fn a_standby_inherits_only_that_the_same_validators_are_cleared() {
         let watching = |count| {
-            let watch = Watch::new(true);
+            let watch = DoppelgangerWatch::new(true);
             watch.tick(
                 Tick { epoch: Epoch(5), is_last_slot: false },
                 &(0..count).map(ValidatorIndex).collect(),
@@ -324,7 +324,7 @@ mod tests {
             watch
         };
         let (active, same, more) = (watching(1), watching(1), watching(2));
-        assert_eq!([active.cleared(), Watch::new(false).cleared()], [None, None]);
+        assert_eq!([active.cleared(), DoppelgangerWatch::new(false).cleared()], [None, None]);
         active.saw_quorum(ValidatorIndex(0));
         same.inherit(active.cleared().unwrap());
         more.inherit(active.cleared().unwrap());
@@ -346,7 +346,7 @@ mod tests {
         answer(&mut rules, 10, &[]);
         assert!(rules.is_safe(A));
         assert_eq!(rules.tick(last(12), &own), None, "nobody is under observation any more");
-        assert_eq!(rules.observation(), Observation::default());
+        assert_eq!(rules.observation(), DoppelgangerStatus::default());
     }
 
     /// The right column: own messages from before the restart, or another copy that stops.
@@ -355,13 +355,13 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A, B]));
         assert!(rules.tick(first(10), &own).is_some());
         answer(&mut rules, 9, &[A]);
-        assert_eq!(rules.observation(), Observation { watched: 2, alive: 1, is_unanswered: false });
+        assert_eq!(rules.observation(), DoppelgangerStatus { watched: 2, alive: 1, is_unanswered: false });
         assert!(rules.tick(last(11), &own).is_some());
         answer(&mut rules, 10, &[A]);
         assert!(rules.is_safe(B) && !rules.is_safe(A));
         assert_eq!(rules.tick(last(12), &own), question(11, &[A]));
         answer(&mut rules, 11, &[]);
-        assert_eq!(rules.observation(), Observation { watched: 1, alive: 0, is_unanswered: false });
+        assert_eq!(rules.observation(), DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false });
         assert_eq!(rules.tick(last(13), &own), question(12, &[A]));
         answer(&mut rules, 12, &[]);
         assert!(rules.is_safe(A));
@@ -452,27 +452,30 @@ mod tests {
 
     #[test]
     fn selection_proofs_are_signed_under_observation() {
-        assert_eq!(guarded(&ShareObject::SlotSelection(types::Slot(1))), None);
+        assert_eq!(withheld_role(&ShareObject::SlotSelection(types::Slot(1))), None);
     }
 
     #[test]
     fn without_the_protection_everybody_is_safe() {
-        let off = Watch::new(false);
+        let off = DoppelgangerWatch::new(false);
         assert!(off.is_safe(A));
         assert_eq!((off.tick(first(3), &own(&[A])), off.observation()), (None, None));
-        let on = Watch::new(true);
+        let on = DoppelgangerWatch::new(true);
         assert!(!on.is_safe(A));
-        assert_eq!(on.observation(), Some(Observation::default()));
+        assert_eq!(on.observation(), Some(DoppelgangerStatus::default()));
     }
 
     #[test]
     fn silence_of_the_beacon_nodes_is_told_until_one_answers() {
-        let (watch, own) = (Watch::new(true), own(&[A]));
+        let (watch, own) = (DoppelgangerWatch::new(true), own(&[A]));
         watch.tick(first(10), &own).unwrap();
         watch.record_query_failure();
         assert!(watch.observation().unwrap().is_unanswered);
         watch.tick(last(11), &own).unwrap();
         watch.answer(Epoch(10), &[(A, false)]);
-        assert_eq!(watch.observation(), Some(Observation { watched: 1, alive: 0, is_unanswered: false }));
+        assert_eq!(
+            watch.observation(),
+            Some(DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false })
+        );
     }
 }

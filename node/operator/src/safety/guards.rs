@@ -18,12 +18,12 @@ use crate::clock::SlotClock;
 use crate::ledger::Ledger;
 use crate::safety::clock_offset::{ClockState, Turn};
 use crate::safety::committee_watch::{CommitteeWatch, Sources};
-use crate::safety::doppelganger::{Question, Tick, Watch};
+use crate::safety::doppelganger::{DoppelgangerWatch, Question, Tick};
 use crate::safety::freshness::Freshness;
 use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::recipients::Recipients;
-use crate::safety::registration_mismatch::{Disagreements, Guess};
+use crate::safety::registration_mismatch::{Disagreements, MismatchSearch};
 use crate::safety::results::ResultWatch;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
@@ -36,7 +36,7 @@ const PATIENCE_MILLIS: u64 = 100;
 /// What the guards know.
 #[derive(Default)]
 pub(crate) struct Guards {
-    pub watch: Watch,
+    pub watch: DoppelgangerWatch,
     pub disagreements: Disagreements,
     pub recipients: Recipients,
     pub heads: RecentHeads,
@@ -50,7 +50,7 @@ pub(crate) struct Guards {
 }
 
 impl Guards {
-    pub(crate) fn new(watch: Watch) -> Self {
+    pub(crate) fn new(watch: DoppelgangerWatch) -> Self {
         Self { watch, ..Self::default() }
     }
 
@@ -114,11 +114,11 @@ impl Guards {
         own: Option<&Arc<OwnValidator>>,
         domain: BeaconDomainType,
         slot: Slot,
-    ) -> Guess {
+    ) -> MismatchSearch {
         let owner = own.map(|own| own.owner);
         let former = owner.map(|owner| self.recipients.since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
-        Guess {
+        MismatchSearch {
             recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
             epoch_seconds: network.slots_per_epoch().saturating_mul(network.seconds_per_slot),
             domain: rules.beacon.domain(domain, network.epoch_of(slot)),

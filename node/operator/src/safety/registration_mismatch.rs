@@ -75,7 +75,7 @@ impl fmt::Display for Difference {
 
 /// What a registration could have said instead.
 #[derive(Debug, Clone)]
-pub(crate) struct Guess {
+pub(crate) struct MismatchSearch {
     /// Addresses that fees could go to: the owner's, and recipients of before.
     pub recipients: Vec<Address>,
     /// How long an epoch is, in seconds.
@@ -84,7 +84,7 @@ pub(crate) struct Guess {
     pub domain: BeaconDomain,
 }
 
-impl Guess {
+impl MismatchSearch {
     /// What differs between our registration and the one with the signing root `theirs`.
     pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
         let times: Vec<_> = alternatives(self.times(ours.timestamp), ours.timestamp).collect();
@@ -217,8 +217,8 @@ mod tests {
         }
     }
 
-    fn guess() -> Guess {
-        Guess {
+    fn guess() -> MismatchSearch {
+        MismatchSearch {
             recipients: vec![Address::repeat_byte(1), Address::repeat_byte(2), Address::ZERO],
             epoch_seconds: 384,
             domain: compute_domain(BeaconDomainType::ApplicationBuilder, ForkVersion::default(), Root::ZERO),

@@ -13,7 +13,7 @@ use duty::FailureReason;
 use journal::Party;
 use types::{CommitteeId, OperatorId, Slot};
 
-use crate::safety::slowness::Slow;
+use crate::safety::slowness::SlowParty;
 
 /// Slots with votes that are remembered.
 const SLOTS: usize = 8;
@@ -35,7 +35,7 @@ pub(crate) struct Failure {
     /// is our beacon nodes that are wrong.
     pub tolerated_leaders: Option<usize>,
     /// The party whose own time explains an own failure.
-    pub slow: Option<Slow>,
+    pub slow: Option<SlowParty>,
 }
 
 impl Failure {
@@ -56,7 +56,7 @@ pub struct Results {
     /// The commonest reason of the own failures, if they are so many and so recent that the node is not ready.
     pub reason: Option<FailureReason>,
     /// Beside `reason`: the party that was measured to be slow in at least half of the own failures, with its latest time.
-    pub slow: Option<Slow>,
+    pub slow: Option<SlowParty>,
     /// The same of the others' failures.
     pub reason_elsewhere: Option<FailureReason>,
     /// The operators that those waited for.
@@ -156,7 +156,7 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
 
-fn slowest(failures: &[(Slot, &Failure)]) -> Option<Slow> {
+fn slowest(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
     };
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn a_party_is_called_slow_if_it_was_in_half_of_the_failures() {
-        let slow = |millis| Some(Slow { party: Party::Disk, millis });
+        let slow = |millis| Some(SlowParty { party: Party::Disk, millis });
         let watch = watch((100..103).map(|slot| (slot, Some(OwnValueRefused))));
         for (slot, millis, named) in [(103, 1_500, None), (104, 1_600, None), (105, 1_700, slow(1_700))] {
             watch.note(

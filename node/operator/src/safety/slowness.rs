@@ -7,21 +7,21 @@ use journal::{Party, Wait, Waited};
 use vault::{Awaited, Stopwatch};
 
 use crate::safety::lag::Lag;
-use crate::safety::waits::Waits;
+use crate::safety::waits::CallTimer;
 
 /// The part of a slot beyond which a party is slow: 1 s at 12 s.
 pub(crate) const SLOW: u64 = 12;
 
 /// A party that was measured to be so slow that it explains failed duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Slow {
+pub struct SlowParty {
     /// Who.
     pub party: Party,
     /// Its longest call; for the processor, how long tasks wait for it.
     pub millis: u64,
 }
 
-impl Slow {
+impl SlowParty {
     /// The party whose time explains a vote that failed for this reason, if there is one.
     pub(crate) fn of(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
@@ -69,15 +69,15 @@ const fn may_cause(party: Party, reason: FailureReason) -> bool {
 /// The calls that signatures wait for, by party. Shared by its clones.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SigningTimes {
-    history: Waits,
-    pub etcd: Waits,
-    pub remote_signer: Waits,
+    history: CallTimer,
+    pub etcd: CallTimer,
+    pub remote_signer: CallTimer,
 }
 
 impl SigningTimes {
     /// The longest call of each party that is under way or has ended within this time, and the processor's lag.
     pub(crate) fn within(&self, time: Duration, lag: Lag) -> Waited {
-        let longest = |waits: &Waits| waits.longest(time).map(micros);
+        let longest = |waits: &CallTimer| waits.longest(time).map(micros);
         Waited {
             beacon_node: None,
             remote_signer: longest(&self.remote_signer),
@@ -113,19 +113,24 @@ mod tests {
     const STRAINED: Lag = Lag { millis: 200, is_strained: true, is_starved: false };
 
     /// Who is named for a late vote during which these calls, one inside the other, took three seconds.
-    async fn named(calls: &[Awaited]) -> Option<Slow> {
+    async fn named(calls: &[Awaited]) -> Option<SlowParty> {
         let times = SigningTimes::default();
         for quick in [Awaited::History, Awaited::Fence, Awaited::Remote] {
             drop(times.start(quick));
         }
         let _running: Vec<_> = calls.iter().map(|call| times.start(*call)).collect();
         tokio::time::sleep(Duration::from_secs(3)).await;
-        Slow::of(NotDecided, times.within(Duration::from_secs(12), Lag::default()), Lag::default(), 12_000)
+        SlowParty::of(
+            NotDecided,
+            times.within(Duration::from_secs(12), Lag::default()),
+            Lag::default(),
+            12_000,
+        )
     }
 
     #[tokio::test(start_paused = true)]
     async fn the_one_slow_party_is_named_with_its_own_time() {
-        let slow = |party| Some(Slow { party, millis: 3_000 });
+        let slow = |party| Some(SlowParty { party, millis: 3_000 });
         assert_eq!(named(&[Awaited::History]).await, slow(Party::Disk));
         assert_eq!(named(&[Awaited::Remote]).await, slow(Party::RemoteSigner));
         assert_eq!(named(&[Awaited::History, Awaited::Fence]).await, slow(Party::Etcd));
@@ -143,7 +148,7 @@ mod tests {
                 drop((fence, write));
             }
             let waited = times.within(Duration::from_secs(12), Lag::default());
-            let slow = Slow::of(NotDecided, waited, Lag::default(), 12_000);
+            let slow = SlowParty::of(NotDecided, waited, Lag::default(), 12_000);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }
     }
@@ -151,7 +156,7 @@ mod tests {
     #[test]
     fn a_slow_party_explains_only_what_it_can_cause() {
         let busy = Waited { cpu: Some(200_000), disk: Some(1_100_000), ..Waited::default() };
-        let named = |reason, waited| Slow::of(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
+        let named = |reason, waited| SlowParty::of(reason, waited, STRAINED, 12_000).map(|slow| slow.party);
         assert_eq!(named(NotDecided, busy), Some(Party::Cpu));
         assert_eq!([NoAttestationData, RegistryTooOld].map(|reason| named(reason, busy)), [None; 2]);
         let waited = Waited { beacon_node: Some(9_000_000), ..busy };

@@ -13,7 +13,7 @@ const KEPT: usize = 64;
 
 /// Shared by its clones.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Waits(Arc<Mutex<Calls>>);
+pub(crate) struct CallTimer(Arc<Mutex<Calls>>);
 
 #[derive(Debug, Default)]
 struct Calls {
@@ -25,9 +25,9 @@ struct Calls {
 }
 
 /// A call that is under way until this is dropped.
-pub(crate) struct Wait(Waits, u64);
+pub(crate) struct Wait(CallTimer, u64);
 
-impl Waits {
+impl CallTimer {
     pub(crate) fn begin(&self) -> Wait {
         let mut calls = self.lock();
         let number = calls.begun.wrapping_add(1);
@@ -98,7 +98,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn only_the_time_outside_the_inner_calls_is_a_calls_own() {
-        let (outer, inner, second) = (Waits::default(), Waits::default(), Duration::from_secs(1));
+        let (outer, inner, second) = (CallTimer::default(), CallTimer::default(), Duration::from_secs(1));
         let before = inner.begin();
         tokio::time::sleep(second * 5).await;
         let _queued = outer.begin();
@@ -113,7 +113,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_call_that_hangs_shows_before_it_ends_and_says_nothing_of_later_times() {
-        let (waits, long) = (Waits::default(), Duration::from_secs(30));
+        let (waits, long) = (CallTimer::default(), Duration::from_secs(30));
         let hanging = waits.begin();
         tokio::time::sleep(long).await;
         drop(waits.begin());

@@ -10,7 +10,7 @@ use crate::clock::unix_micros;
 use crate::committee::context::Context;
 use crate::committee::duties::run::Run;
 use crate::safety::results::Failure;
-use crate::safety::slowness::Slow;
+use crate::safety::slowness::SlowParty;
 use crate::state::ranks::Rank;
 
 /// The failures of one batch of events: how many validators, and the first of them.
@@ -142,7 +142,7 @@ impl Context {
         slot: Slot,
         vote: Option<&DutyRecord>,
         is_hopeless: bool,
-    ) -> Option<Slow> {
+    ) -> Option<SlowParty> {
         let (now, lag) = (self.clock.micros_into(slot, unix_micros()), self.guards.lag());
         let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
         // Once a beacon node has answered with an error, it is not slow but failing.
@@ -157,7 +157,7 @@ impl Context {
         if is_hopeless {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
-        Slow::of(reason, waited, lag, self.clock.rules().network.slot_millis())
+        SlowParty::of(reason, waited, lag, self.clock.rules().network.slot_millis())
     }
 }
 

@@ -14,7 +14,7 @@ use crate::committee::duties::run::{Run, RunId, warn};
 use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
-use crate::safety::waits::Waits;
+use crate::safety::waits::CallTimer;
 use crate::state::costs::Cost;
 use crate::state::ranks::Rank;
 
@@ -96,7 +96,7 @@ impl Broadcaster {
         let identity = self.context.identity.clone();
         let remote = (!identity.is_local()).then(|| self.context.signer.times.remote_signer.clone());
         let sign = move |one: Outgoing| {
-            let (began, _wait) = (Instant::now(), remote.as_ref().map(Waits::begin));
+            let (began, _wait) = (Instant::now(), remote.as_ref().map(CallTimer::begin));
             (one.id, one.scope, identity.sign(one.message), began.elapsed())
         };
         let sign_all = move || all.into_iter().map(sign).collect::<Vec<_>>();

@@ -18,11 +18,11 @@ use vault::{
 use crate::clock::{SlotClock, unix_millis};
 use crate::pool::{CryptoPool, Priority};
 use crate::safety::clock_check::{self, REACH_EPOCHS, SigningHorizon, TimeEvidence};
-use crate::safety::doppelganger::{Watch, guarded};
+use crate::safety::doppelganger::{DoppelgangerWatch, withheld_role};
 use crate::safety::freshness::Freshness;
 use crate::safety::handover::Handovers;
 use crate::safety::slowness::{SLOW, SigningTimes};
-use crate::safety::waits::Waits;
+use crate::safety::waits::CallTimer;
 use crate::state::directory::Directory;
 
 /// How often in a slot, and how many times, a vote looks whether its head is verified by now: for a third of a slot.
@@ -70,7 +70,7 @@ pub(crate) type Answer = Result<SignatureBytes, Withheld>;
 pub(crate) struct Signer {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
-    watch: Watch,
+    watch: DoppelgangerWatch,
     freshness: Freshness,
     handovers: Handovers,
     beacon: Option<BeaconNodes>,
@@ -79,15 +79,20 @@ pub(crate) struct Signer {
     /// Where signatures that can wait are made; none if a remote signer makes them.
     pool: Option<CryptoPool>,
     /// How long writes of the history take, with whatever else a signature waits for.
-    waits: Waits,
+    waits: CallTimer,
     /// The same by party.
     pub times: SigningTimes,
 }
 
 impl Signer {
     /// `watch` says which validators are under observation, `freshness` whether the registry is recent enough to sign by.
-    pub(crate) fn new(vault: Arc<Vault>, clock: Arc<SlotClock>, watch: Watch, freshness: Freshness) -> Self {
-        let (directory, waits) = (Arc::default(), Waits::default());
+    pub(crate) fn new(
+        vault: Arc<Vault>,
+        clock: Arc<SlotClock>,
+        watch: DoppelgangerWatch,
+        freshness: Freshness,
+    ) -> Self {
+        let (directory, waits) = (Arc::default(), CallTimer::default());
         let (handovers, times) = (freshness.handovers(), SigningTimes::default());
         vault.time_with(Arc::new(times.clone()));
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
@@ -407,7 +412,7 @@ impl Signer {
             if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
                 return Some(Withheld::HeldAfterMove);
             }
-            let is_held_back = guarded(&task.object).is_some() && !watch.is_safe(task.validator);
+            let is_held_back = withheld_role(&task.object).is_some() && !watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)
         };
         move || sign_objects(&vault, withheld, now, &requests)

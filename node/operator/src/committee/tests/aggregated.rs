@@ -14,7 +14,7 @@ use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
 #[tokio::test(flavor = "multi_thread")]
 async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() {
     let node = beacon_node(public(50)).await;
-    let mut world = World::beside(&node.url, Watch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     run(&mut world).await;
     let (slot, vote) = (world.slot, world.vote());
@@ -49,7 +49,7 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_from_before_the_own_votes_is_not_shared() {
     let node = beacon_node(public(50)).await;
-    let mut world = World::beside(&node.url, Watch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let (context, slot, head) = (Arc::clone(&world.context), world.slot, world.vote().block_root);
     let given = async |subcommittee| {

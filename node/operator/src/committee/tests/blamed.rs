@@ -84,7 +84,7 @@ async fn a_slow_disk_is_not_blamed_where_no_quorum_is_there() {
 async fn a_beacon_node_that_does_not_answer_is_slow_and_one_that_refuses_is_not() {
     let node = FakeNode::start().await;
     node.on(PATH_DATA, Answer::Never);
-    let mut world = World::beside(&node.url, Watch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
     world.committee.open(begin).await;

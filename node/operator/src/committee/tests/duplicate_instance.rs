@@ -389,7 +389,8 @@ impl Lease for Believed {
 #[tokio::test(flavor = "multi_thread")]
 async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot() {
     let lease = Arc::<Believed>::default();
-    let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
+    let mut world =
+        World::with_lease(chain(), &nobody(), DoppelgangerWatch::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
     let (intake, identity) = (intake(&world), world.context.identity.clone());
     identity.duplicate_detector().detect_after(world.slot.saturating_sub(2));
@@ -411,7 +412,8 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
 #[tokio::test(flavor = "multi_thread")]
 async fn one_member_alone_does_not_make_a_standby_report_a_vote() {
     let lease = Arc::<Believed>::default();
-    let mut world = World::with_lease(chain(), &nobody(), Watch::default(), Some(lease.clone())).await;
+    let mut world =
+        World::with_lease(chain(), &nobody(), DoppelgangerWatch::default(), Some(lease.clone())).await;
     let other = neighbour(&mut world).await;
     let intake = intake(&world);
     let peers: Vec<_> = members().into_iter().filter(|member| *member != world.own).collect();

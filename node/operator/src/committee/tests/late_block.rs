@@ -20,7 +20,7 @@ const SLOTS: usize = 20;
 async fn refusing() -> (World, FakeNode) {
     let node = beacon_node(public(50)).await;
     node.on(BLOCKS, Answer::Json(500, "{}".to_owned()));
-    let mut world = World::beside(&node.url, Watch::default()).await;
+    let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let prepare = world.assignment();
     world.committee.open(prepare).await;

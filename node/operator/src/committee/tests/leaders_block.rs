@@ -32,7 +32,7 @@ impl Scene {
         let network = NetworkRules::from_toml(&LOCAL.replace("minimal", "mainnet")).unwrap();
         let rules =
             chain_rules(network, unix_millis() / 1_000 - 3_000, Root::repeat_byte(9), &TO_GLOAS[..5], &[]);
-        let world = World::on(Arc::new(rules), &nobody(), Watch::default()).await;
+        let world = World::on(Arc::new(rules), &nobody(), DoppelgangerWatch::default()).await;
         let (context, slot) = (Arc::clone(&world.context), world.slot.saturating_add(4_001 - round));
         let mut directory = Directory::default();
         directory.committees.insert(id(), Arc::new(listed(&world.rsa)));

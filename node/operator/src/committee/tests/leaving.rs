@@ -133,7 +133,8 @@ async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
 async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() {
     let node = beacon_node(public(50)).await;
     for is_cancelled in [false, true] {
-        let (world, mut schedule) = asked_in(World::beside(&node.url, Watch::default()).await).await;
+        let (world, mut schedule) =
+            asked_in(World::beside(&node.url, DoppelgangerWatch::default()).await).await;
         world.context.beacon.chain().await.unwrap();
         says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
         schedule.prepare(world.slot).await;

@@ -68,7 +68,7 @@ use crate::drops::Drops;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::CryptoPool;
-use crate::safety::doppelganger::Watch;
+use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::freshness::tests::read_until;
 use crate::safety::guards::Guards;
 use crate::safety::identity::Identity;
@@ -149,32 +149,32 @@ struct World {
 
 impl World {
     async fn new() -> Self {
-        Self::with(Watch::default()).await
+        Self::with(DoppelgangerWatch::default()).await
     }
 
     /// A world in which `watch` says who is under observation.
-    async fn with(watch: Watch) -> Self {
+    async fn with(watch: DoppelgangerWatch) -> Self {
         Self::beside(&nobody(), watch).await
     }
 
     /// A world with a beacon node at this address.
-    async fn beside(beacon: &str, watch: Watch) -> Self {
+    async fn beside(beacon: &str, watch: DoppelgangerWatch) -> Self {
         Self::on(chain(), beacon, watch).await
     }
 
     /// A world whose chain is in Gloas.
     async fn in_gloas() -> Self {
-        Self::on(chain_of(&TO_GLOAS), &nobody(), Watch::default()).await
+        Self::on(chain_of(&TO_GLOAS), &nobody(), DoppelgangerWatch::default()).await
     }
 
-    async fn on(rules: Arc<ChainRules>, beacon: &str, watch: Watch) -> Self {
+    async fn on(rules: Arc<ChainRules>, beacon: &str, watch: DoppelgangerWatch) -> Self {
         Self::with_lease(rules, beacon, watch, None).await
     }
 
     async fn with_lease(
         rules: Arc<ChainRules>,
         beacon: &str,
-        watch: Watch,
+        watch: DoppelgangerWatch,
         lease: Option<Arc<dyn crate::Lease>>,
     ) -> Self {
         Self::with_identity(rules, beacon, watch, |own, key| Identity::new(own, key).with_lease(lease)).await
@@ -183,7 +183,7 @@ impl World {
     async fn with_identity(
         rules: Arc<ChainRules>,
         beacon: &str,
-        watch: Watch,
+        watch: DoppelgangerWatch,
         identity: impl FnOnce(OperatorId, Arc<OperatorPrivateKey>) -> Identity,
     ) -> Self {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();

@@ -9,8 +9,8 @@ use super::promise::run;
 use super::*;
 use crate::safety::doppelganger::Tick;
 
-pub(super) fn watching() -> Watch {
-    let watch = Watch::new(true);
+pub(super) fn watching() -> DoppelgangerWatch {
+    let watch = DoppelgangerWatch::new(true);
     let tick = Tick { epoch: Epoch(100), is_last_slot: false };
     assert!(watch.tick(tick, &[VALIDATOR].into()).is_some());
     watch

@@ -36,7 +36,7 @@ async fn a_vote_does_not_wait_for_the_signature_of_another_duty() {
         let slow = SlowKey { key: key.into(), gate: Mutex::new(gate), asked };
         Identity::new(own, OperatorKey::Remote(Arc::new(slow)))
     };
-    let mut world = World::with_identity(chain(), &nobody(), Watch::default(), identity).await;
+    let mut world = World::with_identity(chain(), &nobody(), DoppelgangerWatch::default(), identity).await;
     let mut peer = Witness::of(&mut world).await;
     let (slot, fee_recipient) = (world.slot, Address::repeat_byte(1));
     let registration =

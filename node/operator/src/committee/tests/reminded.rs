@@ -19,7 +19,7 @@ const PREFERENCES: &str = "/eth/v1/validator/proposer_preferences";
 async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_may_have_forgotten() {
     let node = beacon_node(public(50)).await;
     node.on(PREFERENCES, Answer::Json(503, r#"{"message":"busy"}"#.to_owned()));
-    let world = World::on(chain_of(&TO_GLOAS), &node.url, Watch::default()).await;
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let slot = world.slot.saturating_add(1_000);
     let object = ShareObject::Preferences(ProposerPreferences {

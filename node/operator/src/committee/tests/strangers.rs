@@ -312,7 +312,7 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
     for rank in [Rank::Unproven, Rank::Established] {
         assert_eq!(joined.rank(), rank);
         for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
-            let watch = Watch::new(true);
+            let watch = DoppelgangerWatch::new(true);
             watch.tick(Tick { epoch: Epoch(100), is_last_slot: false }, &[7, 8].map(ValidatorIndex).into());
             cleared.into_iter().for_each(|index| watch.saw_quorum(ValidatorIndex(index)));
             let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();

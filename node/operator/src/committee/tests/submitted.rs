@@ -53,7 +53,7 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
     let node = beacon_node(public(50)).await;
-    let world = World::beside(&node.url, Watch::default()).await;
+    let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     let data = AttestationData { slot: world.slot, ..AttestationData::default() };
     let (ours, theirs) =
@@ -68,7 +68,7 @@ async fn a_registration_fails_at_a_relay_and_not_for_want_of_one() {
     {
         let (node, path) = (beacon_node(public(50)).await, "/eth/v1/validator/register_validator");
         node.on(path, test_support::beacon_node::Answer::Json(400, format!(r#"{{"message":"{words}"}}"#)));
-        let world = World::beside(&node.url, Watch::default()).await;
+        let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
         world.context.beacon.chain().await.unwrap();
         let role = RunnerRole::ValidatorRegistration;
         let scope = Scope { slot: world.slot, committee: id(), role, validator: Some(VALIDATOR) };

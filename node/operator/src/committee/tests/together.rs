@@ -106,7 +106,7 @@ impl Slate {
         rank: impl Fn(&Voter) -> Rank,
     ) -> Self {
         let node = beacon_node(public(50)).await;
-        let world = World::beside(&node.url, Watch::default()).await;
+        let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
         let (context, slot) = (&world.context, world.slot);
         context.beacon.chain().await.unwrap();
         let mut voters: Vec<_> = (0..count).map(|number| Voter::new(&world, number)).collect();

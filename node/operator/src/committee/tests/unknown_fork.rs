@@ -22,7 +22,7 @@ pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
     let node = beacon_node(STRANGER).await;
     node.on(PATH_SPEC, spec_with_heze(heze));
-    let world = World::on(chain_of(&TO_GLOAS), &node.url, Watch::default()).await;
+    let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
     let context = &world.context;
     context.beacon.chain().await.unwrap();
     let mut directory = Directory::clone(&context.directory.load());

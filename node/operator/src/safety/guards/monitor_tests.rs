@@ -50,7 +50,7 @@ async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStat
         beacon,
         statuses,
         directory: Arc::new(ArcSwap::from_pointee(directory)),
-        guards: Arc::new(Guards::new(Watch::new(true))),
+        guards: Arc::new(Guards::new(DoppelgangerWatch::new(true))),
         freshness,
         ledger: Arc::default(),
         stopped: Box::new(HashSet::new),

@@ -12,7 +12,7 @@ use types::{
     SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use crate::safety::doppelganger::{Tick, Watch, guarded};
+use crate::safety::doppelganger::{DoppelgangerWatch, Tick, withheld_role};
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::results::{Failure, ResultWatch};
 use crate::state::directory::{Committee, Directory};
@@ -32,13 +32,13 @@ pub(crate) fn directory() -> Directory {
 }
 
 /// The last slot of this epoch has come, and the beacon nodes answer for the one before.
-fn round(watch: &Watch, epoch: u64, is_alive: bool) {
+fn round(watch: &DoppelgangerWatch, epoch: u64, is_alive: bool) {
     let question = watch.tick(Tick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
     watch.answer(question.unwrap().epoch, &[(OWN, is_alive)]);
 }
 
-fn watching() -> Watch {
-    let watch = Watch::new(true);
+fn watching() -> DoppelgangerWatch {
+    let watch = DoppelgangerWatch::new(true);
     round(&watch, 10, false);
     watch
 }
@@ -46,7 +46,7 @@ fn watching() -> Watch {
 #[test]
 fn the_two_silent_epochs_must_follow_each_other() {
     let watch = watching();
-    assert!(watch.is_on() && !Watch::new(false).is_on());
+    assert!(watch.is_on() && !DoppelgangerWatch::new(false).is_on());
     for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
         round(&watch, epoch, is_alive);
         assert_eq!((watch.observed(OWN), watch.is_safe(OWN)), (observed, observed.is_none()), "{epoch}");
@@ -70,7 +70,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
 #[test]
 fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() {
     let block = AnyProposedBlock::decode(PresetName::Mainnet, DataVersion::Capella, BLOCK).unwrap();
-    assert_eq!(guarded(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
+    assert_eq!(withheld_role(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
     watch.saw_block(&Submission::Block { id: slot, proposal, decided: Box::new(block) });

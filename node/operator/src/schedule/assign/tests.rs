@@ -29,7 +29,7 @@ use super::*;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::run::RunId;
 use crate::committee::signing::signer::Signer;
-use crate::safety::doppelganger::Watch;
+use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::freshness::tests::read_until;
 use crate::safety::identity::Identity;
 
@@ -87,7 +87,7 @@ impl World {
                     signer: Signer::new(
                         Arc::clone(&vault),
                         Arc::clone(&clock),
-                        Watch::default(),
+                        DoppelgangerWatch::default(),
                         freshness.clone(),
                     ),
                     vault,
