@@ -1,4 +1,4 @@
-// The machine of an operator's signer. It is set up by the commands of deploy/SIGNER.md, as they are printed there.
+// The machine of an operator's signer. It is set up by the commands of deploy/SIGNER.md and WEB3SIGNER.md, as they are printed there.
 import { copyFileSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import path from "node:path";
 import { capture } from "../lib/command.mjs";
@@ -33,9 +33,10 @@ export class SignerMachine {
    * @param {string} words
    */
   #printed(words) {
-    const blocks = [...readFileSync(path.join(repository, "deploy/SIGNER.md"), "utf8").matchAll(/^```\w+\n([^`]+)```$/gm)].map(([, block]) => block);
+    const pages = ["SIGNER.md", "WEB3SIGNER.md"].map((page) => readFileSync(path.join(repository, "deploy", page), "utf8"));
+    const blocks = [...pages.join("").matchAll(/^```\w+\n([^`]+)```$/gm)].map(([, block]) => block);
     const found = blocks.find((block) => block.includes(words));
-    if (!found) throw new Error(`SIGNER.md has no block with "${words}"`);
+    if (!found) throw new Error(`the pages on signers have no block with "${words}"`);
     return found
       .replace(/10\.0\.0\.5(:\d+)?/g, (_address, port) => (port ? `127.0.0.1:${this.port}` : "127.0.0.1"))
       .replace("mainnet", "../../network.toml")
@@ -48,7 +49,7 @@ export class SignerMachine {
    */
   async #run(cwd, words) {
     const { code, stdout, stderr } = await capture("sh", ["-ec", this.#printed(words), this.net.program], { cwd });
-    if (code !== 0) throw new Error(`"${words}" of SIGNER.md ended with ${code}: ${stdout}${stderr}`);
+    if (code !== 0) throw new Error(`"${words}" of the manual ended with ${code}: ${stdout}${stderr}`);
     return stdout;
   }
 

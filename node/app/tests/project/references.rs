@@ -1,4 +1,5 @@
-//! The references of commands and settings are made from the code. After a change: `UPDATE_REFERENCES=1 cargo test -p app --test project references`.
+//! The references of commands and settings are generated from the code.
+//! After a change: `UPDATE_REFERENCES=1 cargo test -p app --test project references`.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -40,7 +41,8 @@ fn the_page_of_commands_is_the_one_of_the_program() {
     hold("COMMANDS.md", &format!("# Commands\n\n{NOTICE}\n\n{intro}\n\n{lines}"));
 }
 
-/// The documentation of each field of the configuration's structs, by its path. That of a section's struct starts with its name.
+/// Returns the doc comment of each field of the configuration, by the setting's path. The doc comment of a
+/// section's struct starts with the section's name.
 fn meanings() -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
     for file in fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../daemon/src/config")).unwrap() {
