@@ -30,7 +30,7 @@ use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
 use crate::drops::Drops;
 use crate::intake::Intake;
-use crate::intake::newcomer::DuplicateSearcher;
+use crate::intake::duplicate_search::DuplicateSearcher;
 use crate::intake::verdicts::Verdicts;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
@@ -285,7 +285,7 @@ impl Conductor {
             seen,
             verdicts: verdicts.clone(),
         };
-        let newcomer = DuplicateSearcher {
+        let searcher = DuplicateSearcher {
             context: Arc::clone(&context),
             intake: intake.with_fresh_seen_state(),
             stranger,
@@ -293,7 +293,7 @@ impl Conductor {
             used: used.clone(),
         };
         let schedule = Schedule {
-            newcomer: safety.second_copy.then(|| Arc::new(newcomer)),
+            searcher: safety.second_copy.then(|| Arc::new(searcher)),
             context: Arc::clone(&context),
             duty_cache: Arc::clone(&duty_cache),
             routes: Arc::clone(&routes),

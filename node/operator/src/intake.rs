@@ -8,12 +8,12 @@
 //! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
 //! pool has threads.
 
-pub(crate) mod newcomer;
+pub(crate) mod duplicate_search;
+pub(crate) mod last_seen;
 pub(crate) mod probe;
 pub(crate) mod verdicts;
-pub(crate) mod voices;
 
-mod early_vote;
+mod early_message;
 mod gate;
 mod queue;
 #[cfg(test)]
@@ -194,7 +194,7 @@ impl MessageHandler for Intake {
         let validate = |message: &InboundMessage| {
             let judged = self.validate_signed(message);
             if matches!(judged, Err(Refusal::EarlySlot)) {
-                early_vote::note(context, &message.data);
+                early_message::note(context, &message.data);
             }
             judged
         };

@@ -59,9 +59,9 @@ pub use safety::slowness::SlowParty;
 pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, Unusable};
 pub use state::costs::Cost;
 pub use state::directory::{Committee, Directory, OwnValidator};
+pub use state::directory_builder::Surveyor;
 pub use state::ranks::Rank;
 pub use state::selection::{Selected, Selection};
-pub use state::survey::Surveyor;
 pub use state::validator_statuses::Statuses;
 
 /// The pure rules of a block's rounds, for the model in `node/models`.

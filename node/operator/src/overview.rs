@@ -1,9 +1,9 @@
 //! What a running node knows of its validators, their duties and gossip. Read-only.
 
-mod checkup;
 mod committees;
 pub(crate) mod hearing;
 mod readiness;
+mod slot_checks;
 pub(crate) mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};
@@ -14,7 +14,7 @@ use health::committee::Committees;
 use journal::{DutyLog, DutyRecord, Figures, LogError};
 use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 
-use self::checkup::CheckResults;
+use self::slot_checks::CheckResults;
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
 use crate::drops::Drops;

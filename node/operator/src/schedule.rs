@@ -30,7 +30,7 @@ use crate::committee::duties::staggered_start;
 use crate::committee::routes::Routes;
 use crate::committee::signing::signer::ShareWatermarks;
 use crate::committee::{CommitteeEvent, Mailbox, Start};
-use crate::intake::newcomer::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
+use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::assign::{RunnerFactory, SlotAssignments};
 use crate::schedule::begun_preferences::BegunPreferences;
@@ -54,7 +54,7 @@ pub(crate) struct Schedule {
     /// The preferences for proposals to come that were begun.
     pub preferences: BegunPreferences,
     /// How another copy of this operator is searched for; `None` if the search is turned off.
-    pub newcomer: Option<Arc<DuplicateSearcher>>,
+    pub searcher: Option<Arc<DuplicateSearcher>>,
     pub used: UsedSlots,
 }
 
@@ -144,13 +144,13 @@ impl Schedule {
                 NextStep::Run { missed, slot } => (missed, slot),
                 NextStep::Wait(slot) => {
                     // With a clock that was ahead nobody has heard our question: it was about a slot to come.
-                    if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.newcomer.is_some() {
+                    if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.searcher.is_some() {
                         (first, risk) = self.first_slot().await;
                         next = first;
                         continue;
                     }
                     // With a clock that was set back by less, the consensus in which we asked is not joined.
-                    next = if self.newcomer.is_some() { slot.max(first) } else { slot };
+                    next = if self.searcher.is_some() { slot.max(first) } else { slot };
                     clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
                 }
@@ -162,7 +162,7 @@ impl Schedule {
             }
             let peers = *self.context.network.connected().borrow();
             let has_committee = self.context.directory.load().own_committees().next().is_some();
-            if self.newcomer.is_some() && risk.needs_search(slept, peers, has_committee) {
+            if self.searcher.is_some() && risk.needs_search(slept, peers, has_committee) {
                 tracing::warn!(%slot, slept, peers, "a duplicate instance of this operator may have started: checking before duties resume");
                 self.fail_slot(slot, Some(SEARCHING)).await;
                 (first, risk) = self.first_slot().await;
@@ -217,8 +217,8 @@ impl Schedule {
     /// do nothing, and after a few slots its duties fail in its ledger.
     async fn first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
-        let Some(newcomer) = &self.newcomer else { return (start.next(), DuplicateRisk::default()) };
-        let (mut search, mut slots) = (newcomer.search().await, 0_u64);
+        let Some(searcher) = &self.newcomer else { return (start.next(), DuplicateRisk::default()) };
+        let (mut search, mut slots) = (searcher.search().await, 0_u64);
         loop {
             let (slot, found) = search.search_next_slot().await;
             let is_in_vain = found == SearchOutcome::Inconclusive && slots >= MAX_MESH_WAIT_SLOTS;

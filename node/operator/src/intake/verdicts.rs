@@ -12,7 +12,7 @@ use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
 use validation::{Candidate, Content, Refusal, claimed_id};
 
 use crate::clock::SlotClock;
-use crate::intake::voices::LastSeen;
+use crate::intake::last_seen::LastSeen;
 
 /// Gossip messages by verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

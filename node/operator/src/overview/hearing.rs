@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use types::{CommitteeId, OperatorId, Slot, SsvFork, SubnetId};
 
 use super::Overview;
-use crate::intake::voices::Spoken;
+use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
@@ -90,7 +90,7 @@ fn hearing(
     directory: &Directory,
     fork: SsvFork,
     due: &HashMap<CommitteeId, Option<Slot>>,
-    spoken: &Spoken,
+    spoken: &LastSeenSlots,
     active_among: impl FnOnce(HashSet<CommitteeId>) -> HashSet<CommitteeId>,
 ) -> BTreeMap<SubnetId, Hearing> {
     let is_other = |operator: &OperatorId| Some(*operator) != directory.operator;
@@ -154,7 +154,7 @@ mod tests {
     /// Operator 1, whose committee has had votes from slot 50 on.
     struct World {
         directory: Directory,
-        spoken: Spoken,
+        spoken: LastSeenSlots,
         active: HashSet<CommitteeId>,
         due: HashMap<CommitteeId, Option<Slot>>,
         ours: CommitteeId,

@@ -9,7 +9,7 @@
 //! * it was said in a later slot than that of our start. What an earlier process of this operator said may still come back; it spoke for slots up
 //!   to the one it stopped in, and of preferences for proposals up to an epoch ahead ([`earliest_send_slot`]).
 //!
-//! After a start a node searches for another copy before it takes on duties ([`crate::intake::newcomer`]): so it is the newcomer that stops, before it has
+//! After a start a node searches for another copy before it takes on duties ([`crate::intake::duplicate_search`]): so it is the newcomer that stops, before it has
 //! signed anything. Whoever is at work answers its question, and goes on.
 //!
 //! Echoes that come back by way of peers, however late or often, are recognised. Whoever stores our messages to send them again long

@@ -7,7 +7,7 @@ use types::Slot;
 
 use super::{DuplicateRisk, MAX_ABSENCE_SLOTS, SEARCHING, Schedule, exits};
 use crate::clock::unix_millis;
-use crate::intake::newcomer::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
+use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::lease::{OwnSlots, SlotClaim};
 
@@ -47,8 +47,8 @@ impl Schedule {
             let is_alone =
                 has_searched || (!is_cut_off && recent.is_some_and(|claim| own.is_alone_after(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
-            if let Some(newcomer) = self.newcomer.as_ref().filter(|_| is_held && has_committee && !is_alone) {
-                silent = self.search(newcomer, own).await;
+            if let Some(searcher) = self.searcher.as_ref().filter(|_| is_held && has_committee && !is_alone) {
+                silent = self.search(searcher, own).await;
                 risk = DuplicateRisk::default();
                 continue;
             }
@@ -84,7 +84,7 @@ impl Schedule {
     }
 
     /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.
-    async fn search(&self, newcomer: &DuplicateSearcher, own: &OwnSlots) -> Option<Slot> {
+    async fn search(&self, searcher: &DuplicateSearcher, own: &OwnSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
@@ -96,7 +96,7 @@ impl Schedule {
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
         );
         let detector = self.context.identity.duplicate_detector();
-        let (mut search, mut silent) = (newcomer.search().await, None);
+        let (mut search, mut silent) = (searcher.search().await, None);
         for tries in 0_u64.. {
             let (slot, found) = search.search_next_slot().await;
             if found != SearchOutcome::Inconclusive {
@@ -119,7 +119,7 @@ impl Schedule {
     /// Drops what the active machine has begun, so that a takeover does not send it again.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
         self.context.guards.results.stand_by(slot);
-        if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.newcomer.is_none())) {
+        if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {
             let snapshot = self.snapshot();
             self.plan_recipient_changes(slot, &snapshot);
             self.plan_preferences(slot, &snapshot);

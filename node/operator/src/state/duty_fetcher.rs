@@ -20,7 +20,7 @@ use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::{Coverage, DutyCache};
 use crate::state::registry_view::DirectoryView;
-use crate::state::seats::PERIOD_AHEAD_EPOCHS;
+use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
 /// The task that fetches duties and statuses, and where it stores them.

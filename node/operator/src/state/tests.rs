@@ -15,13 +15,13 @@ use types::{
 use validation::{RegistryView, ValidatorStanding};
 
 use super::directory::{Committee, Directory, OwnValidator, Registered};
-use super::inquiry::OwnStatusRefresh;
-use super::moment::EpochPosition;
+use super::directory_builder::Surveyor;
+use super::epoch_position::EpochPosition;
+use super::foreign_refresh::ForeignStatusRefresh;
+use super::own_refresh::OwnStatusRefresh;
 use super::registry_view::DirectoryView;
-use super::seats::SyncMembership;
 use super::selection::{Selected, Selection};
-use super::strangers::ForeignStatusRefresh;
-use super::survey::Surveyor;
+use super::sync_membership::SyncMembership;
 use super::validator_statuses::ValidatorStatuses;
 
 const FORKS: &[SsvFork] = &[SsvFork::Alan];

@@ -9,7 +9,7 @@ use validation::SeenState;
 
 use super::*;
 use crate::committee::routes::Routes;
-use crate::intake::newcomer::{DuplicateSearcher, Found};
+use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
 use crate::intake::probe::tests::question;
 use crate::intake::probe::{Kind, Probe};
 use crate::intake::verdicts::Verdicts;
@@ -277,16 +277,16 @@ async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     let mut world = World::new().await;
-    let (newcomer, mut other) = newcomer(&mut world).await;
-    let mut search = newcomer.search().await;
+    let (searcher, mut other) = newcomer(&mut world).await;
+    let mut search = searcher.search().await;
     let asked = tokio::spawn(async move { [next_probe(&mut other).await, next_probe(&mut other).await] });
     let (slot, found) = loop {
         let (slot, found) = search.search_next_slot().await;
-        if found != Found::Nothing {
+        if found != SearchOutcome::Inconclusive {
             break (slot, found);
         }
     };
-    assert_eq!(found, Found::Silence);
+    assert_eq!(found, SearchOutcome::NoDuplicate);
     let questions = [1, 3].map(|round| Probe { kind: Kind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
     assert_eq!(*world.context.identity.duplicate_detector().presence().borrow(), Presence::Active);
@@ -299,13 +299,13 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     let mut world = World::new().await;
-    let (mut newcomer, mut other) = newcomer(&mut world).await;
-    newcomer.stranger = Some(NetworkConfig::loopback());
+    let (mut searcher, mut other) = newcomer(&mut world).await;
+    searcher.stranger = Some(NetworkConfig::loopback());
     // The neighbour may be connected before discovery has met it.
     world.context.network.meet(vec![other.handle.local_enr()]).await.unwrap();
     let searching = tokio::spawn(async move {
-        let mut search = newcomer.search().await;
-        while search.search_next_slot().await.1 == Found::Nothing {}
+        let mut search = searcher.search().await;
+        while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
     let asked = tokio::time::timeout(Duration::from_secs(60), next_probe(&mut other)).await.unwrap();
     assert_eq!(asked.kind, Kind::Question);
@@ -320,17 +320,17 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
     context.network.subscribe([topic()]).await.unwrap();
     let stranger =
         NetworkConfig { bootnodes: vec![context.network.local_enr()], ..NetworkConfig::loopback() };
-    let newcomer = DuplicateSearcher {
+    let searcher = DuplicateSearcher {
         context,
         intake,
         stranger: Some(stranger),
         spoken: Slot(0),
         used: Default::default(),
     };
-    let mut search = newcomer.search().await;
+    let mut search = searcher.search().await;
     while !matches!(world.events.recv().await.unwrap(), NetworkEvent::PeerSubscribed { .. }) {}
     for _ in 0..2 {
-        assert_eq!(search.search_next_slot().await.1, Found::Nothing);
+        assert_eq!(search.search_next_slot().await.1, SearchOutcome::Inconclusive);
         assert_eq!(
             *world.context.identity.duplicate_detector().presence().borrow(),
             Presence::Hidden { peers: 0 }
@@ -341,10 +341,10 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomer_ends_at_an_answer() {
     let mut world = World::new().await;
-    let (newcomer, mut other) = newcomer(&mut world).await;
+    let (searcher, mut other) = newcomer(&mut world).await;
     let searching = tokio::spawn(async move {
-        let mut search = newcomer.search().await;
-        while search.search_next_slot().await.1 == Found::Nothing {}
+        let mut search = searcher.search().await;
+        while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
     let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
     let answer = made_elsewhere(&world, answer).to_wire(SsvFork::Alan).unwrap();

@@ -50,7 +50,7 @@ async fn asked_in(world: World) -> (World, Schedule) {
         heads,
         changes,
         preferences: BegunPreferences::default(),
-        newcomer: None,
+        searcher: None,
         used: Default::default(),
     };
     (world, schedule)

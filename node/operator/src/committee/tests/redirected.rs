@@ -43,7 +43,7 @@ async fn a_new_recipient_is_registered_once_the_directory_has_it() {
         heads: tokio::sync::watch::channel(None).1,
         changes: FeeRecipientChanges::new(told),
         preferences: BegunPreferences::default(),
-        newcomer: None,
+        searcher: None,
         used: Default::default(),
     };
     let timestamp = context.clock.start_of(world.slot.saturating_sub(8)) / 1_000;

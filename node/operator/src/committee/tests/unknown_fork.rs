@@ -46,7 +46,7 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
         heads: tokio::sync::watch::channel(None).1,
         changes: FeeRecipientChanges::new(tokio::sync::broadcast::channel(1).1),
         preferences: BegunPreferences::default(),
-        newcomer: None,
+        searcher: None,
         used: Default::default(),
     }
 }

@@ -10,11 +10,11 @@ use types::Epoch;
 
 use super::{DutyFetcher, Wakeups};
 use crate::clock::unix_millis;
-use crate::state::inquiry::OwnStatusRefresh;
-use crate::state::moment::EpochPosition;
+use crate::state::epoch_position::EpochPosition;
+use crate::state::foreign_refresh::ForeignStatusRefresh;
+use crate::state::own_refresh::OwnStatusRefresh;
 use crate::state::registry_view::DirectoryView;
-use crate::state::seats::SyncMembership;
-use crate::state::strangers::ForeignStatusRefresh;
+use crate::state::sync_membership::SyncMembership;
 use crate::state::validator_statuses::MAX_BATCH_VALIDATORS;
 
 /// Does some work on a state, off the runtime's threads. Work that is lost takes the state with it, which then begins anew.

@@ -136,7 +136,7 @@ async fn among_several_owners_a_removal_causes_no_request() {
 
 #[test]
 fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot_are_done() {
-    use crate::state::{inquiry::OwnStatusRefresh, moment::EpochPosition};
+    use crate::state::{epoch_position::EpochPosition, own_refresh::OwnStatusRefresh};
 
     let (rules, directory) = (chain(), directory_of(&[(1, OLD), (2, A_STRANGER)]));
     let due = |millis| {

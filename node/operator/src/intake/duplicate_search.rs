@@ -60,7 +60,7 @@ pub(crate) enum SearchOutcome {
 
 /// A search under way.
 pub(crate) struct Search<'a> {
-    newcomer: &'a DuplicateSearcher,
+    searcher: &'a DuplicateSearcher,
     network: NetworkHandle,
     /// What is heard there; under its own name the node hears by its intake.
     events: Option<mpsc::Receiver<NetworkEvent>>,
@@ -79,7 +79,7 @@ impl DuplicateSearcher {
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
                     context.identity.duplicate_detector().set_presence(Presence::Hidden { peers: 0 });
-                    let search = Search { newcomer: self, network, events: Some(events), slots: 0 };
+                    let search = Search { searcher: self, network, events: Some(events), slots: 0 };
                     search.join_topics().await;
                     return search;
                 }
@@ -89,7 +89,7 @@ impl DuplicateSearcher {
             }
         }
         context.identity.duplicate_detector().set_presence(Presence::Silent);
-        Search { newcomer: self, network: context.network.clone(), events: None, slots: 0 }
+        Search { searcher: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
     /// Hears what is said in this operator's name, for ever.
@@ -147,10 +147,10 @@ impl DuplicateSearcher {
 impl Search<'_> {
     /// Searches through the next slot. It does not return if there is another copy: then this node ends.
     pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
-        let newcomer = self.newcomer;
-        let (context, clock) = (&newcomer.context, &newcomer.context.clock);
-        let used = newcomer.used.last(clock.slot()).unwrap_or_default();
-        let spoken = Some(newcomer.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
+        let searcher = self.searcher;
+        let (context, clock) = (&searcher.context, &searcher.context.clock);
+        let used = searcher.used.last(clock.slot()).unwrap_or_default();
+        let spoken = Some(searcher.spoken).filter(|spoken| *spoken <= context.signer.latest_plausible_slot());
         context
             .identity
             .duplicate_detector()
@@ -162,7 +162,7 @@ impl Search<'_> {
         let detector = context.identity.duplicate_detector();
         // In a used slot no answer would count, nor right after the clock has leapt.
         let is_deaf = || context.identity.own_slots().is_none() && detector.slots_gained(clock.rules()) > 0;
-        let counts = is_due && !newcomer.used.contains(slot) && !is_deaf();
+        let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
         if detector.has_detected() {
@@ -175,7 +175,7 @@ impl Search<'_> {
     }
 
     async fn search_slot(&mut self, slot: Slot) -> SearchOutcome {
-        let newcomer = self.newcomer;
+        let searcher = self.searcher;
         self.join_topics().await;
         if !self.listen_until_twelfth(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
@@ -184,7 +184,7 @@ impl Search<'_> {
             self.share_known_peers().await;
             return SearchOutcome::Inconclusive;
         }
-        let has_committee = !newcomer.committees().is_empty();
+        let has_committee = !searcher.committees().is_empty();
         if has_committee && !self.send_questions(slot).await {
             return SearchOutcome::Inconclusive;
         }
@@ -200,26 +200,26 @@ impl Search<'_> {
 
     /// Whether a question is out.
     async fn send_questions(&mut self, slot: Slot) -> bool {
-        let newcomer = self.newcomer;
+        let searcher = self.searcher;
         // A machine that was frozen may be in a slot of its successor by now.
-        if newcomer.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
+        if searcher.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
-        let Some(committee) = newcomer.committee_to_probe(slot).await else { return false };
-        newcomer.used.add(slot);
+        let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
+        searcher.used.add(slot);
         // The next run would take a replay of an unrecorded question for a duplicate instance.
-        if !newcomer.context.record_slot(slot, &newcomer.used).await {
+        if !searcher.context.record_slot(slot, &searcher.used).await {
             return false;
         }
         let mut is_out = false;
         for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
-            let twelfth = newcomer.context.clock.rules().network.slot_millis() / TWELFTHS_PER_SLOT;
+            let twelfth = searcher.context.clock.rules().network.slot_millis() / TWELFTHS_PER_SLOT;
             let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
             if !self.listen_until_twelfth(slot, from, delay).await {
                 return false;
             }
             let question = Probe { kind: Kind::Question, slot, round };
-            is_out |= question.publish(&newcomer.context, &self.network, committee).await;
+            is_out |= question.publish(&searcher.context, &self.network, committee).await;
         }
         is_out
     }
@@ -228,11 +228,11 @@ impl Search<'_> {
     async fn has_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
         // Discovery leads the temporary peer to this very node too, which proves no way to anybody else.
-        let own = self.newcomer.context.network.peer_id();
+        let own = self.searcher.context.network.peer_id();
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
             let peers = connected.clone().count();
-            self.newcomer.context.identity.duplicate_detector().set_presence(Presence::Hidden { peers });
+            self.searcher.context.identity.duplicate_detector().set_presence(Presence::Hidden { peers });
         }
         let is_long = self.slots > MAX_MESH_WAIT_SLOTS;
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
@@ -243,7 +243,7 @@ impl Search<'_> {
         if self.events.is_none() {
             return;
         }
-        let context = &self.newcomer.context;
+        let context = &self.searcher.context;
         let forks = ForkLifecycle::new(Arc::clone(&context.clock.rules().network), context.clock.slot());
         let topics = Subscriptions::now(&forks.watch()).topics(&context.directory.load());
         if let Err(error) = self.network.subscribe(topics.keys().copied().collect::<Vec<_>>()).await {
@@ -257,7 +257,7 @@ impl Search<'_> {
     /// Nobody dials a stranger, but peers may have found the node under its own name since the search began.
     async fn share_known_peers(&self) {
         if self.events.is_some()
-            && let Ok(known) = self.newcomer.context.network.known().await
+            && let Ok(known) = self.searcher.context.network.known().await
             && let Err(error) = self.network.meet(known).await
         {
             tracing::debug!(%error, "duplicate instance check: cannot pass known peers to the temporary peer");
@@ -266,7 +266,7 @@ impl Search<'_> {
 
     /// Whoever the stranger has met need not be sought again.
     async fn switch_to_own_peer_id(&self) {
-        let context = &self.newcomer.context;
+        let context = &self.searcher.context;
         if self.events.is_some()
             && let Ok(known) = self.network.known().await
             && let Err(error) = context.network.meet(known).await
@@ -278,21 +278,21 @@ impl Search<'_> {
 
     /// Listens until a moment of a slot, and `more` milliseconds; false if the clock was set back meanwhile.
     async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
-        let clock = &self.newcomer.context.clock;
+        let clock = &self.searcher.context.clock;
         let since = clock.rules().network.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
         self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
     }
 
     async fn listen_until(&mut self, unix_millis: u64) -> bool {
-        let Self { newcomer, network, events, .. } = self;
+        let Self { searcher, network, events, .. } = self;
         let listening = async {
             match events {
-                Some(events) => newcomer.listen(network, events).await,
+                Some(events) => searcher.listen(network, events).await,
                 None => std::future::pending().await,
             }
         };
         tokio::select! {
-            is_reached = newcomer.context.clock.try_sleep_until(unix_millis) => is_reached,
+            is_reached = searcher.context.clock.try_sleep_until(unix_millis) => is_reached,
             () = listening => false,
         }
     }

@@ -11,11 +11,11 @@ use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 const MAX_AGE_SLOTS: u64 = 2;
 
 /// For each committee, the newest slot that each of its operators spoke about.
-pub(crate) type Spoken = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
+pub(crate) type LastSeenSlots = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
 
 /// The same, shared.
 #[derive(Clone, Default)]
-pub(crate) struct LastSeen(Arc<Mutex<Spoken>>);
+pub(crate) struct LastSeen(Arc<Mutex<LastSeenSlots>>);
 
 impl LastSeen {
     /// These operators have signed a message that was accepted in slot `now`.
@@ -45,13 +45,13 @@ impl LastSeen {
     }
 
     /// What was heard of the committees that still exist.
-    pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> Spoken {
+    pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> LastSeenSlots {
         let mut all = self.lock();
         all.retain(|committee, _| exists(*committee));
         all.clone()
     }
 
-    fn lock(&self) -> MutexGuard<'_, Spoken> {
+    fn lock(&self) -> MutexGuard<'_, LastSeenSlots> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

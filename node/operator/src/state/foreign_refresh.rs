@@ -11,7 +11,7 @@ use registry::SharedMap;
 use types::{CommitteeId, Epoch, PublicKeyBytes, Slot, SsvFork, SubnetId};
 
 use crate::state::directory::Directory;
-use crate::state::moment::EpochPosition;
+use crate::state::epoch_position::EpochPosition;
 use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, ValidatorStatuses};
 
 /// Validators to ask for together.

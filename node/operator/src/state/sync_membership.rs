@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use beacon::Validator;
 use types::{Epoch, NetworkRules, Slot, ValidatorIndex};
 
-use crate::state::moment::EpochPosition;
+use crate::state::epoch_position::EpochPosition;
 use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, Statuses};
 
 /// How long before a sync committee period all its seats are to be known, in epochs.

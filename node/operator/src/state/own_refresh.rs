@@ -8,7 +8,7 @@ use beacon::{Validator, ValidatorStatus};
 use types::{Epoch, PublicKeyBytes};
 
 use crate::state::directory::Directory;
-use crate::state::moment::EpochPosition;
+use crate::state::epoch_position::EpochPosition;
 use crate::state::registrations::slot_offset_of;
 use crate::state::validator_statuses::Statuses;
 
