@@ -23,6 +23,7 @@ mod handle;
 mod handshake;
 mod key;
 mod meter;
+mod muxer;
 mod peers;
 mod protobuf;
 mod reach;

@@ -17,13 +17,14 @@ use socket2::SockRef;
 use tracing::debug;
 
 use crate::meter::Metered;
+use crate::muxer::SpawnedMuxer;
 
 /// How long what was sent may wait for its acknowledgement.
 const UNACKNOWLEDGED: Duration = Duration::from_secs(20);
 /// Streams a peer may have open at once: one per protocol, and some to spare.
 const MAX_STREAMS: usize = 64;
 
-pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
+pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, SpawnedMuxer)>, noise::Error> {
     let mut muxer = yamux::Config::default();
     muxer.set_max_num_streams(MAX_STREAMS);
     Ok(tcp::tokio::Transport::new(tcp::Config::new().nodelay(true))
@@ -31,6 +32,7 @@ pub(crate) fn build(key: &Keypair) -> Result<Boxed<(PeerId, StreamMuxerBox)>, no
         .upgrade(Version::V1Lazy)
         .authenticate(noise::Config::new(key)?)
         .multiplex(muxer)
+        .map(|(peer, muxer), _| (peer, SpawnedMuxer::new(StreamMuxerBox::new(muxer), MAX_STREAMS)))
         .boxed())
 }
 
