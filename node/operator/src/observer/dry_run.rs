@@ -4,8 +4,8 @@
 //! **Bound**: the slot to come, the present one and [`DryRun::PATIENCE_SLOTS`] before it, each with `MAX_CONCURRENT_CHECKS` decisions in work.
 
 mod checks;
-mod hearing;
-mod questions;
+mod collector;
+mod requests;
 mod tally;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -22,8 +22,8 @@ use types::{CommitteeId, Epoch, OperatorId, PublicKeyBytes, RunnerRole, Slot, Th
 use validation::Candidate;
 
 use self::checks::Watermarks;
-use self::hearing::{Decision, DecisionCollector};
-use self::questions::{AggregateRequest, OwnBeaconVote};
+use self::collector::{Decision, DecisionCollector};
+use self::requests::{AggregateRequest, OwnBeaconVote};
 pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
 use self::tally::{DutyFailure, DutyResult};
 use crate::committee::attestations::data::AttestationDataCache;
@@ -42,7 +42,7 @@ pub struct DryRun {
     proposals: Proposals,
     asks_block: bool,
     slots: Mutex<Range<Slot>>,
-    hearing: Mutex<DecisionCollector>,
+    collector: Mutex<DecisionCollector>,
     tally: Mutex<Tally>,
 }
 
@@ -58,7 +58,7 @@ impl DryRun {
             proposals,
             asks_block,
             slots: Mutex::new(Slot(0)..Slot(0)),
-            hearing: Mutex::new(DecisionCollector::new(operator)),
+            collector: Mutex::new(DecisionCollector::new(operator)),
             tally: Mutex::default(),
         }
     }
@@ -71,7 +71,7 @@ impl DryRun {
     /// What was found so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        Tally { dropped: lock(&self.hearing).dropped(), ..lock(&self.tally).clone() }
+        Tally { dropped: lock(&self.collector).dropped(), ..lock(&self.tally).clone() }
     }
 
     /// Takes an accepted message of one of the operator's committees, `micros` into its slot.
@@ -79,7 +79,7 @@ impl DryRun {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
             let Candidate { message, content, committee, .. } = candidate;
-            lock(&self.hearing).on_message((message, content), (*committee, quorum), micros / 1_000);
+            lock(&self.collector).on_message((message, content), (*committee, quorum), micros / 1_000);
         }
     }
 }
@@ -123,7 +123,7 @@ impl DryRunTask {
             let next = clock.next_slot();
             let is_wanted = Some(next) > last && lock(&self.run.slots).contains(&next);
             // A slot ahead, since the others' clocks may be.
-            let decisions = is_wanted.then(|| lock(&self.run.hearing).open(next));
+            let decisions = is_wanted.then(|| lock(&self.run.collector).open(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
                 tokio::select! {
@@ -136,7 +136,7 @@ impl DryRunTask {
                 running.push(Box::pin(self.slot(next, decisions)));
                 last = Some(next);
             } else {
-                lock(&self.run.hearing).close(next);
+                lock(&self.run.collector).close(next);
             }
         }
     }
@@ -154,7 +154,7 @@ impl DryRunTask {
             self.request_block(&state),
             self.check_payload_attestations(&state),
         );
-        let heard = lock(&self.run.hearing).close(slot);
+        let heard = lock(&self.run.collector).close(slot);
         self.end_undecided(&state, &decided);
         self.compare_attesters(&state, &heard.voters);
         self.compare_signing_roots(&state, &heard.signing_roots);

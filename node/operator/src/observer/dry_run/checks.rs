@@ -15,7 +15,7 @@ use types::{
     TreeHash, ValidatorDuty,
 };
 
-use super::hearing::{Decision, SigningRoots};
+use super::collector::{Decision, SigningRoots};
 use super::tally::{DutyFailure, DutyResult, Outcome};
 use super::{DryRunTask, SlotState, lock};
 use crate::clock::unix_millis;

@@ -38,7 +38,7 @@ fn id_of(role: RunnerRole, key: &PublicKeyBytes) -> MessageId {
 }
 
 fn on_message(
-    hearing: &mut DecisionCollector,
+    collector: &mut DecisionCollector,
     role: RunnerRole,
     signers: &[u64],
     content: &Content,
@@ -51,7 +51,7 @@ fn on_message(
         ssv_message: SsvMessage { msg_type: MsgType::Consensus, msg_id, data: ByteList::empty() },
         full_data: ByteList::new(value.to_vec()).unwrap(),
     };
-    hearing.on_message((&message, content), (COMMITTEE, 3), 40);
+    collector.on_message((&message, content), (COMMITTEE, 3), 40);
 }
 
 fn step(msg_type: QbftMessageType, round: u64, value: &[u8]) -> Content {
@@ -83,10 +83,10 @@ fn bundle(msg_type: PartialSignatureType, slot: Slot, validator: u64) -> Content
 
 #[test]
 fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_told_once() {
-    let mut hearing = DecisionCollector::new(OperatorId(1));
-    let mut decisions = hearing.open(SLOT);
+    let mut collector = DecisionCollector::new(OperatorId(1));
+    let mut decisions = collector.open(SLOT);
     let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
-        hear(&mut hearing, RunnerRole::Committee, signers, &step(kind, round, about), value);
+        hear(&mut collector, RunnerRole::Committee, signers, &step(kind, round, about), value);
         decisions.try_recv().ok().map(|decision| (decision.round, decision.value))
     };
     let (commit, proposal) = (QbftMessageType::Commit, QbftMessageType::Proposal);
@@ -102,30 +102,30 @@ fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_to
 
 #[test]
 fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
-    let mut hearing = DecisionCollector::new(OperatorId(1));
-    let _decisions = hearing.open(SLOT);
+    let mut collector = DecisionCollector::new(OperatorId(1));
+    let _decisions = collector.open(SLOT);
     for round in 1..=9 {
         let value = vec![round; 4 << 20];
         let proposal = step(QbftMessageType::Proposal, round.into(), &value);
-        hear(&mut hearing, RunnerRole::Proposer, &[1], &proposal, &value);
+        hear(&mut collector, RunnerRole::Proposer, &[1], &proposal, &value);
     }
-    assert_eq!(hearing.dropped(), 1);
+    assert_eq!(collector.dropped(), 1);
 }
 
 #[test]
 fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slot() {
-    let (mut hearing, later) = (DecisionCollector::new(OperatorId(1)), SLOT.saturating_add(8));
-    let _decisions = hearing.open(SLOT);
+    let (mut collector, later) = (DecisionCollector::new(OperatorId(1)), SLOT.saturating_add(8));
+    let _decisions = collector.open(SLOT);
     let (post, preferences) =
         (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
-    hear(&mut hearing, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
-    hear(&mut hearing, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
-    hear(&mut hearing, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
-    hear(&mut hearing, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
-    let heard = hearing.close(SLOT);
+    hear(&mut collector, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
+    hear(&mut collector, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
+    hear(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
+    hear(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
+    let heard = collector.close(SLOT);
     assert_eq!((heard.voters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
-    assert_eq!(hearing.close(later).signing_roots.len(), 1);
-    assert_eq!(hearing.close(later).signing_roots.len(), 0);
+    assert_eq!(collector.close(later).signing_roots.len(), 1);
+    assert_eq!(collector.close(later).signing_roots.len(), 0);
 }
 
 struct World {
