@@ -50,7 +50,8 @@ impl Deafness {
             let (fork, overview) = (clock.rules().network.fork_at(now), overview.load_full());
             overview.iter().for_each(|overview| overview.acknowledge(acknowledged.load_full()));
             let asked = overview.clone();
-            let hearing = spawn_blocking(move || asked.map(|overview| overview.hearing(fork))).await?;
+            let hearing =
+                spawn_blocking(move || asked.map(|overview| overview.subnet_activity(fork))).await?;
             // A network that has stopped is on no topic.
             let peers = network.topics().await.unwrap_or_default();
             let facts = hearing.into_iter().flatten().map(|(subnet, hearing)| {

@@ -39,7 +39,7 @@ pub use intake::{Gate, MessageHandler, ReachedBound, SignerKeys, validate_signed
 pub use journal::Party;
 pub use ledger::{Balance, Ledger};
 pub use observer::{Observer, ObserverParts, dry_run};
-pub use overview::hearing::{Hearing, Unheard};
+pub use overview::subnet_activity::{SubnetActivity, SubnetSilence};
 pub use overview::upcoming::Upcoming;
 pub use overview::{Overview, Status};
 pub use pool::{CryptoPool, PoolClosed, PoolError};

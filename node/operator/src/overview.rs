@@ -1,9 +1,9 @@
 //! What a running node knows of its validators, their duties and gossip. Read-only.
 
 mod committees;
-pub(crate) mod hearing;
 mod readiness;
 mod slot_checks;
+pub(crate) mod subnet_activity;
 pub(crate) mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};

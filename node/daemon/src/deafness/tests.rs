@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use api::SubnetProblem::{self, Deaf, NoMesh, Silent};
 use network::TopicPeers;
-use operator::{Hearing, Unheard};
+use operator::{SubnetActivity, SubnetSilence};
 use types::{OperatorId, Slot, SsvFork, SubnetId};
 
 use super::*;
@@ -16,15 +16,15 @@ fn watch() -> Watch {
 }
 
 /// A subnet with a vote in every slot, whose fellows were last heard in slot `heard`.
-fn facts(now: u64, heard: u64, unheard: Unheard) -> Facts {
+fn facts(now: u64, heard: u64, unheard: SubnetSilence) -> Facts {
     let (due, heard) = (Some(Slot(now.saturating_sub(3))), Some(Slot(heard.min(now))));
     let (fellows, unheard) = ([2, 3, 4].map(OperatorId).into(), Some(unheard).filter(|_| heard < due));
     let topic = Topic { fork: SsvFork::Alan, subnet: SubnetId::new(7).unwrap() };
-    Facts { topic, hearing: Hearing { fellows, due, heard, unheard }, peers: WELL_CONNECTED }
+    Facts { topic, hearing: SubnetActivity { fellows, due, heard, unheard }, peers: WELL_CONNECTED }
 }
 
 fn alone(now: u64, heard: u64) -> Facts {
-    facts(now, heard, Unheard::default())
+    facts(now, heard, SubnetSilence::default())
 }
 
 /// The slots in which the problem changes, and those in which a search begins.
@@ -60,14 +60,16 @@ fn one_message_ends_the_problem_and_the_next_silence_is_sought_at_once() {
 
 #[test]
 fn other_committees_make_it_deaf_after_a_whole_epoch_and_not_for_ever() {
-    let (changes, _) = run(0..2000, |now| facts(now, 100, Unheard { witnesses: 2, ..Unheard::default() }));
+    let (changes, _) =
+        run(0..2000, |now| facts(now, 100, SubnetSilence { witnesses: 2, ..SubnetSilence::default() }));
     assert_eq!(changes, [(108, Some(Silent)), (161, Some(Deaf)), (1125, Some(Silent))]);
 }
 
 #[test]
 fn a_fellow_that_goes_on_speaking_elsewhere_makes_it_deaf_at_once() {
-    let elsewhere =
-        |now, slot| facts(now, 100, Unheard { heard_elsewhere: Some(Slot(slot)), ..Unheard::default() });
+    let elsewhere = |now, slot| {
+        facts(now, 100, SubnetSilence { heard_elsewhere: Some(Slot(slot)), ..SubnetSilence::default() })
+    };
     assert_eq!(run(0..200, |now| elsewhere(now, now)).0, [(108, Some(Deaf))]);
     assert_eq!(run(0..200, |now| elsewhere(now, 101)).0, [(108, Some(Silent))]);
 }
@@ -75,13 +77,13 @@ fn a_fellow_that_goes_on_speaking_elsewhere_makes_it_deaf_at_once() {
 #[test]
 fn a_subnet_on_which_others_are_heard_has_no_problem_and_is_sought_all_the_same() {
     let others =
-        |now| Unheard { others_heard: Some(Slot(now)), witnesses: 1, heard_elsewhere: Some(Slot(now)) };
+        |now| SubnetSilence { others_heard: Some(Slot(now)), witnesses: 1, heard_elsewhere: Some(Slot(now)) };
     assert_eq!(run(0..120, |now| facts(now, 100, others(now))), (vec![], vec![108, 116]));
 }
 
 #[test]
 fn another_committee_that_is_heard_once_in_an_epoch_keeps_the_subnet_well_until_it_misses_one() {
-    let others = |now: u64| Unheard {
+    let others = |now: u64| SubnetSilence {
         others_heard: Some(Slot((now - now % 32).min(320))),
         witnesses: 1,
         heard_elsewhere: None,
@@ -107,7 +109,7 @@ fn what_was_due_while_there_were_no_peers_or_no_looks_does_not_count() {
     assert_eq!(run((0..100).chain(150..200), |now| alone(now, 100)).0, [(158, Some(Silent))]);
     let long_ago = |now| {
         let facts = alone(now, 0);
-        Facts { hearing: Hearing { due: Some(Slot(40)), ..facts.hearing }, ..facts }
+        Facts { hearing: SubnetActivity { due: Some(Slot(40)), ..facts.hearing }, ..facts }
     };
     assert_eq!(run(50..200, long_ago), (vec![], vec![]));
 }
@@ -135,7 +137,10 @@ fn dead_committees_on_every_subnet_cost_few_searches_and_notes_and_a_deaf_one_co
             let facts = facts(
                 now,
                 0,
-                Unheard { heard_elsewhere: (subnet == 99).then_some(Slot(now)), ..Unheard::default() },
+                SubnetSilence {
+                    heard_elsewhere: (subnet == 99).then_some(Slot(now)),
+                    ..SubnetSilence::default()
+                },
             );
             Facts { topic: Topic { subnet: SubnetId::new(subnet).unwrap(), ..facts.topic }, ..facts }
         })

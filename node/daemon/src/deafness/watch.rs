@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use network::{Topic, TopicPeers};
-use operator::{Hearing, Unheard};
+use operator::{SubnetActivity, SubnetSilence};
 use types::{NetworkRules, Slot};
 
 use super::trouble::{Evidence, Problem, Trouble};
@@ -26,7 +26,7 @@ const SOUGHT_AT_ONCE: usize = 4;
 /// What is known of a subnet now.
 pub(super) struct Facts {
     pub topic: Topic,
-    pub hearing: Hearing,
+    pub hearing: SubnetActivity,
     pub peers: TopicPeers,
 }
 
@@ -152,7 +152,13 @@ impl Watch {
     }
 
     /// What speaks for messages being sent, though none has come after slot `since`.
-    fn evidence(&self, unheard: Unheard, due: Option<Slot>, since: Slot, now: Slot) -> Option<Evidence> {
+    fn evidence(
+        &self,
+        unheard: SubnetSilence,
+        due: Option<Slot>,
+        since: Slot,
+        now: Slot,
+    ) -> Option<Evidence> {
         if since.saturating_add(self.slots_in_vain()) < now {
             None
         } else if unheard.heard_elsewhere >= due {

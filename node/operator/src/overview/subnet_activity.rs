@@ -14,7 +14,7 @@ const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
 /// One subnet. *Fellows* are the other operators of those of our committees there that have votes to cast.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Hearing {
+pub struct SubnetActivity {
     /// The fellows.
     pub fellows: BTreeSet<OperatorId>,
     /// A living operator of the committee that was heard last has spoken about this slot or a later one.
@@ -22,12 +22,12 @@ pub struct Hearing {
     /// The newest slot that a fellow was heard about.
     pub heard: Option<Slot>,
     /// What else is known, if `heard` is before `due`.
-    pub unheard: Option<Unheard>,
+    pub unheard: Option<SubnetSilence>,
 }
 
 /// Of a subnet on which no fellow is heard.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Unheard {
+pub struct SubnetSilence {
     /// The newest slot that another committee with an active validator was heard about there. Anybody can have one without.
     pub others_heard: Option<Slot>,
     /// Those of them that are not ours, and have three operators that are no fellows. Each votes in every epoch, unless it is dead.
@@ -41,7 +41,7 @@ impl Overview {
     ///
     /// To be called once in a slot: while fellows are unheard, it passes over all validators of the network.
     #[must_use]
-    pub fn hearing(&self, fork: SsvFork) -> BTreeMap<SubnetId, Hearing> {
+    pub fn subnet_activity(&self, fork: SsvFork) -> BTreeMap<SubnetId, SubnetActivity> {
         let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
         let spoken = self.verdicts.last_seen().snapshot(|id| directory.committee(id).is_some());
         if self.is_clock_out_of_sync(&directory, now) {
@@ -65,7 +65,7 @@ impl Overview {
         // The silence of an acknowledged committee is no news.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
-        hearing(&directory, fork, &due, &spoken, active_among)
+        subnet_activity(&directory, fork, &due, &spoken, active_among)
     }
 
     /// Whether our clock is so wrong that timely messages are refused.
@@ -86,20 +86,20 @@ fn without_last_ranked(
     due
 }
 
-fn hearing(
+fn subnet_activity(
     directory: &Directory,
     fork: SsvFork,
     due: &HashMap<CommitteeId, Option<Slot>>,
     spoken: &LastSeenSlots,
     active_among: impl FnOnce(HashSet<CommitteeId>) -> HashSet<CommitteeId>,
-) -> BTreeMap<SubnetId, Hearing> {
+) -> BTreeMap<SubnetId, SubnetActivity> {
     let is_other = |operator: &OperatorId| Some(*operator) != directory.operator;
     let voices =
         |id: CommitteeId| spoken.get(&id).into_iter().flatten().filter(|(operator, _)| is_other(operator));
     let newest = |id| voices(id).map(|(_, slot)| *slot).max();
     let subnet_of = |committee: &Committee| SubnetId::of(fork, &committee.members);
 
-    let (mut all, mut last_heard) = (BTreeMap::<_, Hearing>::new(), HashMap::new());
+    let (mut all, mut last_heard) = (BTreeMap::<_, SubnetActivity>::new(), HashMap::new());
     for committee in directory.own_committees() {
         let subnet = subnet_of(committee);
         let one = all.entry(subnet).or_default();
@@ -133,7 +133,7 @@ fn hearing(
             !other.ours && own.count() >= MIN_INDEPENDENT_OPERATORS
         };
         let once_heard = last_heard.get(subnet).into_iter().flat_map(|id| voices(*id));
-        one.unheard = Some(Unheard {
+        one.unheard = Some(SubnetSilence {
             others_heard: there().filter_map(|(_, other)| newest(other.id)).max(),
             witnesses: there().filter(|(_, other)| is_witness(other)).count(),
             heard_elsewhere: once_heard.filter_map(|(operator, _)| anywhere.get(operator)).max().copied(),
@@ -193,8 +193,8 @@ mod tests {
             self.spoken.entry(committee).or_default().push((OperatorId(operator), Slot(slot)));
         }
 
-        fn unheard(&self) -> Option<Unheard> {
-            hearing(&self.directory, FORK, &self.due, &self.spoken, |open| &open & &self.active)
+        fn unheard(&self) -> Option<SubnetSilence> {
+            subnet_activity(&self.directory, FORK, &self.due, &self.spoken, |open| &open & &self.active)
                 [&subnet(OURS)]
                 .unheard
         }
@@ -217,9 +217,9 @@ mod tests {
         let far = world.add_with([5, 6, 7], false);
         world.says(apart, 5, 55);
         world.says(far, 5, 60);
-        assert_eq!(world.unheard(), Some(Unheard::default()));
+        assert_eq!(world.unheard(), Some(SubnetSilence::default()));
         world.active.extend([apart, akin, ours, far]);
-        let expected = Unheard { others_heard: Some(Slot(55)), witnesses: 1, heard_elsewhere: None };
+        let expected = SubnetSilence { others_heard: Some(Slot(55)), witnesses: 1, heard_elsewhere: None };
         assert_eq!(world.unheard(), Some(expected));
     }
 
