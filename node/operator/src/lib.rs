@@ -59,7 +59,7 @@ pub use safety::slowness::SlowParty;
 pub use state::condition::{Assigned as AssignedValidator, Cause, Condition, Unusable};
 pub use state::costs::Cost;
 pub use state::directory::{Committee, Directory, OwnValidator};
-pub use state::directory_builder::Surveyor;
+pub use state::directory_builder::DirectoryBuilder;
 pub use state::ranks::Rank;
 pub use state::selection::{Selected, Selection};
 pub use state::validator_statuses::Statuses;

@@ -7,7 +7,7 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkEvent, NetworkHandle};
 use operator::dry_run::DryRun;
-use operator::{CryptoPool, Observer, ObserverParts, Overview, Selection, Surveyor};
+use operator::{CryptoPool, DirectoryBuilder, Observer, ObserverParts, Overview, Selection};
 use registry::Registry;
 use tokio::sync::{mpsc, watch};
 use tokio::task::spawn_blocking;
@@ -57,7 +57,7 @@ impl Observing {
             return Ok(());
         }
         let set = sets.borrow_and_update().clone();
-        let (mut surveyor, mut directory) = survey(Surveyor::of(selection), set).await?;
+        let (mut builder, mut directory) = build_directory(DirectoryBuilder::of(selection), set).await?;
         tracing::info!(
             validators = directory.own_validators().count(),
             "running as an observer; this node signs nothing"
@@ -85,7 +85,7 @@ impl Observing {
                 changed = sets.changed() => if changed.is_err() { return Ok(()) },
             }
             let set = sets.borrow_and_update().clone();
-            (surveyor, directory) = survey(surveyor, set).await?;
+            (builder, directory) = build_directory(builder, set).await?;
             surveyed.send_replace(directory);
         }
     }

@@ -10,8 +10,8 @@ use beacon::BeaconNodes;
 use journal::DutyLog;
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use operator::{
-    Conductor, CryptoPool, Directory, DuplicateInstance, Identity, Lease, OperatorKey, Overview, Parts,
-    Proposals, Safety, ShareArmer, Surveyor,
+    Conductor, CryptoPool, Directory, DirectoryBuilder, DuplicateInstance, Identity, Lease, OperatorKey,
+    Overview, Parts, Proposals, Safety, ShareArmer,
 };
 use registry::{Registry, RegistryStatus, ValidatorSet};
 use tokio::sync::{mpsc, watch};
@@ -98,7 +98,7 @@ async fn follow_registry(
         Some(_) => None,
     };
     let set = sets.borrow_and_update().clone();
-    let (mut surveyor, first) = survey(Surveyor::default(), set).await?;
+    let (mut builder, first) = build_directory(DirectoryBuilder::default(), set).await?;
     let (directories, followed) = watch::channel(first);
     let (beacon, chain) = (parts.beacon.clone(), Arc::clone(&parts.chain));
     let parts = Parts {
@@ -148,7 +148,7 @@ async fn follow_registry(
         let set = sets.borrow_and_update().clone();
         same_operator(id, set.own_operator)?;
         let directory;
-        (surveyor, directory) = survey(surveyor, set).await?;
+        (builder, directory) = build_directory(builder, set).await?;
         directories.send_replace(directory);
     }
 }
@@ -199,13 +199,13 @@ async fn start(parts: Parts) -> anyhow::Result<Conductor> {
     Ok(spawn_blocking(start).await??)
 }
 
-pub(crate) async fn survey(
-    mut surveyor: Surveyor,
+pub(crate) async fn build_directory(
+    mut builder: DirectoryBuilder,
     set: Arc<ValidatorSet>,
-) -> anyhow::Result<(Surveyor, Arc<Directory>)> {
+) -> anyhow::Result<(DirectoryBuilder, Arc<Directory>)> {
     let work = move || {
-        let directory = surveyor.survey(&set);
-        (surveyor, directory)
+        let directory = builder.build(&set);
+        (builder, directory)
     };
     Ok(spawn_blocking(work).await?)
 }

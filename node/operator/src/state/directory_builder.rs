@@ -18,7 +18,7 @@ use crate::state::selection::{Selected, Selection};
 
 /// Makes directories, one after the other.
 #[derive(Default)]
-pub struct Surveyor {
+pub struct DirectoryBuilder {
     /// Parsed operator keys by the text they were parsed from, or why the text is no key.
     operator_keys: HashMap<OperatorId, (Vec<u8>, Result<OperatorPublicKey, RsaError>)>,
     /// Those of them that were warned of.
@@ -32,7 +32,7 @@ pub struct Surveyor {
     selected: Selected,
 }
 
-impl Surveyor {
+impl DirectoryBuilder {
     /// Of a node that looks after these validators: they are the directory's own ones.
     #[must_use]
     pub fn of(selection: Selection) -> Self {
@@ -40,7 +40,7 @@ impl Surveyor {
     }
 
     /// The directory of this set.
-    pub fn survey(&mut self, set: &ValidatorSet) -> Arc<Directory> {
+    pub fn build(&mut self, set: &ValidatorSet) -> Arc<Directory> {
         let has_other_keys = self.parse_operators(set);
         let mut directory = Directory {
             block: set.block.number,

@@ -15,7 +15,7 @@ use types::{
 use validation::{RegistryView, ValidatorStanding};
 
 use super::directory::{Committee, Directory, OwnValidator, Registered};
-use super::directory_builder::Surveyor;
+use super::directory_builder::DirectoryBuilder;
 use super::epoch_position::EpochPosition;
 use super::foreign_refresh::ForeignStatusRefresh;
 use super::own_refresh::OwnStatusRefresh;
@@ -240,8 +240,8 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
         key
     };
     let (mut random, selection) = (StdRng::seed_from_u64(1), Selection::OwnShares);
-    let (mut rows, mut surveyor, mut selected) =
-        (SharedMap::default(), Surveyor::default(), Selected::default());
+    let (mut rows, mut builder, mut selected) =
+        (SharedMap::default(), DirectoryBuilder::default(), Selected::default());
     let (view, statuses) = (ArcSwap::<DirectoryView>::default(), ValidatorStatuses::default());
     for round in 0..150_u64 {
         for _ in 0..random.random_range(0..40) {
@@ -263,7 +263,7 @@ fn what_follows_its_changes_is_what_would_be_built_anew() {
         set.own_operator = Some(OperatorId(4 + round / 50));
         let own = rows.values().filter(|row| selection.contains(&set, row));
         assert!(selected.of(&selection, &set).eq(own));
-        let directory = surveyor.survey(&set);
+        let directory = builder.build(&set);
         DirectoryView::update(&view, &ArcSwap::new(Arc::clone(&directory)), &statuses);
 
         let (view, mut committees) = (view.load(), BTreeMap::<_, Vec<_>>::new());

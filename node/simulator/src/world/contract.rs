@@ -19,7 +19,7 @@ use crate::doubles::registry::{
 use crate::executor::{draw, now, sleep_until};
 use crate::invariants::{Invariant, require};
 use crate::keys::Key;
-use crate::product::operator::{Directory, ShareArmer, Surveyor};
+use crate::product::operator::{Directory, DirectoryBuilder, ShareArmer};
 use crate::product::receipts::NO_VALIDATOR;
 use crate::product::vault::{self, ArmShare, EncryptedShare, Floor, Signer, Vault};
 use crate::product::word::{UnprovenShares, Word};
@@ -43,7 +43,7 @@ pub struct Follower {
     operator: u64,
     has_remote_signer: bool,
     armer: Arc<ShareArmer>,
-    surveyor: Surveyor,
+    builder: DirectoryBuilder,
     /// The slot in which blocks were last applied.
     applied: u64,
     /// Validators whose change was begun and has failed. A reorganisation does not take back what it did to the vault.
@@ -92,7 +92,7 @@ impl Follower {
             recipient_changes: broadcast::Sender::new(4),
             has_remote_signer: with(|world| world.is_equipped_with(Choice::RemoteSigner)),
             armer,
-            surveyor: Surveyor::default(),
+            builder: DirectoryBuilder::default(),
             applied: slot,
             unsettled: BTreeSet::new(),
             checkpoint: None,
@@ -374,7 +374,7 @@ impl Follower {
                 .filter_map(|place| Some((place.validator, self.fault(&place)?)))
                 .collect(),
         };
-        self.directories.send_replace(self.surveyor.survey(&set));
+        self.directories.send_replace(self.builder.build(&set));
     }
 
     fn committee(&self, validator: u64, slot: u64) -> Option<Committee> {
