@@ -218,7 +218,9 @@ impl Watch<'_> {
                 self.out.note(format_args!("{done} of {slots} slots done"));
             }
         }
-        while dry_run.tally().slots < slots && clock.slot() <= end.saturating_add(DryRun::PATIENCE_SLOTS) {
+        while dry_run.tally().slots < slots
+            && clock.slot() <= end.saturating_add(DryRun::DECISION_TIMEOUT_SLOTS)
+        {
             sleep(POLL).await;
         }
     }

@@ -1,7 +1,7 @@
 //! An observer in an operator's place: it plans that operator's duties, asks the beacon nodes what they need, and checks each decided value as if
 //! it had to sign (`decisions/0141-trial.md`). It has no key, and tells the beacon nodes nothing.
 //!
-//! **Bound**: the slot to come, the present one and [`DryRun::PATIENCE_SLOTS`] before it, each with `MAX_CONCURRENT_CHECKS` decisions in work.
+//! **Bound**: the slot to come, the present one and [`DryRun::DECISION_TIMEOUT_SLOTS`] before it, each with `MAX_CONCURRENT_CHECKS` decisions in work.
 
 mod checks;
 mod collector;
@@ -48,7 +48,7 @@ pub struct DryRun {
 
 impl DryRun {
     /// Slots from the start of a duty's slot until it counts as not decided. By then a block that holds it has been looked at.
-    pub const PATIENCE_SLOTS: u64 = 3;
+    pub const DECISION_TIMEOUT_SLOTS: u64 = 3;
 
     /// In the place of this operator. With `asks_block` the beacon nodes are asked for one block, in a slot that is no SSV validator's.
     #[must_use]
@@ -191,7 +191,7 @@ impl DryRunTask {
         mut decisions: mpsc::Receiver<Decision>,
     ) -> HashSet<(CommitteeId, RunnerRole)> {
         let clock = &self.node.clock;
-        let end = clock.start_of(state.slot.saturating_add(DryRun::PATIENCE_SLOTS));
+        let end = clock.start_of(state.slot.saturating_add(DryRun::DECISION_TIMEOUT_SLOTS));
         let mut is_over = std::pin::pin!(clock.sleep_until(end));
         let (mut decided, mut checks) = (HashSet::new(), FuturesUnordered::new());
         loop {
