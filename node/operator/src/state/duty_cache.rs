@@ -43,7 +43,7 @@ impl Coverage {
 
 /// The duties of one kind in an epoch.
 #[derive(Debug)]
-struct Page<T> {
+struct EpochEntry<T> {
     dependent_root: Root,
     is_stale: bool,
     /// The validators that they were asked for; none for proposals, which are of the whole chain.
@@ -53,11 +53,11 @@ struct Page<T> {
 
 /// The pages of [`KEPT_EPOCHS`] epochs, those nearest to the last one written: a clock that was ahead may have left pages of the far future.
 #[derive(Debug, Default)]
-struct EpochCache<T>(BTreeMap<Epoch, Page<T>>);
+struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
 impl<T> EpochCache<T> {
     fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: BTreeSet<ValidatorIndex>, duties: T) {
-        self.0.insert(epoch, Page { dependent_root, is_stale: false, asked, duties });
+        self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, asked, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
             drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
         }
@@ -68,7 +68,7 @@ impl<T> EpochCache<T> {
         self.0.get(&epoch).map(|page| &page.duties)
     }
 
-    fn fresh(&self, epoch: Epoch) -> Option<&Page<T>> {
+    fn fresh(&self, epoch: Epoch) -> Option<&EpochEntry<T>> {
         self.0.get(&epoch).filter(|page| !page.is_stale)
     }
 
@@ -80,11 +80,11 @@ impl<T> EpochCache<T> {
 }
 
 /// Drops the first page, or the last if that is further away.
-fn drop_farthest<K: Ord, T>(pages: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
-    if pages.keys().next_back().map(&distance) > pages.keys().next().map(&distance) {
-        pages.pop_last();
+fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
+    if cached.keys().next_back().map(&distance) > cached.keys().next().map(&distance) {
+        cached.pop_last();
     } else {
-        pages.pop_first();
+        cached.pop_first();
     }
 }
 
@@ -144,26 +144,28 @@ impl DutyCache {
     pub(crate) fn invalidate(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
         let (previous, current) = (head.previous_duty_dependent_root, head.current_duty_dependent_root);
         let next = epoch.saturating_add(1);
-        let mut pages = self.write();
+        let mut cached = self.write();
         let mut stale = BTreeSet::new();
         for (epoch, root) in [(epoch, previous), (next, current)] {
             let marked = [
-                pages.attesters.invalidate(epoch, &[root]),
-                pages.payloads.invalidate(epoch, &[root]),
-                pages.preferences.invalidate(epoch, &[root]),
+                cached.attesters.invalidate(epoch, &[root]),
+                cached.payloads.invalidate(epoch, &[root]),
+                cached.preferences.invalidate(epoch, &[root]),
             ];
             if marked.contains(&true) {
                 stale.insert(epoch);
             }
         }
         // The next epoch's proposals may name whatever block was the head when they were asked for. What decides them is `current`.
-        let is_reorg =
-            pages.decisive.replace((epoch, current)).is_some_and(|(of, root)| of == epoch && root != current);
-        if (is_reorg || stale.contains(&next)) && pages.proposers.invalidate(next, &[current]) {
+        let is_reorg = cached
+            .decisive
+            .replace((epoch, current))
+            .is_some_and(|(of, root)| of == epoch && root != current);
+        if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
         // From Fulu on a node may name the root that attestations depend on: proposals are known an epoch ahead.
-        if pages.proposers.invalidate(epoch, &[previous, current]) {
+        if cached.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
         stale
@@ -201,8 +203,8 @@ impl DutyCache {
         slot: Slot,
         validator: ValidatorIndex,
     ) -> Option<bool> {
-        let pages = self.read();
-        let page = pages.preferences.fresh(epoch)?;
+        let cached = self.read();
+        let page = cached.preferences.fresh(epoch)?;
         Some(page.duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
@@ -214,12 +216,12 @@ impl DutyCache {
 
     /// The proposals after a slot, each with the root that its preferences name.
     pub(crate) fn preferences_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
-        let pages = self.read();
-        let of = |page: &Page<Vec<ProposerDuty>>| {
+        let cached = self.read();
+        let of = |page: &EpochEntry<Vec<ProposerDuty>>| {
             let root = page.dependent_root;
             page.duties.iter().map(move |duty| (root, *duty)).collect::<Vec<_>>()
         };
-        let all = pages.preferences.0.values().filter(|page| !page.is_stale).flat_map(of);
+        let all = cached.preferences.0.values().filter(|page| !page.is_stale).flat_map(of);
         all.filter(|(_, duty)| duty.slot > slot).collect()
     }
 
@@ -241,15 +243,15 @@ impl DutyCache {
 
     /// Who votes on the payload of a slot.
     pub(crate) fn ptc_duties(&self, epoch: Epoch, slot: Slot) -> Vec<PtcDuty> {
-        let pages = self.read();
-        let duties = pages.payloads.duties(epoch).into_iter().flatten();
+        let cached = self.read();
+        let duties = cached.payloads.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
     /// Whether each of these validators has an attestation in the epoch, as every active one must.
     pub(crate) fn has_attester_duty_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
-        let pages = self.read();
-        let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
+        let cached = self.read();
+        let duties = cached.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         active.is_subset(&duties.map(|duty| duty.validator_index).collect())
     }
 
@@ -266,26 +268,26 @@ impl DutyCache {
         duties: Vec<SyncDuty>,
     ) {
         self.add_sync_members(period, &duties);
-        let mut pages = self.write();
-        pages.periods.insert(period, SyncPeriodEntry { asked, duties });
-        while pages.periods.len() > KEPT_PERIODS {
-            drop_farthest(&mut pages.periods, |other| other.abs_diff(period));
+        let mut cached = self.write();
+        cached.periods.insert(period, SyncPeriodEntry { asked, duties });
+        while cached.periods.len() > KEPT_PERIODS {
+            drop_farthest(&mut cached.periods, |other| other.abs_diff(period));
         }
     }
 
     /// Notes some members of a period's sync committee.
     pub(crate) fn add_sync_members(&self, period: u64, duties: &[SyncDuty]) {
-        let mut pages = self.write();
-        pages.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
-        while pages.seated.len() > KEPT_PERIODS {
-            drop_farthest(&mut pages.seated, |other| other.abs_diff(period));
+        let mut cached = self.write();
+        cached.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
+        while cached.seated.len() > KEPT_PERIODS {
+            drop_farthest(&mut cached.seated, |other| other.abs_diff(period));
         }
     }
 
     /// The attester duties of an epoch, in the order of their slots.
     pub(crate) fn epoch_attesters(&self, epoch: Epoch) -> Vec<AttesterDuty> {
-        let pages = self.read();
-        let duties = pages.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
+        let cached = self.read();
+        let duties = cached.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         let mut duties: Vec<_> = duties.copied().collect();
         duties.sort_unstable_by_key(|duty| (duty.slot, duty.validator_index));
         duties
@@ -293,21 +295,21 @@ impl DutyCache {
 
     /// The attester duties of a slot.
     pub(crate) fn attesters(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
-        let pages = self.read();
-        pages.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()
+        let cached = self.read();
+        cached.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()
     }
 
     /// Who proposes in a slot: nobody if that is not known.
     pub(crate) fn proposers(&self, epoch: Epoch, slot: Slot) -> Vec<ProposerDuty> {
-        let pages = self.read();
-        let duties = pages.proposers.duties(epoch).into_iter().flatten();
+        let cached = self.read();
+        let duties = cached.proposers.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
     /// Whether a validator proposes in a slot; `None` if the proposals of its epoch are not known.
     pub(crate) fn proposes(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
-        let pages = self.read();
-        let duties = pages.proposers.duties(epoch)?;
+        let cached = self.read();
+        let duties = cached.proposers.duties(epoch)?;
         Some(duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
