@@ -53,7 +53,7 @@ struct LastSent {
 #[derive(Debug, Default)]
 struct Wakeups {
     statuses: Notify,
-    strangers: Notify,
+    foreign: Notify,
     seats: Notify,
     attesters: Notify,
     proposers: Notify,
@@ -66,7 +66,7 @@ struct Wakeups {
 
 /// What the beacon nodes are asked for or told ahead of duties.
 #[derive(Debug, Clone, Copy)]
-enum Page {
+enum RequestKind {
     Attesters,
     Proposers,
     SyncCommittees,
@@ -80,15 +80,15 @@ enum Page {
 }
 
 impl Wakeups {
-    const fn of(&self, page: Page) -> &Notify {
+    const fn of(&self, page: RequestKind) -> &Notify {
         match page {
-            Page::Attesters => &self.attesters,
-            Page::Proposers => &self.proposers,
-            Page::SyncCommittees => &self.sync_committees,
-            Page::PayloadVotes => &self.payload_attesters,
-            Page::Preferences => &self.preferences,
-            Page::Recipients => &self.recipients,
-            Page::Subscriptions => &self.subscriptions,
+            RequestKind::Attesters => &self.attesters,
+            RequestKind::Proposers => &self.proposers,
+            RequestKind::SyncCommittees => &self.sync_committees,
+            RequestKind::PayloadVotes => &self.payload_attesters,
+            RequestKind::Preferences => &self.preferences,
+            RequestKind::Recipients => &self.recipients,
+            RequestKind::Subscriptions => &self.subscriptions,
         }
     }
 
@@ -110,13 +110,13 @@ impl DutyFetcher {
             self.keep_own_statuses(&due),
             self.keep_foreign_statuses(&due),
             self.keep_sync_members(&due),
-            self.keep_updated(&due, Page::Attesters),
-            self.keep_updated(&due, Page::Proposers),
-            self.keep_updated(&due, Page::SyncCommittees),
-            self.keep_updated(&due, Page::PayloadVotes),
-            self.keep_updated(&due, Page::Preferences),
-            self.keep_updated(&due, Page::Recipients),
-            self.keep_updated(&due, Page::Subscriptions),
+            self.keep_updated(&due, RequestKind::Attesters),
+            self.keep_updated(&due, RequestKind::Proposers),
+            self.keep_updated(&due, RequestKind::SyncCommittees),
+            self.keep_updated(&due, RequestKind::PayloadVotes),
+            self.keep_updated(&due, RequestKind::Preferences),
+            self.keep_updated(&due, RequestKind::Recipients),
+            self.keep_updated(&due, RequestKind::Subscriptions),
         );
     }
 
@@ -157,28 +157,30 @@ impl DutyFetcher {
     }
 
     /// Keeps one page up to date whenever it is woken.
-    async fn keep_updated(&self, due: &Wakeups, page: Page) {
+    async fn keep_updated(&self, due: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
             let is_round = self.wait(due.of(page), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match page {
-                Page::Attesters => self.attesters(epoch).await,
-                Page::Proposers => self.proposers(epoch).await,
-                Page::SyncCommittees => self.sync_committees(epoch).await,
-                Page::PayloadVotes => self.payload_attesters(epoch).await,
-                Page::Preferences => self.preferences(epoch).await,
+                RequestKind::Attesters => self.attesters(epoch).await,
+                RequestKind::Proposers => self.proposers(epoch).await,
+                RequestKind::SyncCommittees => self.sync_committees(epoch).await,
+                RequestKind::PayloadVotes => self.payload_attesters(epoch).await,
+                RequestKind::Preferences => self.preferences(epoch).await,
                 // An observer only asks: its beacon nodes build nothing for these validators.
-                Page::Recipients | Page::Subscriptions if self.directory.load().is_observer => Ok(()),
-                Page::Recipients => self.prepare_proposers(epoch, &mut sent).await,
-                Page::Subscriptions => self.subscribe(epoch, &mut sent).await,
+                RequestKind::Recipients | RequestKind::Subscriptions if self.directory.load().is_observer => {
+                    Ok(())
+                }
+                RequestKind::Recipients => self.prepare_proposers(epoch, &mut sent).await,
+                RequestKind::Subscriptions => self.subscribe(epoch, &mut sent).await,
             };
             match done {
                 Err(error) if is_round => {
                     tracing::warn!(?page, %error, "duties could not be updated; retrying");
                     has_failed = true;
                 }
-                Ok(()) if matches!(page, Page::Attesters | Page::SyncCommittees) => {
+                Ok(()) if matches!(page, RequestKind::Attesters | RequestKind::SyncCommittees) => {
                     due.subscriptions.notify_one();
                 }
                 Ok(()) | Err(_) => {}

@@ -46,34 +46,34 @@ impl DutyFetcher {
     }
 
     pub(super) async fn keep_own_statuses(&self, due: &Wakeups) {
-        let (mut inquiry, mut has_failed) = (OwnStatusRefresh::default(), false);
+        let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
             let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
             let now = self.now();
-            if let Err(error) = self.refresh_own_statuses(&mut inquiry, now, due).await
+            if let Err(error) = self.refresh_own_statuses(&mut refresh, now, due).await
                 && is_round
                 && !now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
                 has_failed = true;
             }
-            due.strangers.notify_one();
+            due.foreign.notify_one();
         }
     }
 
     /// Asks the chain for our own validators; what is learned is seen at once, and duties are asked for with it.
     async fn refresh_own_statuses(
         &self,
-        inquiry: &mut OwnStatusRefresh,
+        refresh: &mut OwnStatusRefresh,
         now: EpochPosition,
         due: &Wakeups,
     ) -> Result<(), BeaconError> {
-        let keys = inquiry.due(&self.directory.load(), &self.statuses.all(), now);
+        let keys = refresh.due(&self.directory.load(), &self.statuses.all(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
             let found = self.beacon.validators(keys).await;
             self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
             let is_news = self.statuses.apply_response(keys, &found?);
-            inquiry.note(keys, now.epoch);
+            refresh.note(keys, now.epoch);
             if is_news {
                 self.update_view();
                 due.wake_requests();
@@ -84,11 +84,11 @@ impl DutyFetcher {
     }
 
     pub(super) async fn keep_foreign_statuses(&self, due: &Wakeups) {
-        let mut strangers = ForeignStatusRefresh::default();
+        let mut foreign = ForeignStatusRefresh::default();
         loop {
-            due.strangers.notified().await;
+            due.foreign.notified().await;
             let now = self.now();
-            if let Err(error) = self.refresh_foreign_statuses(&mut strangers, due).await
+            if let Err(error) = self.refresh_foreign_statuses(&mut foreign, due).await
                 && now.is_quiet
             {
                 tracing::warn!(%error, "some validators could not be looked up; retrying");
@@ -99,7 +99,7 @@ impl DutyFetcher {
     /// Asks for what is due, portion by portion; what is learned is seen at once.
     async fn refresh_foreign_statuses(
         &self,
-        strangers: &mut ForeignStatusRefresh,
+        foreign: &mut ForeignStatusRefresh,
         due: &Wakeups,
     ) -> Result<(), BeaconError> {
         let mut answer = None;
@@ -107,17 +107,17 @@ impl DutyFetcher {
             let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
             let (statuses, now) = (self.statuses.clone(), self.now());
             let forks = self.clock.rules().network.subscribed_forks(now.slot);
-            let work = move |strangers: &mut ForeignStatusRefresh| {
+            let work = move |foreign: &mut ForeignStatusRefresh| {
                 let is_news = answer.is_some_and(|(batch, found): (_, Vec<_>)| {
-                    strangers.note(&batch);
+                    foreign.note(&batch);
                     statuses.apply_response(&batch.keys, &found)
                 });
-                strangers.follow(&directory.load_full(), &forks, &statuses);
-                let next = strangers.next(now, &statuses);
+                foreign.follow(&directory.load_full(), &forks, &statuses);
+                let next = foreign.next(now, &statuses);
                 DirectoryView::update(&view, &directory, &statuses);
                 (is_news, next)
             };
-            let (is_news, next) = run_blocking(strangers, work).await.unwrap_or_default();
+            let (is_news, next) = run_blocking(foreign, work).await.unwrap_or_default();
             if is_news {
                 due.seats.notify_one();
             }
