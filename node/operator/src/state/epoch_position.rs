@@ -13,7 +13,7 @@ pub(crate) struct EpochPosition {
     pub slot: Slot,
     pub epoch: Epoch,
     /// Slots of the epoch before this one.
-    pub place: u64,
+    pub slot_index: u64,
     /// Slots of an epoch.
     pub slots: u64,
     /// Whether the slot's last duty is past.
@@ -28,7 +28,7 @@ impl EpochPosition {
         Self {
             slot,
             epoch,
-            place: slot.get().saturating_sub(network.first_slot(epoch).get()),
+            slot_index: slot.get().saturating_sub(network.first_slot(epoch).get()),
             slots: network.slots_per_epoch(),
             is_quiet: unix_millis >= Self::quiet_from(rules, slot),
         }
@@ -41,17 +41,18 @@ impl EpochPosition {
 
     /// Whether a portion of a question about strangers may be asked.
     pub(crate) fn allows_background_requests(self) -> bool {
-        self.is_quiet && self.is_calm_slot(self.place)
+        self.is_quiet && self.is_calm_slot(self.slot_index)
     }
 
     /// Not around an epoch's start, when beacon nodes are busiest, nor in its middle, when the next epoch's duties are asked for.
-    fn is_calm_slot(self, place: u64) -> bool {
-        (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&place) && place != self.slots / 2
+    fn is_calm_slot(self, slot_index: u64) -> bool {
+        (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&slot_index)
+            && slot_index != self.slots / 2
     }
 
     /// How many of so many strangers are asked about in a slot.
     pub(crate) fn batch_size(self, strangers: usize) -> usize {
-        let turns = (0..self.slots).filter(|place| self.is_calm_slot(*place)).count() * PASS_EPOCHS;
+        let turns = (0..self.slots).filter(|slot_index| self.is_calm_slot(*slot_index)).count() * PASS_EPOCHS;
         strangers.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }
 }
