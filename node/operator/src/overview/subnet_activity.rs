@@ -169,7 +169,8 @@ mod tests {
             let directory = Directory { operator: Some(OperatorId(1)), ..Directory::default() };
             let ours = CommitteeId::of(&OURS.map(OperatorId));
             let due = HashMap::from([(ours, Some(Slot(50)))]);
-            let mut world = Self { directory, spoken: Spoken::new(), active: HashSet::new(), due, ours };
+            let mut world =
+                Self { directory, spoken: LastSeenSlots::new(), active: HashSet::new(), due, ours };
             world.add(OURS);
             world
         }
