@@ -1,4 +1,4 @@
-//! One duty while it runs: its name, its machine, its timer, and its ledger entries.
+//! One duty while it runs: its name, its runner, its timer, and its ledger entries.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -40,8 +40,8 @@ impl RunId {
 
 /// A duty with what is needed to run it.
 pub(crate) struct Assignment {
-    /// Its machine.
-    pub machine: DutyRunner,
+    /// Its runner.
+    pub runner: DutyRunner,
     /// The parsed keys of its validators.
     pub keys: Arc<CommitteeKeys>,
     /// The shares that sign for them.
@@ -58,12 +58,12 @@ pub(crate) struct Assignment {
 
 impl Assignment {
     pub(crate) fn new(
-        machine: DutyRunner,
+        runner: DutyRunner,
         keys: Arc<CommitteeKeys>,
         signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
     ) -> Self {
         let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
-        Self { machine, keys, signers, is_start_recorded: false, gas_poll: None, rank, lower_ranked }
+        Self { runner, keys, signers, is_start_recorded: false, gas_poll: None, rank, lower_ranked }
     }
 
     /// Takes its rank from its validators, and keeps it until it ends.
@@ -110,14 +110,14 @@ pub(crate) struct Run {
     pub block_watch: Option<Box<BlockWatch>>,
     /// A [`crate::committee::CommitteeEvent::RecheckBlock`] is on its way.
     pub is_recheck_pending: bool,
-    /// Its machine has been told whether it may speak, and so can take part in consensus.
+    /// Its runner has been told whether it may speak, and so can take part in consensus.
     pub is_permit_known: bool,
     /// Its consensus has decided. Shared with the task that asks for its block.
     pub is_decided: Arc<AtomicBool>,
     /// The beacon nodes kept its vote waiting until after its slot. Shared with the task that asks them.
     pub is_data_late: Arc<AtomicBool>,
     has_view: bool,
-    machine: DutyRunner,
+    runner: DutyRunner,
     timer: Option<AbortHandle>,
     /// What was told of this vote so far: that something was submitted, that something failed or was late, that the cause is this node's.
     told: (bool, bool, bool),
@@ -126,10 +126,10 @@ pub(crate) struct Run {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, assignment: Assignment) -> Self {
         let id = assignment.id();
-        let Assignment { machine, keys, signers, is_start_recorded, gas_poll, rank, lower_ranked } =
+        let Assignment { runner, keys, signers, is_start_recorded, gas_poll, rank, lower_ranked } =
             assignment;
         let role = id.role();
-        let one = machine.entries().first().filter(|_| !role.is_committee_role());
+        let one = runner.entries().first().filter(|_| !role.is_committee_role());
         let validator = one.map(|duty| duty.validator_index);
         let scope = Scope { slot: id.slot, committee, role, validator };
         Self {
@@ -151,7 +151,7 @@ impl Run {
             is_decided: Arc::default(),
             is_data_late: Arc::default(),
             has_view: false,
-            machine,
+            runner,
             timer: None,
             told: (false, false, false),
         }
@@ -198,14 +198,14 @@ impl Run {
 
     /// What builders are told of a proposal, if that is the duty.
     pub(crate) fn preferences(&self) -> Option<&ProposerPreferences> {
-        if let DutyRunner::SignOnly(machine) = &self.runner { machine.preferences() } else { None }
+        if let DutyRunner::SignOnly(runner) = &self.runner { runner.preferences() } else { None }
     }
 
     /// Gives its registration or its preferences another gas limit.
     pub(crate) fn set_gas_limit(&mut self, gas_limit: u64) {
         match &mut self.runner {
-            DutyRunner::Other(machine) => machine.set_gas_limit(gas_limit),
-            DutyRunner::SignOnly(machine) => machine.set_gas_limit(gas_limit),
+            DutyRunner::Other(runner) => runner.set_gas_limit(gas_limit),
+            DutyRunner::SignOnly(runner) => runner.set_gas_limit(gas_limit),
             DutyRunner::Committee(_) => {}
         }
     }
@@ -246,14 +246,14 @@ impl Run {
     /// What a vote that should have ended by now is waiting for, once. A cause of this node's own comes first, and is told also if it
     /// shows only later: a vote that waited for a decision may be decided on a value that this node refuses.
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
-        let DutyRunner::Committee(machine) = &self.runner else { return None };
-        let obstacles = machine.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
+        let DutyRunner::Committee(runner) = &self.runner else { return None };
+        let obstacles = runner.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
         let reason = obstacles.map(|reason| self.first_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_own = reason.is_own() && !std::mem::replace(&mut self.told.2, true);
         (self.take_first_result(End::Failed(reason)) || is_first_own).then_some(reason)
     }
 
-    /// The machine has no clock. Data that come an outage later are refused, as the shares have signed on, or find the rounds over: what
+    /// The runner has no clock. Data that come an outage later are refused, as the shares have signed on, or find the rounds over: what
     /// failed is the beacon node's answer in time.
     fn first_cause(&self, reason: FailureReason) -> FailureReason {
         use FailureReason::{

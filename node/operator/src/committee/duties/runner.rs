@@ -6,7 +6,7 @@ use duty::{CommitteeRunner, Input, Runner, Step};
 use types::beacon::ValidatorRegistration;
 use types::{MessageId, Slot, ValidatorDuty};
 
-/// The machine of one duty.
+/// The runner of one duty.
 pub(crate) enum DutyRunner {
     /// Attestations and sync committee messages of a committee.
     Vote(Box<CommitteeRunner>),
@@ -19,27 +19,27 @@ pub(crate) enum DutyRunner {
 impl DutyRunner {
     pub(crate) fn slot(&self) -> Slot {
         match self {
-            Self::Vote(machine) => machine.duty().slot,
-            Self::SignOnly(machine) => machine.duty().slot,
-            Self::Runner(machine) => machine.plan().slot(),
+            Self::Vote(runner) => runner.duty().slot,
+            Self::SignOnly(runner) => runner.duty().slot,
+            Self::Runner(runner) => runner.plan().slot(),
         }
     }
 
     /// The name that messages of this duty carry.
     pub(crate) fn message_id(&self) -> MessageId {
         match self {
-            Self::Vote(machine) => machine.controller().id(),
-            Self::SignOnly(machine) => machine.message_id(),
-            Self::Runner(machine) => machine.controller().id(),
+            Self::Vote(runner) => runner.controller().id(),
+            Self::SignOnly(runner) => runner.message_id(),
+            Self::Runner(runner) => runner.controller().id(),
         }
     }
 
     /// Its consensus, once that has begun.
     pub(crate) fn instance(&self) -> Option<&qbft::Instance> {
         let controller = match self {
-            Self::Vote(machine) => machine.controller(),
+            Self::Vote(runner) => runner.controller(),
             Self::SignOnly(_) => return None,
-            Self::Runner(machine) => machine.controller(),
+            Self::Runner(runner) => runner.controller(),
         };
         controller.instance(self.slot())
     }
@@ -47,9 +47,9 @@ impl DutyRunner {
     /// The entries that end with an outcome each.
     pub(crate) fn entries(&self) -> &[ValidatorDuty] {
         match self {
-            Self::Vote(machine) => &machine.duty().validator_duties,
-            Self::SignOnly(machine) => std::slice::from_ref(machine.duty()),
-            Self::Runner(machine) => machine.plan().entries(),
+            Self::Vote(runner) => &runner.duty().validator_duties,
+            Self::SignOnly(runner) => std::slice::from_ref(runner.duty()),
+            Self::Runner(runner) => runner.plan().entries(),
         }
     }
 
@@ -58,14 +58,14 @@ impl DutyRunner {
         match self {
             Self::Vote(_) => true,
             Self::SignOnly(_) => false,
-            Self::Runner(machine) => !matches!(machine.plan(), Plan::Registration(..) | Plan::Exit(..)),
+            Self::Runner(runner) => !matches!(runner.plan(), Plan::Registration(..) | Plan::Exit(..)),
         }
     }
 
     /// What is registered with builders, if that is the duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
         match self {
-            Self::Runner(machine) => match machine.plan() {
+            Self::Runner(runner) => match runner.plan() {
                 Plan::Registration(_, registration) => Some(registration),
                 Plan::Proposal(_)
                 | Plan::Aggregation(_)
@@ -77,37 +77,37 @@ impl DutyRunner {
         }
     }
 
-    /// Takes over what a newer machine of the same duty knows better.
+    /// Takes over what a newer runner of the same duty knows better.
     pub(crate) fn renew(&mut self, newer: &Self) {
-        if let (Self::SignOnly(machine), Self::SignOnly(newer)) = (self, newer) {
-            machine.renew(newer);
+        if let (Self::SignOnly(runner), Self::SignOnly(newer)) = (self, newer) {
+            runner.renew(newer);
         }
     }
 
     /// Whether every entry has its outcome, and nothing more is to come.
     pub(crate) fn has_ended(&self) -> bool {
         match self {
-            Self::Vote(machine) => machine.is_finished(),
-            Self::SignOnly(machine) => machine.has_ended(),
-            Self::Runner(machine) => machine.has_ended(),
+            Self::Vote(runner) => runner.is_finished(),
+            Self::SignOnly(runner) => runner.has_ended(),
+            Self::Runner(runner) => runner.has_ended(),
         }
     }
 
     /// Messages that found no place to wait.
     pub(crate) const fn dropped_messages(&self) -> u64 {
         match self {
-            Self::Vote(machine) => machine.dropped_messages(),
+            Self::Vote(runner) => runner.dropped_messages(),
             Self::SignOnly(_) => 0,
-            Self::Runner(machine) => machine.dropped_messages(),
+            Self::Runner(runner) => runner.dropped_messages(),
         }
     }
 
     /// Feeds one input.
     pub(crate) fn step(&mut self, input: Input) -> Step {
         match self {
-            Self::Vote(machine) => machine.step(input),
-            Self::SignOnly(machine) => machine.step(input),
-            Self::Runner(machine) => machine.step(input),
+            Self::Vote(runner) => runner.step(input),
+            Self::SignOnly(runner) => runner.step(input),
+            Self::Runner(runner) => runner.step(input),
         }
     }
 }
