@@ -87,7 +87,7 @@ impl Overview {
             source = self.fetch_source_epoch(context).await;
             holds = source.is_none();
         }
-        let blocked = context.signer.share_watermarks(shares).await.blocked(source, epoch);
+        let blocked = context.signer.share_watermarks(shares).await.count_blocked(source, epoch);
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
