@@ -22,7 +22,7 @@ use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
 use crate::committee::duties::precedence::Precedence;
 use crate::committee::signing::recombiner::Recombiner;
-use crate::committee::signing::signer::{Answer, SignJob, Signer};
+use crate::committee::signing::signer::{SignJob, SignResult, Signer};
 use crate::drops::Drops;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
@@ -48,7 +48,7 @@ pub(crate) struct Context {
     pub beacon: BeaconNodes,
     pub signer: Signer,
     /// Signs in batches, for duties that can wait a moment.
-    pub signing: Batcher<SignJob, Vec<Answer>>,
+    pub signing: Batcher<SignJob, Vec<SignResult>>,
     /// What the votes of all committees share.
     pub batches: AttestationBatches,
     pub attestation_data: AttestationDataCache,
@@ -98,10 +98,10 @@ impl Context {
     }
 
     /// Partial signatures for one duty, in the order of its tasks. Lower ranks stay out of the shared batch, which no vote can interrupt.
-    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<Answer> {
+    pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
         if rank != Rank::Established {
             let _turn = self.precedence.acquire(rank).await;
-            self.signer.sign_all(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
+            self.signer.sign_batch(vec![job], rank.priority(Priority::Later)).await.pop().unwrap_or_default()
         } else if can_wait {
             self.signing.ask(job).await.unwrap_or_default()
         } else {
@@ -161,10 +161,10 @@ pub(crate) fn start_submission_batchers(
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.
-pub(crate) fn start_signing_batcher(signer: &Signer, pause: Duration) -> Batcher<SignJob, Vec<Answer>> {
+pub(crate) fn start_signing_batcher(signer: &Signer, pause: Duration) -> Batcher<SignJob, Vec<SignResult>> {
     let signer = signer.clone();
     Batcher::start(pause, move |requests| {
         let signer = signer.clone();
-        async move { signer.sign_all(requests, Priority::Later).await }
+        async move { signer.sign_batch(requests, Priority::Later).await }
     })
 }

@@ -35,7 +35,7 @@ use crate::committee::fetch::{Asking, fetch, observe};
 use crate::committee::messages::broadcast::{Broadcaster, Outgoing};
 use crate::committee::messages::outbox::Outbox;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
-use crate::committee::signing::signer::{Answer, SignJob};
+use crate::committee::signing::signer::{SignJob, SignResult};
 use crate::committee::submit::{submit, submit_votes};
 use crate::pool::Priority;
 use crate::safety::doppelganger::withheld_role;
@@ -541,7 +541,7 @@ async fn sign_exit(
     job: SignJob,
     can_wait: bool,
     rank: Rank,
-) -> Vec<Answer> {
+) -> Vec<SignResult> {
     let network = &context.clock.rules().network;
     let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
     loop {

@@ -34,7 +34,7 @@ const POLL_MILLIS: u64 = 100;
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
 /// Which objects, and what became of them.
-pub(crate) type Answer<K> = (Vec<K>, Result<(), SubmitError>);
+pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
 /// The name of a vote or sync committee message in its duty.
 type Entry = (ValidatorIndex, BeaconRole);
@@ -48,22 +48,22 @@ pub(crate) async fn submit_votes(
     context: &Arc<Context>,
     submission: duty::CommitteeSubmission,
     place: Option<Reservation>,
-) -> Vec<Answer<Entry>> {
+) -> Vec<SubmitResult<Entry>> {
     let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
     let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
     let result =
         context.batches.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
     let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
-    if !is_sync(&objects) && result.as_ref().is_err_and(is_unanswered) {
-        tokio::spawn(submit_again(Arc::clone(context), slot, objects));
+    if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_unanswered) {
+        tokio::spawn(retry_attestations(Arc::clone(context), slot, objects));
     }
-    answers(all, result, |entry, said| {
+    record_results(all, result, |entry, said| {
         context.ledger.update_record(slot, entry, |record| record.note_answer(said));
     })
 }
 
 /// Starts one request for each kind of vote and each head: a beacon node may hold a request back until it knows the head.
-pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
+pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
     let mut groups = BTreeMap::<_, Vec<_>>::new();
     for (number, request) in batch.into_iter().enumerate() {
         let Some(first) = request.0.first() else { continue };
@@ -84,13 +84,13 @@ pub(crate) fn submit_together(beacon: &BeaconNodes, rules: &Arc<ChainRules>, bat
 
 async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
     let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
-    let result = send_votes(&beacon, &rules, &all).await;
+    let result = send_objects(&beacon, &rules, &all).await;
     if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
         // No node said which vote is at fault, so each committee gets an answer of its own.
         let (beacon, rules) = (&beacon, &rules);
         let alone = |(objects, asker): SubmitRequest| async move {
             // The duty may be over.
-            let _ = asker.send(send_votes(beacon, rules, &objects).await);
+            let _ = asker.send(send_objects(beacon, rules, &objects).await);
         };
         join_all(group.into_iter().map(alone)).await;
     } else {
@@ -101,25 +101,25 @@ async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<Su
     }
 }
 
-fn is_sync(objects: &[SignedObject]) -> bool {
+fn are_sync_messages(objects: &[SignedObject]) -> bool {
     objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee)
 }
 
-async fn send_votes(
+async fn send_objects(
     beacon: &BeaconNodes,
     rules: &ChainRules,
     objects: &[SignedObject],
 ) -> Result<Refused, BeaconError> {
-    if is_sync(objects) {
-        sync_messages(beacon, objects).await
+    if are_sync_messages(objects) {
+        send_sync_messages(beacon, objects).await
     } else {
-        attestations(beacon, rules, objects).await
+        send_attestations(beacon, rules, objects).await
     }
 }
 
 /// Offers attestations once a slot until a beacon node answers, for an epoch at most: the other operators' nodes may have been down too.
 /// Their duty does not wait for this.
-async fn submit_again(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
+async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {
         tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
@@ -128,7 +128,7 @@ async fn submit_again(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObj
             return;
         }
         if context.beacon.status().is_ready()
-            && !attestations(&context.beacon, context.clock.rules(), &objects)
+            && !send_attestations(&context.beacon, context.clock.rules(), &objects)
                 .await
                 .as_ref()
                 .is_err_and(is_unanswered)
@@ -144,7 +144,7 @@ pub(crate) async fn submit(
     context: &Context,
     scope: Scope,
     submission: duty::runner::Submission,
-) -> Vec<Answer<SignatureId>> {
+) -> Vec<SubmitResult<SignatureId>> {
     let note = |slot: SignatureId, said: &str| {
         let one = Scope { validator: Some(slot.validator), ..scope };
         context.ledger.update_records(one, |record| record.note_answer(said));
@@ -153,20 +153,24 @@ pub(crate) async fn submit(
         duty::runner::Submission::Block { id: slot, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
             context.ledger.update_records(scope, |record| note_signed(record, root, facts));
-            answers(vec![slot], block(context, (scope.slot, slot.validator), root, &proposal).await, note)
+            record_results(
+                vec![slot],
+                publish_block(context, (scope.slot, slot.validator), root, &proposal).await,
+                note,
+            )
         }
         duty::runner::Submission::Envelope { id: slot, contents } => {
-            answers(vec![slot], payload(context, scope.slot, &contents).await, note)
+            record_results(vec![slot], publish_payload(context, scope.slot, &contents).await, note)
         }
         duty::runner::Submission::Objects(objects) => {
             let all: Vec<_> = objects.iter().map(|object| object.id).collect();
-            match objects_of_one_kind(context, scope.slot, objects).await {
+            match submit_objects(context, scope.slot, objects).await {
                 // This operator's part is done: the others' nodes may have a relay, and the registration is kept for when ours gets one.
                 Err(error) if error.is_without_relay() => {
                     all.iter().for_each(|object| note(*object, NO_RELAY));
                     vec![(all, Ok(()))]
                 }
-                result => answers(all, result, note),
+                result => record_results(all, result, note),
             }
         }
     }
@@ -175,35 +179,35 @@ pub(crate) async fn submit(
 /// Publishes a block. All operators do, and a node may refuse it: because it has it from another operator already, or because it was made by
 /// another operator's node, which alone has what a blinded block leaves out. So what counts is whether the chain has it by the end of
 /// its slot. Until then it is offered again, ever more seldom, to nodes that did not answer: this operator may be the only one with the payload.
-async fn block(
+async fn publish_block(
     context: &Context,
     (slot, validator): (Slot, ValidatorIndex),
     root: Root,
     proposal: &AnySignedProposal,
 ) -> Result<Refused, BeaconError> {
-    let (looks, is_open) = (AtomicU32::new(0), AtomicBool::new(false));
+    let (polls, was_unanswered) = (AtomicU32::new(0), AtomicBool::new(false));
     let publish = || async {
         let answer = context.beacon.publish_block(proposal).await;
-        is_open.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
+        was_unanswered.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
         answer
     };
     let knows = || async {
-        let is_turn = is_turn(&looks) && is_open.load(Ordering::Relaxed);
-        context.beacon.block_votes(root).await.is_ok() || is_turn && publish().await.is_ok()
+        let may_retry = is_retry_due(&polls) && was_unanswered.load(Ordering::Relaxed);
+        context.beacon.block_votes(root).await.is_ok() || may_retry && publish().await.is_ok()
     };
-    let wait = || pause_within(&context.clock, slot);
-    published(publish(), knows, wait).await?;
+    let wait = || wait_for_next_poll(&context.clock, slot);
+    publish_or_confirm(publish(), knows, wait).await?;
     tracing::info!(%slot, %validator, %root, blinded = proposal.is_blinded(), "block published");
     Ok(Refused::new())
 }
 
 /// Counts a look; true at the first, the second, the fourth, the eighth and so on.
-fn is_turn(looks: &AtomicU32) -> bool {
-    looks.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
+fn is_retry_due(polls: &AtomicU32) -> bool {
+    polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
 
 /// Waits for [`POLL_MILLIS`], at most until the end of the slot. True if the slot is not over then.
-async fn pause_within(clock: &SlotClock, slot: Slot) -> bool {
+async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
     let end = clock.start_of(slot.next());
     clock.sleep_until(unix_millis().saturating_add(POLL_MILLIS).min(end)).await;
     unix_millis() < end
@@ -229,26 +233,26 @@ async fn published<E: fmt::Display, K: Future<Output = bool>, W: Future<Output =
 
 /// Publishes the payload of an own block. Several operators may have it, when their beacon nodes are the same, and a node refuses one that it has
 /// already; so what counts is whether some node has it by the end of the slot.
-async fn payload(
+async fn publish_payload(
     context: &Context,
     slot: Slot,
     contents: &SignedEnvelopeContents,
 ) -> Result<Refused, BeaconError> {
     let root = contents.signed_execution_payload_envelope.message.beacon_block_root;
     // A node that did not have the block yet takes the payload later. It may have megabytes, so it is offered ever more seldom.
-    let looks = AtomicU32::new(0);
+    let polls = AtomicU32::new(0);
     let knows = || async {
-        let is_turn = is_turn(&looks);
+        let may_retry = is_retry_due(&polls);
         context.beacon.has_payload(root).await
-            || is_turn && context.beacon.publish_payload(contents.clone()).await.is_ok()
+            || may_retry && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };
-    let wait = || pause_within(&context.clock, slot);
-    published(context.beacon.publish_payload(contents.clone()), knows, wait).await?;
+    let wait = || wait_for_next_poll(&context.clock, slot);
+    publish_or_confirm(context.beacon.publish_payload(contents.clone()), knows, wait).await?;
     tracing::info!(%slot, %root, "payload published");
     Ok(Refused::new())
 }
 
-async fn objects_of_one_kind(
+async fn submit_objects(
     context: &Context,
     slot: Slot,
     objects: Vec<SignedShareObject>,
@@ -354,13 +358,13 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
 }
 
 /// What became of each object; what the beacon nodes said of those that failed is noted.
-fn answers<K: Copy + PartialEq>(
+fn record_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,
     note: impl Fn(K, &str),
-) -> Vec<Answer<K>> {
+) -> Vec<SubmitResult<K>> {
     match result {
-        Ok(failures) => split(&all, &failures, note),
+        Ok(failures) => split_by_refusal(&all, &failures, note),
         Err(error) => {
             let said = error.to_string();
             all.iter().for_each(|object| note(*object, &said));
@@ -376,7 +380,11 @@ fn is_unanswered(error: &BeaconError) -> bool {
     !error.is_refused() && !matches!(error, BeaconError::Unsendable { .. })
 }
 
-fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &str)) -> Vec<Answer<K>> {
+fn split_by_refusal<K: Copy + PartialEq>(
+    all: &[K],
+    failures: &Refused,
+    note: impl Fn(K, &str),
+) -> Vec<SubmitResult<K>> {
     let mut refused = Vec::new();
     for failure in failures {
         if let Some(object) = all.get(failure.index) {
@@ -392,7 +400,7 @@ fn split<K: Copy + PartialEq>(all: &[K], failures: &Refused, note: impl Fn(K, &s
     answers.into_iter().filter(|(objects, _)| !objects.is_empty()).collect()
 }
 
-async fn attestations(
+async fn send_attestations(
     beacon: &BeaconNodes,
     rules: &ChainRules,
     objects: &[SignedObject],
@@ -400,16 +408,16 @@ async fn attestations(
     let slot = objects.first().map_or_else(Default::default, |object| object.duty.slot);
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     if fork.has_electra_attestations() {
-        let single: Vec<_> = objects.iter().filter_map(single).collect();
+        let single: Vec<_> = objects.iter().filter_map(to_single_attestation).collect();
         let done = beacon.submit_attestations(fork, Attestations::Single(&single)).await;
         return done.map(|done| done.refused);
     }
-    let committee: Vec<_> = objects.iter().filter_map(in_committee).collect();
+    let committee: Vec<_> = objects.iter().filter_map(to_pre_electra_attestation).collect();
     let done = beacon.submit_attestations(fork, Attestations::Committee(&committee)).await;
     done.map(|done| done.refused)
 }
 
-fn single(object: &SignedObject) -> Option<SingleAttestation> {
+fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
     let SigningObject::Attestation(data) = &object.object else { return None };
     Some(SingleAttestation {
         committee_index: object.duty.committee_index,
@@ -419,7 +427,7 @@ fn single(object: &SignedObject) -> Option<SingleAttestation> {
     })
 }
 
-fn in_committee(object: &SignedObject) -> Option<Attestation> {
+fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
     let SigningObject::Attestation(data) = &object.object else { return None };
     let length = usize::try_from(object.duty.committee_length).ok()?;
     let mut aggregation_bits = BitList::with_capacity(length).ok()?;
@@ -427,7 +435,7 @@ fn in_committee(object: &SignedObject) -> Option<Attestation> {
     Some(Attestation { aggregation_bits, data: *data, signature: object.signature })
 }
 
-async fn sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
+async fn send_sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
     let message = |object: &SignedObject| {
         let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
         Some(SyncCommitteeMessage {
@@ -450,13 +458,13 @@ mod tests {
 
     /// How a block ends whose publication is answered so, which the chain has at the look with number `known`, where there is time for
     /// `looks`; and how often it was looked.
-    async fn round_end_millis(answer: Result<(), &'static str>, known: u32, looks: u32) -> (bool, u32) {
+    async fn round_end_millis(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
         let count = Cell::new(0);
         let knows = || {
             count.set(count.get() + 1);
             ready(count.get() >= known)
         };
-        let is_out = published(ready(answer), knows, || ready(count.get() < looks)).await;
+        let is_out = publish_or_confirm(ready(answer), knows, || ready(count.get() < polls)).await;
         assert!(is_out.is_ok() || is_out == answer);
         (is_out.is_ok(), count.get())
     }

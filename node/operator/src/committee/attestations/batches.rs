@@ -16,7 +16,7 @@ use crate::clock::{SlotClock, unix_millis};
 use crate::committee::duties::deadlines;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
 use crate::committee::signing::signer::{AttestationJob, Signer};
-use crate::committee::submit::{SubmissionBatcher, submit_together};
+use crate::committee::submit::{SubmissionBatcher, submit_batch};
 use crate::pool::Priority;
 
 /// How long votes wait for each other at each step.
@@ -72,11 +72,11 @@ impl AttestationBatches {
         let signer = signer.clone();
         let signing = SlotBatcher::start(batch_waits.signing, move |batch| {
             let signer = signer.clone();
-            answer_in_order(batch, move |jobs| async move { signer.sign_votes(jobs).await })
+            answer_in_order(batch, move |jobs| async move { signer.sign_committee_duties(jobs).await })
         });
         let rules = Arc::clone(clock.rules());
         let submitting = SlotBatcher::start(batch_waits.submitting, move |batch| {
-            submit_together(&beacon, &rules, batch);
+            submit_batch(&beacon, &rules, batch);
             std::future::ready(())
         });
         let submitters = submitting.reservations().clone();

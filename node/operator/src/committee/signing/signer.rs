@@ -63,7 +63,7 @@ pub(crate) type SignJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareReq
 /// What a decided vote wants signed, with the shares it may use.
 pub(crate) type AttestationJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, SignRequest);
 /// A partial signature, or why there is none.
-pub(crate) type Answer = Result<SignatureBytes, Withheld>;
+pub(crate) type SignResult = Result<SignatureBytes, Withheld>;
 
 /// Makes partial signatures, by way of the signing history.
 #[derive(Clone)]
@@ -117,24 +117,24 @@ impl Signer {
         Self { pool, ..self }
     }
 
-    fn witness(&self) -> TimeEvidence {
+    fn time_evidence(&self) -> TimeEvidence {
         self.beacon.as_ref().map(|beacon| TimeEvidence::of(&beacon.status())).unwrap_or_default()
     }
 
     pub(crate) fn horizon(&self) -> SigningHorizon {
-        SigningHorizon::at(self.clock.rules(), unix_millis(), &self.witness())
+        SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
     /// The latest slot of which a record of consensus counts.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
-        clock_check::reach(self.clock.rules(), unix_millis(), &self.witness())
+        clock_check::reach(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
     /// Whether the chain shows that this slot has come or is near, so that it is no invention of our clock.
     pub(crate) fn is_witnessed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
         self.horizon().includes(slot)
-            && self.witness().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
+            && self.time_evidence().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
     }
 
     fn is_unverified(&self, head: Root) -> bool {
@@ -302,14 +302,14 @@ impl Signer {
     }
 
     /// Makes the partial signatures of decided votes, in their order: attestations by permit, all in one transaction of the history.
-    pub(crate) async fn sign_votes(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
+    pub(crate) async fn sign_committee_duties(&self, jobs: Vec<AttestationJob>) -> Vec<Vec<Signed>> {
         let (vault, now, _wait) = (Arc::clone(&self.vault), self.horizon().attestations, self.waits.begin());
         let sort = |(signers, request): AttestationJob| {
-            let (request, withheld) = self.withhold_votes(request, &signers);
+            let (request, withheld) = self.apply_attestation_guards(request, &signers);
             ((signers, request), withheld)
         };
         let (jobs, mut answers): (Vec<_>, Vec<_>) = jobs.into_iter().map(sort).unzip();
-        let signed = tokio::task::spawn_blocking(move || sign_votes(&vault, now, &jobs)).await;
+        let signed = tokio::task::spawn_blocking(move || sign_committee_duties(&vault, now, &jobs)).await;
         for (job, signed) in signed.unwrap_or_default() {
             if let Some(answers) = answers.get_mut(job) {
                 answers.push(signed);
@@ -319,7 +319,7 @@ impl Signer {
     }
 
     /// Takes out the votes that must not be signed now.
-    fn withhold_votes(
+    fn apply_attestation_guards(
         &self,
         request: SignRequest,
         signers: &HashMap<ValidatorIndex, vault::Signer>,
@@ -367,14 +367,18 @@ impl Signer {
     }
 
     /// Makes the partial signatures of any other duty, in the order of the request: blocks by permit, everything else as it is.
-    pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<Answer> {
-        let work = self.signing(vec![job]);
+    pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<SignResult> {
+        let work = self.signing_work(vec![job]);
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
     }
 
     /// As [`Self::sign_objects`], for many duties that can wait: those of one root share its hash to the curve.
-    pub(crate) async fn sign_all(&self, requests: Vec<SignJob>, priority: Priority) -> Vec<Vec<Answer>> {
-        let work = self.signing(requests);
+    pub(crate) async fn sign_batch(
+        &self,
+        requests: Vec<SignJob>,
+        priority: Priority,
+    ) -> Vec<Vec<SignResult>> {
+        let work = self.signing_work(requests);
         match &self.pool {
             Some(pool) => pool.run_at(priority, work).await.unwrap_or_default(),
             None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
@@ -382,7 +386,7 @@ impl Signer {
     }
 
     /// The work of signing, which blocks.
-    fn signing(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<Answer>> + Send + 'static {
+    fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
         let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
         let heads =
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
@@ -420,12 +424,12 @@ impl Signer {
 }
 
 /// A validator, and the number of the job that it is in.
-type Voter = (usize, ValidatorIndex);
+type JobValidator = (usize, ValidatorIndex);
 
 /// Each answer comes with the number of its job.
-fn sign_votes(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, Signed)> {
+fn sign_committee_duties(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, Signed)> {
     let (mut attesters, mut votes) = (Vec::new(), Vec::new());
-    let mut by_block: BTreeMap<(Slot, Root), (Vec<Voter>, Vec<vault::Signer>)> = BTreeMap::new();
+    let mut by_block: BTreeMap<(Slot, Root), (Vec<JobValidator>, Vec<vault::Signer>)> = BTreeMap::new();
     for (job, (signers, request)) in jobs.iter().enumerate() {
         for task in &request.tasks {
             let Some(signer) = signers.get(&task.validator).copied() else { continue };
@@ -442,12 +446,12 @@ fn sign_votes(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, 
             }
         }
     }
-    let mut signed = attestations(vault, now, attesters, &votes);
+    let mut signed = sign_attestations(vault, now, attesters, &votes);
     for ((slot, block), (members, keys)) in by_block {
         let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
         signed.extend(members.into_iter().zip(answers).map(|((job, validator), answer)| {
-            let signature = answer.map(|signed| signed.signature).map_err(refusal);
+            let signature = answer.map(|signed| signed.signature).map_err(to_withheld);
             (job, Signed { validator, role: BeaconRole::SyncCommittee, signature })
         }));
     }
@@ -455,7 +459,7 @@ fn sign_votes(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(usize, 
 }
 
 /// Whose refusal it is.
-const fn refusal(why: vault::Refused) -> Withheld {
+const fn to_withheld(why: vault::Refused) -> Withheld {
     let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
     if is_remote { Withheld::SignerFailed } else { Withheld::Refused }
 }
@@ -468,10 +472,10 @@ fn log_refusals<T>(what: &'static str, answers: &[Result<T, vault::Refused>]) {
     }
 }
 
-fn attestations(
+fn sign_attestations(
     vault: &Vault,
     now: Slot,
-    attesters: Vec<Voter>,
+    attesters: Vec<JobValidator>,
     votes: &[AttestationRequest],
 ) -> Vec<(usize, Signed)> {
     let answer =
@@ -485,11 +489,11 @@ fn attestations(
                 permitted.push(validator);
                 permits.push(permit);
             }
-            Err(why) => signed.push(answer(validator, Err(refusal(why)))),
+            Err(why) => signed.push(answer(validator, Err(to_withheld(why)))),
         }
     }
     let signature =
-        |made: Result<vault::Signed, vault::Refused>| made.map(|made| made.signature).map_err(refusal);
+        |made: Result<vault::Signed, vault::Refused>| made.map(|made| made.signature).map_err(to_withheld);
     let signatures = vault.sign_many(permits).into_iter().map(signature);
     signed.extend(
         permitted.into_iter().zip(signatures).map(|(validator, signature)| answer(validator, signature)),
@@ -503,9 +507,9 @@ fn sign_objects(
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
     now: Slot,
     requests: &[SignJob],
-) -> Vec<Vec<Answer>> {
+) -> Vec<Vec<SignResult>> {
     let none = |(_, request): &SignJob| vec![Err(Withheld::Refused); request.tasks.len()];
-    let mut answers: Vec<Vec<Answer>> = requests.iter().map(none).collect();
+    let mut answers: Vec<Vec<SignResult>> = requests.iter().map(none).collect();
     let mut answer = |(job, task): (usize, usize), answer| {
         if let Some(place) = answers.get_mut(job).and_then(|answers| answers.get_mut(task)) {
             *place = answer;
@@ -524,7 +528,7 @@ fn sign_objects(
         } else if let ShareObject::Block(header) = &task.object {
             block_places.push(place);
             blocks.push(BlockRequest { signer, header: *header });
-        } else if let Some(object) = object(&task.object) {
+        } else if let Some(object) = to_vault_object(&task.object) {
             places.push(place);
             objects.push(ObjectRequest { signer, slot, object });
         }
@@ -534,7 +538,7 @@ fn sign_objects(
     log_refusals("blocks", &blocks);
     let signed = objects.into_iter().chain(blocks);
     for (place, signed) in places.into_iter().chain(block_places).zip(signed) {
-        answer(place, signed.map(|signed| signed.signature).map_err(refusal));
+        answer(place, signed.map(|signed| signed.signature).map_err(to_withheld));
     }
     answers
 }
@@ -549,7 +553,7 @@ fn sign_blocks(
 }
 
 /// The vault's word for what a share signs; blocks have their own way.
-fn object(object: &ShareObject) -> Option<Object> {
+fn to_vault_object(object: &ShareObject) -> Option<Object> {
     Some(match object {
         ShareObject::Block(_) => return None,
         ShareObject::Randao(epoch) => Object::Randao(*epoch),
@@ -579,7 +583,7 @@ mod tests {
     #[test]
     fn a_remote_signer_that_fails_is_not_taken_for_slashing_protection() {
         let refusals = [vault::Refused::SignerDown, vault::Refused::SignerRefused, vault::Refused::Stopped];
-        let reasons = refusals.map(|why| refusal(why).reason().name());
+        let reasons = refusals.map(|why| to_withheld(why).reason().name());
         assert_eq!(reasons, ["signer_failed", "signer_failed", "signing_refused"]);
     }
 
