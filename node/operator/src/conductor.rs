@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use beacon::BeaconNodes;
-use journal::{DutyLog, LogError};
+use journal::{DutyLog, DutyRecord, LogError};
 use network::{NetworkConfig, NetworkEvent, NetworkHandle};
 use registry::{ExitRequest, RecipientChange, RegistryStatus};
 use tokio::sync::{Notify, broadcast, mpsc, watch};
@@ -53,9 +53,9 @@ use crate::schedule::ranking::Ranking;
 use crate::schedule::reminders::Reminders;
 use crate::state::costs::Costs;
 use crate::state::directory::Directory;
-use crate::state::duty_cache::DutyCache;
 use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::exits::Exits;
+use crate::state::heads::SeenHead;
 use crate::state::preferences::Preferences;
 use crate::state::ranks::Ranks;
 use crate::state::registrations::Registrations;
@@ -137,218 +137,79 @@ impl Conductor {
     /// # Errors
     /// [`StartError`].
     pub fn start(parts: Parts) -> Result<Self, StartError> {
-        let Parts {
-            rules,
-            identity,
-            pool,
-            beacon,
-            vault,
-            network,
-            events,
-            stranger,
-            directories,
-            registry,
-            log,
-            safety,
-            proposals,
-            skips_silent_leaders,
-            serve_last,
-            exits: requests,
-            recipient_changes,
-        } = parts;
-        let left = log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
-        if left > 0 {
+        let unfinished =
+            parts.log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
+        if unfinished > 0 {
             tracing::warn!(
-                duties = left,
+                duties = unfinished,
                 "duties left unfinished by the previous run are recorded as failed"
             );
         }
-        let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
-        let status = beacon.status();
-        let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
-        // What was said under a clock that was ahead is not another copy's.
-        let spoken = vault.last_consensus_within(reach(&rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
-        let used = if identity.own_slots().is_some() {
-            UsedSlots::default()
-        } else {
-            UsedSlots::at_start(&rules, unix_millis(), &witness, vault.last_slot()?)
-        };
-        if safety.second_copy {
-            let now = clock.slot();
-            identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
-            // Before genesis nobody is at work. In a standby group only the machine with the lease searches.
-            if clock.now().is_some() && identity.own_slots().is_none() {
-                let is_hidden = stranger.is_some();
-                identity.duplicate_detector().set_presence(if is_hidden {
-                    Presence::Hidden { peers: 0 }
-                } else {
-                    Presence::Silent
-                });
-            }
-        }
-        let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
-        let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock))?);
-        let statuses = ValidatorStatuses::default();
-        let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(&clock)));
-        ledger.resume_after(&log);
-        let watch = DoppelgangerWatch::new(safety.doppelganger);
-        let guards = Arc::new(Guards::new(watch.clone()));
-        let nodes = beacon.clone();
-        let freshness = Freshness::new(Arc::clone(&clock), registry, safety.registry_max_age)
-            .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
-        let signer = Signer::new(vault, Arc::clone(&clock), watch, freshness.clone())
-            .with_time_of(beacon.clone())
-            .with_owners_of(Arc::clone(&directory))
-            .with_pool(identity.is_local().then(|| pool.clone()));
-        let (aggregates, contributions, registering) =
-            start_submission_batchers(&beacon, rules.network.slot_millis());
-        let patience = batching_delay(rules.network.slot_millis());
-        let (worker, batch_waits) =
-            (RecombineWorker::new(pool.clone()), BatchWaits::of(rules.network.slot_millis()));
-        let recombiner = Recombiner::start(worker.clone(), patience);
-        let batches =
-            AttestationBatches::start(batch_waits, Arc::clone(&clock), &signer, worker, beacon.clone());
-        let earlier = earlier_preferences(&log, &rules.network, clock.slot());
-        let context = Arc::new(Context {
-            clock: Arc::clone(&clock),
-            identity,
-            pool,
-            network,
-            beacon: beacon.clone(),
-            starts: ConsensusStarts::start(signer.clone()),
-            signing: start_signing_batcher(&signer, patience),
-            signer,
-            attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(&clock)),
-            ledger: Arc::clone(&ledger),
-            journal: JournalWriter::start(ledger, log.clone()),
-            directory: Arc::clone(&directory),
-            ranks: Ranks::default(),
-            precedence: Precedence::default(),
-            costs: Costs::default(),
-            recombiner,
-            batches,
-            drops: Drops::default(),
-            registrations: Registrations::default(),
-            preferences: Preferences::of_records(&earlier),
-            authorisations: Authorisations::default(),
-            aggregates,
-            contributions,
-            registering,
-            aggregate_requests: SingleFlight::default(),
-            contribution_requests: SingleFlight::default(),
-            payload_data_requests: SingleFlight::default(),
-            exits: Arc::clone(&exits),
-            statuses: statuses.clone(),
-            proposals,
-            skips_silent_leaders,
-            guards: Arc::clone(&guards),
-            freshness: freshness.clone(),
-            runtime: tokio::runtime::Handle::current(),
-        });
-        let (duty_cache, routes) = (Arc::new(DutyCache::default()), Arc::new(Routes::default()));
-        let (registry_view, wake_fetcher, verdicts) = (
-            Arc::new(ArcSwap::from_pointee(DirectoryView::default())),
-            Arc::new(Notify::new()),
-            Verdicts::default(),
-        );
-        let (heads, seen_heads) = watch::channel(None);
-        let tracker = InclusionTracker::new(
-            Arc::clone(&context.ledger),
-            Arc::clone(&context.clock),
-            context.drops.clone(),
-            beacon.clone(),
-        )
-        .run(seen_heads.clone(), context.journal.clone());
-        let seen = Arc::new(Mutex::new(SeenState::new(rules.network.slots_per_epoch())));
-
-        let duties = DutyFetcher {
-            clock: Arc::clone(&clock),
-            beacon: beacon.clone(),
-            directory: Arc::clone(&directory),
-            statuses: statuses.clone(),
-            duty_cache: Arc::clone(&duty_cache),
-            registry_view: Arc::clone(&registry_view),
-            wake_fetcher: Arc::clone(&wake_fetcher),
-        };
-        let listener = HeadEvents {
-            clock: Arc::clone(&clock),
-            duty_cache: Arc::clone(&duty_cache),
-            wake_fetcher: Arc::clone(&wake_fetcher),
-            guards: Arc::clone(&guards),
-            heads,
-        };
-        let intake = Intake {
-            context: Arc::clone(&context),
-            duty_cache: Arc::clone(&duty_cache),
-            registry_view,
-            routes: Arc::clone(&routes),
-            seen,
-            verdicts: verdicts.clone(),
-        };
-        let searcher = DuplicateSearcher {
-            context: Arc::clone(&context),
-            intake: intake.with_fresh_seen_state(),
-            stranger,
-            spoken,
-            used: used.clone(),
-        };
-        let schedule = Schedule {
-            searcher: safety.second_copy.then(|| Arc::new(searcher)),
-            context: Arc::clone(&context),
-            duty_cache: Arc::clone(&duty_cache),
-            routes: Arc::clone(&routes),
-            used: used.clone(),
-            heads: seen_heads,
-            changes: FeeRecipientChanges::new(recipient_changes),
-            preferences: BegunPreferences::of_records(&earlier),
-        };
-        let signer = context.signer.clone();
-        let monitors = Monitors {
-            clock,
-            beacon: beacon.clone(),
-            statuses,
-            directory,
-            guards,
-            freshness,
-            ledger: Arc::clone(&context.ledger),
-            stopped: Box::new(move || signer.stopped_shares()),
-        };
-        let follow =
-            follow(Arc::clone(&context), routes, wake_fetcher, directories, Ranking::new(serve_last));
-        let mut tasks = Tasks::default();
-        tasks.start("registry follower", follow);
-        tasks.start("duty fetcher", duties.run());
-        tasks.start("beacon listener", listener.run(beacon.subscribe()));
-        tasks.start("gossip intake", intake.run(events));
-        tasks.start("schedule", schedule.run());
-        tasks.start(
-            "reminders",
-            Reminders { context: Arc::clone(&context), duty_cache: Arc::clone(&duty_cache) }.run(),
-        );
-        tasks.start("inclusion tracker", tracker);
-        tasks.start("monitors", monitors.run());
-        tasks.start("exits", exits.run(requests));
+        let clock = Arc::new(SlotClock::new(Arc::clone(&parts.rules)));
+        let (spoken, used) = restore_guards(&parts, &clock)?;
+        let (context, earlier) = start_context(&parts, &clock)?;
+        let routes = Arc::new(Routes::default());
+        let registry_view = Arc::new(ArcSwap::from_pointee(DirectoryView::default()));
         let overview = Arc::new(Overview {
-            clock: Arc::clone(&context.clock),
+            clock,
             directory: Arc::clone(&context.directory),
             statuses: context.statuses.clone(),
-            duty_cache,
+            duty_cache: Arc::default(),
             ledger: Arc::clone(&context.ledger),
             journal: context.journal.clone(),
-            log,
+            log: parts.log,
             guards: Arc::clone(&context.guards),
             freshness: context.freshness.clone(),
-            verdicts,
+            verdicts: Verdicts::default(),
             drops: context.drops.clone(),
             findings: ArcSwap::default(),
             signing: Some(Arc::clone(&context)),
         });
+        let duty_cache = &overview.duty_cache;
+        let (fetcher, head_events, heads) = overview.chain_followers(&parts.beacon, &registry_view);
+        let intake = Intake {
+            context: Arc::clone(&context),
+            duty_cache: Arc::clone(duty_cache),
+            registry_view,
+            routes: Arc::clone(&routes),
+            seen: Arc::new(Mutex::new(SeenState::new(parts.rules.network.slots_per_epoch()))),
+            verdicts: overview.verdicts.clone(),
+        };
+        let searcher = DuplicateSearcher {
+            context: Arc::clone(&context),
+            intake: intake.with_fresh_seen_state(),
+            stranger: parts.stranger,
+            spoken,
+            used: used.clone(),
+        };
+        let schedule = Schedule {
+            searcher: parts.safety.second_copy.then(|| Arc::new(searcher)),
+            context: Arc::clone(&context),
+            duty_cache: Arc::clone(duty_cache),
+            routes: Arc::clone(&routes),
+            used: used.clone(),
+            heads: heads.clone(),
+            changes: FeeRecipientChanges::new(parts.recipient_changes),
+            preferences: BegunPreferences::of_records(&earlier),
+        };
+        let reminders = Reminders { context: Arc::clone(&context), duty_cache: Arc::clone(duty_cache) };
+        let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
+        let ranking = Ranking::new(parts.serve_last);
+        let follower =
+            follow_registry(Arc::clone(&context), routes, wake_fetcher, parts.directories, ranking);
+
+        let mut tasks = Tasks::default();
+        tasks.start("registry follower", follower);
+        tasks.start("duty fetcher", fetcher.run());
+        tasks.start("beacon listener", head_events.run(parts.beacon.subscribe()));
+        tasks.start("gossip intake", intake.run(parts.events));
+        tasks.start("schedule", schedule.run());
+        tasks.start("reminders", reminders.run());
+        tasks.start("inclusion tracker", overview.track_inclusions(&parts.beacon, heads));
+        tasks.start("monitors", overview.monitors(&parts.beacon).run());
+        tasks.start("exits", Arc::clone(&context.exits).run(parts.exits));
         tasks.start("checkup", Arc::clone(&overview).run_slot_checks(Arc::clone(&context), used));
-        let Context { guards, pool, journal, .. } = &*context;
-        tasks.start(
-            "lag",
-            lag::measure(Arc::clone(guards), pool.clone(), journal.clone(), rules.network.slot_millis()),
-        );
+        tasks.start("lag", overview.measure_lag(parts.pool));
         Ok(Self { context, overview, tasks })
     }
 
@@ -377,8 +238,161 @@ impl Conductor {
     }
 }
 
+/// Reads from the slashing protection database how far earlier runs of this node got, and sets up duplicate
+/// instance detection. Returns the last slot in which they started consensus, and the slots to stay out of.
+fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
+    let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
+    let status = beacon.status();
+    let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
+    // Consensus slots that were recorded while our clock was far ahead are ignored.
+    let spoken = vault.last_consensus_within(reach(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
+    let used = if identity.own_slots().is_some() {
+        UsedSlots::default()
+    } else {
+        UsedSlots::at_start(rules, unix_millis(), &witness, vault.last_slot()?)
+    };
+    if safety.second_copy {
+        let now = clock.slot();
+        identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
+        // No instance is active before genesis. In a standby group, only the lease holder searches.
+        if clock.now().is_some() && identity.own_slots().is_none() {
+            let presence = if stranger.is_some() { Presence::Hidden { peers: 0 } } else { Presence::Silent };
+            identity.duplicate_detector().set_presence(presence);
+        }
+    }
+    Ok((spoken, used))
+}
+
+/// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the records
+/// of the proposer preferences that an earlier run began.
+fn start_context(
+    parts: &Parts,
+    clock: &Arc<SlotClock>,
+) -> Result<(Arc<Context>, Vec<DutyRecord>), StartError> {
+    let Parts { identity, pool, beacon, vault, log, safety, .. } = parts;
+    let slot_millis = clock.rules().network.slot_millis();
+    let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
+    let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);
+    let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
+    ledger.resume_after(log);
+    let watch = DoppelgangerWatch::new(safety.doppelganger);
+    let guards = Arc::new(Guards::new(watch.clone()));
+    let nodes = beacon.clone();
+    let freshness = Freshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
+        .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
+    let signer = Signer::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
+        .with_time_of(beacon.clone())
+        .with_owners_of(Arc::clone(&directory))
+        .with_pool(identity.is_local().then(|| pool.clone()));
+    let (aggregates, contributions, registering) = start_submission_batchers(beacon, slot_millis);
+    let batch_delay = batching_delay(slot_millis);
+    let worker = RecombineWorker::new(pool.clone());
+    let batch_waits = BatchWaits::of(slot_millis);
+    let recombiner = Recombiner::start(worker.clone(), batch_delay);
+    let batches = AttestationBatches::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
+    let earlier = earlier_preferences(log, &clock.rules().network, clock.slot());
+    let context = Arc::new(Context {
+        clock: Arc::clone(clock),
+        identity: identity.clone(),
+        pool: pool.clone(),
+        network: parts.network.clone(),
+        beacon: beacon.clone(),
+        starts: ConsensusStarts::start(signer.clone()),
+        signing: start_signing_batcher(&signer, batch_delay),
+        signer,
+        attestation_data: AttestationDataCache::new(beacon.clone(), Arc::clone(clock)),
+        ledger: Arc::clone(&ledger),
+        journal: JournalWriter::start(ledger, log.clone()),
+        directory,
+        ranks: Ranks::default(),
+        precedence: Precedence::default(),
+        costs: Costs::default(),
+        recombiner,
+        batches,
+        drops: Drops::default(),
+        registrations: Registrations::default(),
+        preferences: Preferences::of_records(&earlier),
+        authorisations: Authorisations::default(),
+        aggregates,
+        contributions,
+        registering,
+        aggregate_requests: SingleFlight::default(),
+        contribution_requests: SingleFlight::default(),
+        payload_data_requests: SingleFlight::default(),
+        exits,
+        statuses: ValidatorStatuses::default(),
+        proposals: parts.proposals.clone(),
+        skips_silent_leaders: parts.skips_silent_leaders,
+        guards,
+        freshness,
+        runtime: tokio::runtime::Handle::current(),
+    });
+    Ok((context, earlier))
+}
+
+/// Constructors of the tasks that both an operator's node and an observer run.
+impl Overview {
+    /// Returns the duty fetcher, the listener for head events that wakes it, and a receiver of those heads.
+    pub(crate) fn chain_followers(
+        &self,
+        beacon: &BeaconNodes,
+        registry_view: &Arc<ArcSwap<DirectoryView>>,
+    ) -> (DutyFetcher, HeadEvents, watch::Receiver<Option<SeenHead>>) {
+        let (heads, seen_heads) = watch::channel(None);
+        let fetcher = DutyFetcher {
+            clock: Arc::clone(&self.clock),
+            beacon: beacon.clone(),
+            directory: Arc::clone(&self.directory),
+            statuses: self.statuses.clone(),
+            duty_cache: Arc::clone(&self.duty_cache),
+            registry_view: Arc::clone(registry_view),
+            wake_fetcher: Arc::default(),
+        };
+        let head_events = HeadEvents {
+            clock: Arc::clone(&self.clock),
+            duty_cache: Arc::clone(&self.duty_cache),
+            wake_fetcher: Arc::clone(&fetcher.wake_fetcher),
+            guards: Arc::clone(&self.guards),
+            heads,
+        };
+        (fetcher, head_events, seen_heads)
+    }
+
+    /// Returns the task that checks each new block for the inclusion of our duties.
+    pub(crate) fn track_inclusions(
+        &self,
+        beacon: &BeaconNodes,
+        heads: watch::Receiver<Option<SeenHead>>,
+    ) -> impl Future<Output = ()> + use<> {
+        let Self { ledger, clock, drops, journal, .. } = self;
+        InclusionTracker::new(Arc::clone(ledger), Arc::clone(clock), drops.clone(), beacon.clone())
+            .run(heads, journal.clone())
+    }
+
+    /// Returns the monitors that keep the safety guards up to date.
+    pub(crate) fn monitors(&self, beacon: &BeaconNodes) -> Monitors {
+        let signer = self.signing.as_ref().map(|context| context.signer.clone());
+        Monitors {
+            clock: Arc::clone(&self.clock),
+            beacon: beacon.clone(),
+            statuses: self.statuses.clone(),
+            directory: Arc::clone(&self.directory),
+            guards: Arc::clone(&self.guards),
+            freshness: self.freshness.clone(),
+            ledger: Arc::clone(&self.ledger),
+            stopped: Box::new(move || signer.as_ref().map(Signer::stopped_shares).unwrap_or_default()),
+        }
+    }
+
+    /// Returns the task that measures how long work waits for the processor.
+    pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
+        let slot_millis = self.clock.rules().network.slot_millis();
+        lag::measure(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
+    }
+}
+
 /// Takes over every change of the registry's state, and what follows from the forks at each slot: topics, announcement, load, duties, ranks.
-async fn follow(
+async fn follow_registry(
     context: Arc<Context>,
     routes: Arc<Routes>,
     wake_fetcher: Arc<Notify>,
@@ -389,7 +403,8 @@ async fn follow(
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
     let watch = forks.watch();
     let mut presence = context.identity.duplicate_detector().presence();
-    let (mut is_new, mut heard) = (true, None);
+    let mut is_new = true;
+    let mut joined = None;
     loop {
         let directory = directories.borrow_and_update().clone();
         if is_new {
@@ -403,15 +418,15 @@ async fn follow(
         let is_hidden = matches!(*presence.borrow_and_update(), Presence::Hidden { .. });
         if is_hidden {
             // Another copy may be on the network under this name.
-            if heard.take().is_some()
+            if joined.take().is_some()
                 && let Err(error) = context.network.withdraw().await
             {
                 tracing::error!(%error, "duplicate instance check: cannot withdraw this node's peer id from the P2P network");
             }
-        } else if is_new || heard.as_ref() != Some(&subscriptions) {
-            let done = subscriptions.join(&context.network, heard.as_ref(), &directory).await;
+        } else if is_new || joined.as_ref() != Some(&subscriptions) {
+            let done = subscriptions.join(&context.network, joined.as_ref(), &directory).await;
             // What was not carried out is tried again at the next slot.
-            heard = done
+            joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot announce this node's gossip topics and SSV fork to peers"))
                 .ok()
                 .map(|()| subscriptions);

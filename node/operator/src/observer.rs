@@ -6,7 +6,6 @@ mod gossip;
 mod outcome;
 mod pending;
 
-use std::collections::HashSet;
 use std::sync::{Arc, Mutex};
 
 use arc_swap::ArcSwap;
@@ -27,18 +26,13 @@ use crate::conductor::StartError;
 use crate::drops::Drops;
 use crate::intake::handle_all;
 use crate::intake::verdicts::Verdicts;
-use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::TimeEvidence;
 use crate::safety::freshness::Freshness;
-use crate::safety::guards::Monitors;
-use crate::safety::lag;
-use crate::schedule::head_events::HeadEvents;
 use crate::state::directory::Directory;
-use crate::state::duty_fetcher::DutyFetcher;
 use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
@@ -89,7 +83,7 @@ impl Observer {
         let newest_block = move || TimeEvidence::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
             clock: Arc::clone(&clock),
-            directory: Arc::clone(&directory),
+            directory,
             statuses: ValidatorStatuses::default(),
             duty_cache: Arc::default(),
             ledger: Arc::clone(&ledger),
@@ -102,63 +96,33 @@ impl Observer {
             findings: ArcSwap::default(),
             signing: None,
         });
-        let (wake_fetcher, (heads, seen_heads)) = (Arc::new(Notify::new()), watch::channel(None));
-        let duties = DutyFetcher {
-            clock: Arc::clone(&clock),
-            beacon: beacon.clone(),
-            directory: Arc::clone(&directory),
-            statuses: node.statuses.clone(),
-            duty_cache: Arc::clone(&node.duty_cache),
-            registry_view: Arc::default(),
-            wake_fetcher: Arc::clone(&wake_fetcher),
-        };
-        let head_events = HeadEvents {
-            clock: Arc::clone(&clock),
-            duty_cache: Arc::clone(&node.duty_cache),
-            wake_fetcher: Arc::clone(&wake_fetcher),
-            guards: Arc::clone(&node.guards),
-            heads,
-        };
+        let registry_view = Arc::default();
+        let (fetcher, head_events, heads) = node.chain_followers(&beacon, &registry_view);
         let pending = Arc::new(PendingDuties::new(Arc::clone(&node)));
         let listener = GossipHandler {
             node: Arc::clone(&node),
             network: network.clone(),
-            registry_view: Arc::clone(&duties.registry_view),
+            registry_view,
             seen,
             pending: Arc::clone(&pending),
             dry_run: dry_run.clone(),
         };
-        let tracker = InclusionTracker::new(ledger, Arc::clone(&clock), node.drops.clone(), beacon.clone());
-        let monitors = Monitors {
-            clock,
-            beacon: beacon.clone(),
-            statuses: node.statuses.clone(),
-            directory,
-            guards: Arc::clone(&node.guards),
-            freshness: node.freshness.clone(),
-            ledger: Arc::clone(&node.ledger),
-            stopped: Box::new(HashSet::new),
-        };
+        let wake_fetcher = Arc::clone(&fetcher.wake_fetcher);
+        let follower = follow_registry(Arc::clone(&node), network.clone(), wake_fetcher, directories);
+
         let mut tasks = Tasks::default();
-        tasks.start(
-            "registry follower",
-            follow_registry(Arc::clone(&node), network.clone(), wake_fetcher, directories),
-        );
-        tasks.start("duty fetcher", duties.run());
+        tasks.start("registry follower", follower);
+        tasks.start("duty fetcher", fetcher.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
-        let slot_millis = node.clock.rules().network.slot_millis();
-        tasks.start(
-            "lag",
-            lag::measure(Arc::clone(&node.guards), pool.clone(), node.journal.clone(), slot_millis),
-        );
+        tasks.start("lag", node.measure_lag(pool.clone()));
         tasks.start("gossip intake", handle_all(listener, pool, network, events));
         if let Some(dry_run) = dry_run {
-            let judge = DryRunTask::new(dry_run, Arc::clone(&node), beacon.clone(), seen_heads.clone());
-            tasks.start("dry run", judge.run());
+            let task = DryRunTask::new(dry_run, Arc::clone(&node), beacon.clone(), heads.clone());
+            tasks.start("dry run", task.run());
         }
-        tasks.start("schedule", pending.run(beacon));
-        tasks.start("inclusion tracker", tracker.run(seen_heads, node.journal.clone()));
-        tasks.start("monitors", monitors.run());
+        tasks.start("schedule", pending.run(beacon.clone()));
+        tasks.start("inclusion tracker", node.track_inclusions(&beacon, heads));
+        tasks.start("monitors", node.monitors(&beacon).run());
         Ok(Self { overview: node, tasks })
     }
 
