@@ -148,7 +148,7 @@ pub fn recombine_each(
     tasks.iter().zip(results).map(|((_, task), result)| Recombined { id: task.id, result }).collect()
 }
 
-fn reconstruction<'a>(
+fn prepare_reconstruction<'a>(
     task: &RecombineTask,
     keys: &'a CommitteeKeys,
     hashed: &'a HashMap<Root, HashedRoot>,
