@@ -1,5 +1,5 @@
 //! Which blocks a live quorum could have made. It is worked out from the scenario alone, for operators that cannot see the future and
-//! messages that all take the longest delay. The crate's `README.md` has the rule in words.
+//! messages that all take the longest delay. The crate's `BLOCKS.md` has the rule in words.
 //!
 //! Times are milliseconds after the true start of the block's slot.
 
