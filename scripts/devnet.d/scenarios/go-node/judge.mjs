@@ -84,3 +84,14 @@ export function judgeRefusals({ rows, struck, leader, stranger }) {
     unearned: proposals.filter(({ slot, block }) => block?.faults?.some((fault) => !isEarned(slot, fault))).map(({ slot }) => slot),
   };
 }
+
+/**
+ * With 1,000 validators Capstan may take a fifth of the Go node's processor time. Other sizes have no goal.
+ * @param {number} capstanMillis
+ * @param {number} goMillis
+ * @param {number} validators
+ */
+export function judgeProcessor(capstanMillis, goMillis, validators) {
+  const share = capstanMillis / goMillis;
+  return { share, isJudged: validators === 1_000, isMet: share > 0 && share <= 1 / 5 };
+}
