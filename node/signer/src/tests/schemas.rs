@@ -1,8 +1,7 @@
 //! Every request for a signature against the schemas of the remote-signing API itself, which are not in this repository.
+//! Without them this test fails; `scripts/test` leaves it out then, and says so.
 //!
 //! The check is stricter than the schemas, which call few fields required: a request has the fields that they name, and no other.
-
-use std::io::Write as _;
 
 use serde_json::Value;
 use yaml_rust2::{Yaml, YamlLoader};
@@ -67,13 +66,8 @@ impl Schemas {
 
 #[test]
 fn every_request_fits_the_published_schemas() {
-    let Some(clone) = std::env::var_os(VARIABLE) else {
-        // Past the capture of output, so that it is seen.
-        let note = format!(
-            "DID NOT RUN: the check of web3signer's requests; set {VARIABLE} to a clone of ethereum/remote-signing-api\n"
-        );
-        return std::io::stderr().write_all(note.as_bytes()).unwrap();
-    };
+    let clone = std::env::var_os(VARIABLE)
+        .unwrap_or_else(|| panic!("no schemas: set {VARIABLE} to a clone of ethereum/remote-signing-api"));
     let text = std::fs::read_to_string(std::path::Path::new(&clone).join("signing/schemas.yaml")).unwrap();
     let schemas = Schemas(YamlLoader::load_from_str(&text).unwrap()[0]["components"]["schemas"].clone());
     let chain = chain_with_gloas();
