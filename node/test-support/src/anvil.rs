@@ -18,6 +18,12 @@ pub const KEYS: [&str; 5] = [
     "47e179ec197488593b187f80a00eb0da91f1b9d0b13f8733639f19c30a34926a",
 ];
 
+/// The `i`-th funded account.
+#[cfg(feature = "http")]
+pub fn signer(i: usize) -> contracts_abi::Signer {
+    contracts_abi::Signer::from_key(&hex::decode(KEYS[i]).unwrap().try_into().unwrap()).unwrap()
+}
+
 /// Where [`Anvil::place`] puts the registry.
 pub const CONTRACT: Address = address!("0x00000000000000000000000000000000000ca957");
 
@@ -74,6 +80,14 @@ impl Anvil {
         // What it says later is read and dropped, so that it never waits for a reader.
         std::thread::spawn(move || lines.for_each(drop));
         Self { _process: Process(process), port, url: format!("http://127.0.0.1:{port}"), rpc: Rpc { port } }
+    }
+
+    /// Starts one with the local registry at [`CONTRACT`].
+    #[cfg(feature = "http")]
+    pub fn with_registry(arguments: &[&str]) -> Self {
+        let anvil = Self::start(arguments);
+        anvil.place(&contracts_abi::dev_registry::runtime_bytecode().unwrap());
+        anvil
     }
 
     /// Puts this code at [`CONTRACT`].

@@ -7,6 +7,8 @@
 //! **Bounds**: one entry for each cluster of this node and each operator. In a slot, [`NEW_AT_ONCE`] that were never read are asked about, and one that
 //! was, if that is an epoch ago. One whose stake or fees have changed counts as never read.
 
+#[cfg(test)]
+mod chain_tests;
 mod outlook;
 mod weights;
 

@@ -1,20 +1,16 @@
 //! The contract commands against a real execution client with the local registry.
 
-mod accounting;
 mod ceremonies;
 mod refusals;
-mod sending;
 mod staking;
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
-use alloy_primitives::{Address, hex};
-use contracts_abi::dev_registry;
+use alloy_primitives::Address;
 use crypto::bls::SecretKey;
 use crypto::keystore::{Kdf, Password, ValidatorKeystore};
 use crypto::rsa::OperatorPrivateKey;
-use serde_json::json;
 use tempfile::TempDir;
 use test_support::anvil::{Anvil, CONTRACT, KEYS, network_file};
 use test_support::execution::proxy::{self, Faults};
@@ -45,9 +41,8 @@ struct World {
 
 impl World {
     async fn start(arguments: &[&str]) -> Self {
-        let anvil = Anvil::start(arguments);
+        let anvil = Anvil::with_registry(arguments);
         let world = Self { url: anvil.url.clone(), anvil, dir: tempfile::tempdir().unwrap() };
-        world.anvil.place(&dev_registry::runtime_bytecode().unwrap());
         world.write("network.toml", &network_file(31337, 3), 0o644);
         world.write("password", PASSWORD, 0o600);
         for (i, key) in KEYS.iter().enumerate() {
@@ -191,7 +186,7 @@ fn write(path: &Path, content: &str, mode: u32) {
 
 /// The address of the `i`-th funded account.
 fn account(i: usize) -> Address {
-    contracts_abi::Signer::from_key(&hex::decode(KEYS[i]).unwrap().try_into().unwrap()).unwrap().address()
+    test_support::anvil::signer(i).address()
 }
 
 fn secret(number: u8) -> SecretKey {

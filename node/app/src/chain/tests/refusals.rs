@@ -54,14 +54,6 @@ async fn an_execution_client_that_is_not_there_is_named_without_its_secrets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_websocket_serves_as_well() {
-    let mut world = World::with_operators(1).await;
-    world.url = world.url.replace("http", "ws");
-    let registered = world.register_operator(1).await.unwrap();
-    assert!(matches!(registered, OperatorRegistered::Sent { operator_id: 2, .. }));
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn key_files_that_do_not_open_are_named() {
     let world = World::start(&[]).await;
     let right = Password::new("another password").unwrap();

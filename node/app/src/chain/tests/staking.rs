@@ -1,4 +1,4 @@
-//! The whole way of a staker: register operators, split keys, register them, read the chain, remove.
+//! The whole way of a staker: register operators, split keys, register them, read the chain.
 
 use std::sync::atomic::Ordering;
 
@@ -10,11 +10,9 @@ use crypto::shamir::{self, Share};
 use types::{PublicKeyBytes, SignatureBytes};
 
 use super::*;
-use crate::chain::bulk::{BatchOutcome, Work};
+use crate::chain::bulk::BatchOutcome;
 use crate::chain::history::History;
-use crate::chain::selection::SelectionArgs;
-use crate::chain::{Outcome, Proof, ShownCall};
-use crate::commands::validator_remove::{self, ValidatorRemoveArgs};
+use crate::chain::{Outcome, Proof};
 
 const FOUR: [u64; 4] = [1, 2, 3, 4];
 
@@ -68,75 +66,6 @@ async fn operators_can_sign_for_what_was_split_and_registered() {
         let recovered = shamir::combine(&[share(3), share(0), share(2)]).unwrap();
         assert_eq!(recovered.public_key().to_bytes(), validator);
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn nonces_go_on_after_removals_and_finished_work_is_passed_over() {
-    let world = World::with_operators(4).await;
-    world.keystore("1.json", 1);
-    world.keystore("2.json", 2);
-    world.split(&["1.json"], &FOUR, "first.json").await.unwrap();
-    world.register("first.json").await.unwrap();
-    let again = world.register("first.json").await.unwrap();
-    assert_eq!((again.already_registered, again.bulk.transactions.len()), (1, 0));
-
-    let remove = ValidatorRemoveArgs {
-        chain: world.chain(),
-        selection: SelectionArgs { public_key: vec![key(1).into()], ..SelectionArgs::default() },
-        operators: FOUR.map(OperatorId).to_vec(),
-        send: world.signed_by(1),
-    };
-    let removed = validator_remove::leave(Work::Remove, &remove, OUT).await.unwrap();
-    assert!(matches!(removed.outcome, Some(Outcome::Sent { .. })));
-    let unknown = validator_remove::leave(Work::Remove, &remove, OUT).await.unwrap_err().to_string();
-    assert!(unknown.contains("is not registered by"), "{unknown}");
-
-    let split = world.split(&["1.json", "2.json"], &FOUR, "second.json").await.unwrap();
-    assert_eq!(split.validators.iter().map(|v| v.owner_nonce).collect::<Vec<_>>(), [1, 2]);
-    world.register("second.json").await.unwrap();
-    let registry = world.registry().await;
-    let history = History::read(&registry, account(1), &[], Proof::Whole).await.unwrap();
-    assert_eq!(history.next_nonce(), 3);
-    assert_eq!(history.cluster(&FOUR.map(OperatorId)).cluster.validator_count, 2);
-    assert_eq!(History::read(&registry, account(2), &[], Proof::Whole).await.unwrap().next_nonce(), 0);
-}
-
-/// Two clusters in turn, with a deposit: each transaction has the tuple that the one before left, and the deposit goes
-/// into each cluster once.
-#[tokio::test(flavor = "multi_thread")]
-async fn clusters_may_alternate_in_one_file() {
-    let world = World::with_operators(5).await;
-    let other = [1, 2, 3, 5];
-    let registry = world.registry().await;
-    let mut items = Vec::new();
-    for (number, ids) in [(1, FOUR), (2, FOUR), (3, other), (4, FOUR)] {
-        let ids = ids.map(OperatorId);
-        let found =
-            History::read(&registry, account(1), &ids, Proof::Whole).await.unwrap().operators(&ids).unwrap();
-        let committee = keyshares::split::Committee { owner: account(1), operators: &found };
-        items.push(committee.split(&secret(number), u64::from(number) - 1, &mut rand::rng()).unwrap());
-    }
-    keyshares::Keyshares::new(items, 0).write(&world.path("keyshares.json")).unwrap();
-    let mut args = world.register_args("keyshares.json");
-    args.funding.amount = Some(U256::from(1000).into());
-
-    let mut shown = world.register_args("keyshares.json");
-    shown.send = SendArgs { calldata: true, ..SendArgs::default() };
-    // The fourth validator is for a cluster that the first call changes.
-    let first = validator_register::register_all(&shown, OUT).await.unwrap();
-    let sizes: Vec<_> = first.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
-    assert_eq!((sizes, first.bulk.remaining), (vec![2, 1], 1));
-    assert!(first.to_string().contains("1 validator remains"), "{first}");
-
-    let done = validator_register::register_all(&args, OUT).await.unwrap();
-    let sizes: Vec<_> = done.bulk.transactions.iter().map(|t| t.batch.validators.len()).collect();
-    assert_eq!(sizes, [2, 1, 1]);
-    let history = History::read(&registry, account(1), &[], Proof::Whole).await.unwrap();
-    let state = |ids: [u64; 4]| {
-        let cluster = history.cluster(&ids.map(OperatorId)).cluster;
-        (cluster.validator_count, cluster.balance)
-    };
-    assert_eq!((state(FOUR), state(other)), ((3, U256::from(1000)), (1, U256::from(1000))));
 }
 
 /// Two files made before either is registered have nonces that follow each other, and are taken in that order only.
@@ -194,30 +123,6 @@ async fn a_registration_that_the_client_leaves_out_is_counted() {
     let pruned = world.split(&["3.json"], &FOUR, "third.json").await.unwrap_err().to_string();
     assert!(pruned.contains("does not return the logs of its newest block"), "{pruned}");
     assert!(!world.path("third.json").exists());
-}
-
-/// What `--calldata` shows is what would be sent: handed in by someone else, it does the same.
-#[tokio::test(flavor = "multi_thread")]
-async fn shown_calls_do_what_sent_calls_do() {
-    let world = World::with_operators(4).await;
-    world.keystore("1.json", 1);
-    world.split(&["1.json"], &FOUR, "keyshares.json").await.unwrap();
-    let mut args = world.register_args("keyshares.json");
-    args.send = SendArgs { calldata: true, ..SendArgs::default() };
-    args.funding.amount = Some(U256::from(77).into());
-    let shown = validator_register::register_all(&args, OUT).await.unwrap();
-    let [BatchOutcome { outcome: Outcome::Shown(call), .. }] = &shown.bulk.transactions[..] else {
-        panic!("{shown:?}")
-    };
-    let ShownCall { chain_id, to, value, calldata, refused_now, .. } = call;
-    assert_eq!(*refused_now, None);
-    assert_eq!((*chain_id, *to, value.as_str()), (31337, CONTRACT, "77"));
-    assert!(added(&world).await.is_empty(), "nothing was sent");
-
-    let transaction = json!({ "from": account(1), "to": to, "value": "0x4d", "data": calldata });
-    world.anvil.rpc.call("eth_sendTransaction", &json!([transaction]));
-    world.anvil.rpc.call("evm_mine", &json!([]));
-    assert_eq!(added(&world).await.len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

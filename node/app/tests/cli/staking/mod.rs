@@ -26,7 +26,7 @@ use alloy_primitives::{Address, U256, address, hex, keccak256};
 use app::chain::history::RegisteredOperator;
 use app::chain::keyshares::Keyshares;
 use app::chain::keyshares::split::Committee;
-use contracts_abi::{RegistryEvent, call, decode, dev_registry};
+use contracts_abi::{RegistryEvent, call, decode};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use serde_json::{Value, json};
@@ -67,8 +67,7 @@ struct Chain {
 
 impl Chain {
     fn start(arguments: &[&str]) -> Self {
-        let anvil = Anvil::start(arguments);
-        anvil.place(&dev_registry::runtime_bytecode().unwrap());
+        let anvil = Anvil::with_registry(arguments);
         let (url, rpc) = (anvil.url.clone(), anvil.rpc);
         let chain = Self { anvil, url, rpc, place: Place::new(), reruns: 0 };
         chain.set("setAccounting(bool)", 1);

@@ -1,29 +1,32 @@
 //! The node's accounts of clusters and operators.
 
+#[expect(dead_code, reason = "the tests of `staking` use the rest")]
+#[path = "../../../../staking/tests/chain/world.rs"]
+mod world;
+
 use std::sync::atomic::Ordering;
 
-use ::staking::chain::beacon::Beacon;
-use alloy_primitives::{U256, keccak256};
+use alloy_primitives::{Address, U256, hex, keccak256};
 use contracts_abi::call;
-use daemon::tasks::accounting::{Accounting, Members, Membership};
+use serde_json::json;
+use staking::chain::beacon::Beacon;
+use test_support::anvil::CONTRACT;
 use test_support::beacon_chain::{BeaconChain, Config, Deposit, ETHER, PATH_DEPOSITS, credentials};
 use test_support::beacon_node::Answer;
+use types::OperatorId;
 
-use super::*;
+use self::world::{OPERATORS, World, account, secret};
+use super::{Accounting, Members, Membership};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothing_up() {
     let mut world = World::with_operators(4).await;
     let faults = world.behind_a_faulty_client();
     let register = async |number: u8| {
-        let (keystore, shares) = (format!("key-{number}"), format!("shares-{number}"));
-        world.keystore(&keystore, number);
-        world.split(&[&keystore], &[1, 2, 3, 4], &shares).await.unwrap();
-        world.register(&shares).await.unwrap();
+        world.register(&world.split(&[number]).await).await;
         world.registry().await.block_number().await.unwrap()
     };
-    let (client, rules) =
-        (world.registry().await, common::networks::from_file(&world.path("network.toml")).unwrap());
+    let client = world.registry().await;
     let (real, unknown) = ((account(1), vec![1, 2, 3, 4]), (Address::ZERO, vec![1, 2, 3, 4]));
     let accounts = Accounting::default();
     let read_at = || accounts.cluster(&real).funds.map(|(block, _)| block);
@@ -31,7 +34,7 @@ async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothi
     let first = register(1).await;
     let clusters = [&real, &unknown].map(|key| (key.clone(), Membership::default()));
     accounts.keep(clusters.into(), [1, 99].map(OperatorId).into_iter());
-    assert!(!accounts.read(&client, &rules, 1).await.unwrap(), "another client is to be tried");
+    assert!(!accounts.read(&client, &client.rules, 1).await.unwrap(), "another client is to be tried");
     assert_eq!(read_at(), Some(first));
     assert!(accounts.cluster(&unknown).problem.is_some() && accounts.terms(OperatorId(1)).is_some());
 
@@ -39,7 +42,7 @@ async fn funds_follow_a_cluster_that_changes_and_what_cannot_be_read_holds_nothi
     for (round, omitted, expected) in [(100, second, first), (200, 0, second)] {
         faults.omitted.store(u32::try_from(omitted).unwrap(), Ordering::SeqCst);
         for round in round..round + 2 {
-            accounts.read(&client, &rules, round).await.unwrap();
+            accounts.read(&client, &client.rules, round).await.unwrap();
         }
         assert_eq!((read_at(), accounts.cluster(&real).problem.is_some()), (Some(expected), omitted > 0));
     }
@@ -62,14 +65,12 @@ async fn administer(world: &World, calldata: &[u8]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_top_up_and_a_declared_fee_are_counted_before_the_contract_charges_for_them() {
     const FEE: u64 = 1_000_000_000;
-    let world = World::start(&[]).await;
+    let world = World::start(&[]);
     for operator in &OPERATORS[..4] {
         let key = operator.public_key().to_base64();
         administer(&world, &call::operator::register(&key, U256::from(FEE), false).calldata).await;
     }
-    world.keystore("key", 1);
-    world.split(&["key"], &[1, 2, 3, 4], "shares").await.unwrap();
-    world.register("shares").await.unwrap();
+    world.register(&world.split(&[1]).await).await;
     administer(&world, &[&keccak256("setAccounting(bool)")[..4], &U256::ONE.to_be_bytes::<32>()].concat())
         .await;
 

@@ -1,49 +1,31 @@
 //! The example against anvil with the local registry. `CAPSTAN_EXAMPLE` names a program to run in its place, such as a copy that was built outside this
 //! repository.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 #[expect(dead_code, reason = "its `main` is not called")]
-#[path = "../examples/register.rs"]
-mod example;
+#[path = "../../examples/register.rs"]
+mod register;
 
 use std::path::Path;
 
-use alloy_primitives::U256;
-use contracts_abi::{call, dev_registry};
 use crypto::keystore::{Kdf, ValidatorKeystore};
-use crypto::rsa::OperatorPrivateKey;
-use staking::chain::{Action, Caller, Registry};
-use staking::{Error, Password, SecretKey, Selected, Signing, Staking, Wallet};
-use test_support::anvil::{Anvil, KEYS, network_file};
+use staking::{Error, Password, Selected, Signing, Staking, Wallet};
+use test_support::anvil::{KEYS, network_file};
 
-fn secret(number: u8) -> SecretKey {
-    SecretKey::from_be_bytes(&U256::from(number).to_be_bytes::<32>()).unwrap()
-}
+use crate::world::{World, secret};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_example_splits_registers_and_checks_validators() {
-    let (anvil, folder) = (Anvil::start(&[]), tempfile::tempdir().unwrap());
+    let (world, folder) = (World::with_operators(4).await, tempfile::tempdir().unwrap());
     let write = |name: &str, text: &str| {
         let path = folder.path().join(name);
         common::files::write_new_secret(&path, text.as_bytes()).unwrap();
         path.display().to_string()
     };
-    anvil.place(&dev_registry::runtime_bytecode().unwrap());
     let (network, account) = (write("network.toml", &network_file(31337, 12)), write("account", KEYS[0]));
     let (rules, signer) =
         (staking::network(&network).unwrap(), || staking::read_account_key(Path::new(&account)).unwrap());
-    let registry = Registry::open(&anvil.url, &rules).await.unwrap();
-    let mut caller = Caller::open(&registry, Signing::new(Wallet::Key(signer())), None).await.unwrap();
-    for _ in 0..4 {
-        let key = OperatorPrivateKey::generate().unwrap().public_key().to_base64();
-        caller
-            .make(Action::new("register", call::operator::register(&key, U256::ZERO, false)))
-            .await
-            .unwrap();
-    }
     let mut arguments = vec![
-        anvil.url.clone(),
+        world.url.clone(),
         network,
         account.clone(),
         "1,2,3,4".to_owned(),
@@ -62,7 +44,7 @@ async fn the_example_splits_registers_and_checks_validators() {
                 .unwrap()
         }
         // Spawned, so that the library's futures stay `Send`.
-        None => tokio::spawn(example::run(arguments.clone())).await.unwrap().unwrap().to_string(),
+        None => tokio::spawn(register::run(arguments.clone())).await.unwrap().unwrap().to_string(),
     };
     for check in ["registered", "funded", "shares"] {
         assert!(
@@ -72,10 +54,10 @@ async fn the_example_splits_registers_and_checks_validators() {
     }
     assert!(report.contains("ready: unknown (0 yes, 2 unknown, 0 no)"), "no operator runs: {report}");
 
-    let again = example::run(arguments).await.unwrap_err();
+    let again = register::run(arguments).await.unwrap_err();
     assert!(matches!(again.downcast_ref(), Some(Error::AlreadyRegistered { .. })), "{again}");
     let (staking, signing) =
-        (Staking::connect(&anvil.url, &rules).await.unwrap(), Signing::new(Wallet::Key(signer())));
+        (Staking::connect(&world.url, &rules).await.unwrap(), Signing::new(Wallet::Key(signer())));
     let first = [Selected { key: secret(1).public_key().to_bytes(), owner: None, item: None }];
     let removed = tokio::spawn(async move { staking.remove(&first, signing).await }).await.unwrap().unwrap();
     assert_eq!(removed.validators, [secret(1).public_key().to_bytes()]);
