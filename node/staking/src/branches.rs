@@ -63,8 +63,8 @@ impl Registry {
         let slots = seconds / beacon.spec().await?.seconds_per_slot.max(1);
         let empty = slots.saturating_sub(COUNTED_BLOCKS);
         if empty > slots / EMPTY_ONE_IN {
-            self.out.note(format_args!(
-                "warning: the chain lacks blocks ({empty} of the last {slots} slots): new operators that run Capstan may take that for a \
+            self.out.warn(format_args!(
+                "the chain lacks blocks ({empty} of the last {slots} slots): new operators that run Capstan may take that for a \
                  split, and leave the validators offline for up to {SETTLED_EPOCHS} epochs"
             ));
         }
@@ -89,10 +89,8 @@ impl Registry {
             claims.iter().filter_map(|(key, _, claim)| Some((*key, claim.released_before_by?))).collect();
         let (earlier, is_certain) = Box::pin(self.removals_before(&owners, since)).await?;
         if !is_certain {
-            self.out.note(format_args!(
-                "warning: the validators were removed before the checkpoint, and the execution client has pruned that event or \
-                 cannot show it, so it is not known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped"
-            ));
+            self.out.warn("the validators were removed before the checkpoint, and the execution client has pruned that event or \
+                 cannot show it, so it is not known whether they attested until then. If they did not, make sure that their old operators follow this chain or are stopped");
         }
         let mut removed = BTreeMap::<_, Vec<_>>::new();
         for (key, block, claim) in claims {
@@ -122,10 +120,8 @@ impl Registry {
             }
         }
         if is_untold {
-            self.out.note(format_args!(
-                "warning: the beacon node cannot tell whether the validators attested until their removal. If they did not, make sure that \
-                 their old operators follow this chain or are stopped"
-            ));
+            self.out.warn("the beacon node cannot tell whether the validators attested until their removal. If they did not, make sure that \
+                 their old operators follow this chain or are stopped");
         }
         Ok(last.map(|epoch| Removals { epoch, silent_before, is_untold: is_untold || !is_certain }))
     }

@@ -122,8 +122,8 @@ impl Staking {
         let clusters = by_cluster(&registered, operators.as_ref(), &history)?;
         if work == Work::Exit {
             for ids in clusters.keys().filter(|ids| !history.cluster(ids).cluster.active) {
-                registry.out.note(format_args!(
-                    "warning: cluster {} is liquidated, so its operators might not sign: reactivate it first",
+                registry.out.warn(format_args!(
+                    "cluster {} is liquidated, so its operators might not sign: reactivate it first",
                     listed(ids)
                 ));
             }
@@ -217,7 +217,7 @@ async fn must_be_heard(
         });
     }
     if let Some(why) = doubt.unwrap_or_else(|error| Some(error.to_string())) {
-        registry.out.note(format_args!("warning: {why}; {RISK}"));
+        registry.out.warn(format_args!("{why}; {RISK}"));
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use crate::chain::{Caller, Registry};
 use crate::{Error, Result};
 
 /// For whoever splits or registers keys of which nothing is known.
-pub(crate) const STOP_OLD_CLIENT: &str = "warning: operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
+pub(crate) const STOP_OLD_CLIENT: &str = "operators start signing as soon as a validator is registered. If another validator client still has these keys, the \
      validators will be slashed: for running validators, use `capstan validator move`";
 /// How many in a thousand other validators a beacon node must see at work for its silence to be of use.
 pub(crate) const LEAST_SEEN: usize = 667;
@@ -89,11 +89,11 @@ impl Registry {
                 return Ok(());
             }
         } else if keys.iter().any(|key| history.claim(key).released.is_some()) {
-            self.out.note(format_args!(
-                "warning: some of these validators were with operators before. In a chain split {RISK}: `capstan validator move` checks that"
+            self.out.warn(format_args!(
+                "some of these validators were with operators before. In a chain split {RISK}: `capstan validator move` checks that"
             ));
         }
-        self.out.note(format_args!("{STOP_OLD_CLIENT}"));
+        self.out.warn(STOP_OLD_CLIENT);
         if !is_allowed && self.beacon().is_none() {
             caller.pause().await;
         }
@@ -108,10 +108,8 @@ impl Registry {
         is_allowed: bool,
     ) -> Result<()> {
         let Some(beacon) = self.beacon().filter(|_| !is_allowed) else {
-            self.out.note(format_args!(
-                "warning: a removed validator that has not exited is offline and penalised, and its operators can no longer exit it. \
-                 In a chain split they may not see the removal and keep signing: start its key elsewhere only through `capstan validator move`"
-            ));
+            self.out.warn("a removed validator that has not exited is offline and penalised, and its operators can no longer exit it. \
+                 In a chain split they may not see the removal and keep signing: start its key elsewhere only through `capstan validator move`");
             if !is_allowed {
                 caller.pause().await;
             }

@@ -313,7 +313,12 @@ impl<'a> Mover<'a> {
             return Ok(Held::No);
         }
         let (cost, schedule) = self.cost(rest.keys, rest.epochs, rest.gas).await;
-        cost.to_string().lines().for_each(|line| self.registry.out.note(format_args!("{line}")));
+        for line in cost.lines() {
+            match line {
+                cost::Line::Note(text) => self.registry.out.note(format_args!("{text}")),
+                cost::Line::Warning(text) => self.registry.out.warn(text),
+            }
+        }
         moved.cost = Some(cost);
         if rest.stopping.is_empty() {
             return Ok(Held::No);
@@ -349,10 +354,8 @@ impl<'a> Mover<'a> {
             "an empty cluster keeps its balance until you run `capstan cluster withdraw --all`"
         ));
         if !self.sends() {
-            self.registry.out.note(format_args!(
-                "warning: nothing holds these calls back for a proposal: just before they are executed, run this command with --calldata to \
-                 see the duties known by then"
-            ));
+            self.registry.out.warn("nothing holds these calls back for a proposal: just before they are executed, run this command with --calldata to \
+                 see the duties known by then");
         }
         Ok(self.sends())
     }
@@ -372,9 +375,9 @@ impl<'a> Mover<'a> {
             let may_pass = matches!(error, Error::Beacon(_) | Error::Stopped { .. })
                 || matches!(&error, Error::Chain(error) if !error.needs_decision());
             if !may_pass || attempts.next().is_none() {
-                self.registry.out.note(format_args!(
-                    "warning: the validators are offline until the move is complete: run the same command again"
-                ));
+                self.registry.out.warn(
+                    "the validators are offline until the move is complete: run the same command again",
+                );
                 return Err(error);
             }
             self.registry.out.note(format_args!("trying again: {error}"));

@@ -243,8 +243,8 @@ fn count_in_order(
     if guarded >= batches.len() {
         batches.len()
     } else if caller.shows() || trust_order {
-        registry.out.note(format_args!(
-            "warning: nothing on chain enforces the order of these calls. If one call fails, reject all later calls: you would \
+        registry.out.warn(format_args!(
+            "nothing on chain enforces the order of these calls. If one call fails, reject all later calls: you would \
              pay for validators that nodes ignore",
         ));
         batches.len()

@@ -305,9 +305,7 @@ async fn look(
         Request::Exit | Request::Compounding => {
             let (stakes, missing) = beacon.known_stakes(keys).await?;
             if let Some(why) = missing {
-                registry
-                    .out
-                    .note(format_args!("warning: the beacon chain's pending queues were not checked: {why}"));
+                registry.out.warn(format_args!("the beacon chain's pending queues were not checked: {why}"));
             }
             stakes
         }

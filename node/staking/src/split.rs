@@ -117,7 +117,7 @@ impl Staking {
             if let Some((&validator, _)) = keys.iter().zip(known).find(|(_, is_known)| *is_known) {
                 return Err(Error::AlreadyRegistered { validator, owner });
             }
-            registry.out.note(format_args!("{STOP_OLD_CLIENT}"));
+            registry.out.warn(STOP_OLD_CLIENT);
         }
         let keyshares = Keyshares::new(items, common::time::unix_millis());
         Ok(Shares { keyshares, registrations_before, unchecked_blocks: history.unchecked_blocks })

@@ -96,7 +96,7 @@ impl Staking {
             return Err(Error::WouldRevert(NOT_MIGRATED.to_owned()));
         }
         if is_liquidated {
-            registry.out.note(format_args!("warning: the cluster is liquidated, and a deposit does not restart it: use `capstan cluster reactivate`"));
+            registry.out.warn("the cluster is liquidated, and a deposit does not restart it: use `capstan cluster reactivate`");
         }
         let (mut is_due, mut stake_problem, validators) = (true, None, cluster.cluster.validator_count);
         if let Some(days) = days {
@@ -107,8 +107,8 @@ impl Staking {
                     .filter(|ids| history.cluster(ids).cluster.validator_count > 0);
                 let others: String =
                     others.map(|ids| format!(". Cluster {} has validators", listed(&ids))).collect();
-                registry.out.note(format_args!(
-                    "warning: the cluster has no validators: check that --operators names the right cluster{others}"
+                registry.out.warn(format_args!(
+                    "the cluster has no validators: check that --operators names the right cluster{others}"
                 ));
             }
             funds = match registry.outlook(&history, &ids).await {

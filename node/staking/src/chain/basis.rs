@@ -88,7 +88,7 @@ impl Registry {
         let fetch = async || {
             let file = tempfile::NamedTempFile::new().map_err(unreadable)?.into_temp_path();
             let found = Box::pin(sources.fetch(&self.rules, None, &file)).await?;
-            found.warnings.iter().for_each(|warning| self.out.note(format_args!("warning: {warning}")));
+            found.warnings.iter().for_each(|warning| self.out.warn(warning));
             let block = BlockRef { number: found.head.block, hash: found.head.block_hash };
             self.out.note(format_args!(
                 "starting from the checkpoint at block {}, digest {}",
@@ -186,8 +186,8 @@ impl Registry {
                                 "the cluster of operators {name} has different validators"
                             ));
                         }
-                        self.out.note(format_args!(
-                            "warning: the cluster of operators {name} has a different state in the contract than in the checkpoint, so \
+                        self.out.warn(format_args!(
+                            "the cluster of operators {name} has a different state in the contract than in the checkpoint, so \
                              the contract refuses calls for it. If the account has just sent a transaction, run the command again; \
                              otherwise try other checkpoint sources (ODD-CLUSTERS.md)"
                         ));

@@ -169,7 +169,7 @@ impl<'a> Caller<'a> {
     /// # Errors
     /// The answer is no.
     pub fn confirm(&self, warning: &str) -> Result<()> {
-        self.registry.out.note(format_args!("warning: {warning}"));
+        self.registry.out.warn(warning);
         if self.sends() && !self.registry.out.agrees("Send the transaction?") {
             return Err(Error::Declined);
         }
@@ -196,7 +196,7 @@ impl<'a> Caller<'a> {
         if !self.shows() {
             return Err(reason);
         }
-        self.registry.out.note(format_args!("warning: in the current chain state, {reason}"));
+        self.registry.out.warn(format_args!("in the current chain state, {reason}"));
         Ok(())
     }
 

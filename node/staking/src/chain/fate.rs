@@ -59,9 +59,7 @@ impl Registry {
                     pause.reset();
                     let now = receipt.as_ref().map(|receipt| (receipt.block_hash, receipt.block_number.to()));
                     if let Some((_, block)) = place.filter(|_| place != now) {
-                        self.out.note(format_args!(
-                            "warning: a reorg removed transaction {hash} from block {block}"
-                        ));
+                        self.out.warn(format_args!("a reorg removed transaction {hash} from block {block}"));
                     }
                     (place, was_mined) = (now, was_mined || now.is_some());
                     let depth = head.zip(now).map_or(0, |(head, (_, block))| head.saturating_sub(block));

@@ -96,8 +96,8 @@ impl Registry {
             if let Some(syncing) = Box::pin(self.rpc.lag(&self.rules)).await {
                 return Err(ChainError::Syncing(syncing));
             }
-            self.out.note(format_args!(
-                "warning: the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"
+            self.out.warn(format_args!(
+                "the execution client's latest block is {minutes} minutes old. If the client is not in sync, do not use this result"
             ));
         }
         Ok(())

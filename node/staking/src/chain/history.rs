@@ -130,8 +130,8 @@ impl History {
             if u32::try_from(keys.len()) != Ok(history.cluster(&ids).cluster.validator_count)
                 || (registry.weighs_by_key() && registry.has_validators(owner, &keys).await?.contains(&false))
             {
-                registry.out.note(format_args!(
-                    "warning: the execution client's logs do not match the validators of cluster {}: verifying them against the \
+                registry.out.warn(format_args!(
+                    "the execution client's logs do not match the validators of cluster {}: verifying them against the \
                      blocks. A checkpoint (--node-url, --checkpoint) makes that quick",
                     listed(&ids)
                 ));
@@ -152,8 +152,8 @@ impl History {
     ) -> Result<Self, ChainError> {
         let history = Self::read(registry, owner, operators, Proof::Within(CHECK_BEFORE_SHARES)).await?;
         if history.unchecked_blocks > 0 {
-            registry.out.note(format_args!(
-                "warning: the owner's nonce is derived from the execution client's logs, and {} could not be checked for \
+            registry.out.warn(format_args!(
+                "the owner's nonce is derived from the execution client's logs, and {} could not be checked for \
                  omitted registrations within {} s. `capstan validator register` checks all blocks before it sends or shows a \
                  call; other tools do not",
                 plural(history.unchecked_blocks, "block"),

@@ -74,7 +74,7 @@ pub struct Registry {
     pub generation: Generation,
     /// Its network.
     pub rules: Arc<NetworkRules>,
-    pub(crate) out: Arc<dyn Reporter>,
+    pub(crate) out: Output,
     pub(super) sources: Sources,
     /// The next reading of the same goes on from it: a move reads again while its validators are offline.
     pub(super) latest: Mutex<Option<Reading>>,
@@ -83,16 +83,32 @@ pub struct Registry {
     pub(super) oldest: OnceCell<u64>,
 }
 
-/// Reports to `tracing`.
+/// Where notes and warnings go: to the user's [`Reporter`], or else to `tracing`.
+pub(crate) struct Output(Option<Arc<dyn Reporter>>);
+
+impl Output {
+    pub(crate) fn warn(&self, text: impl std::fmt::Display) {
+        match &self.0 {
+            Some(reporter) => reporter.note(format_args!("warning: {text}")),
+            None => tracing::warn!("{text}"),
+        }
+    }
+}
+
+impl std::ops::Deref for Output {
+    type Target = dyn Reporter;
+
+    fn deref(&self) -> &Self::Target {
+        self.0.as_deref().unwrap_or(&Log)
+    }
+}
+
+/// Reports notes to `tracing`.
 struct Log;
 
 impl Reporter for Log {
     fn note(&self, text: std::fmt::Arguments<'_>) {
-        let text = text.to_string();
-        match text.strip_prefix("warning: ") {
-            Some(warning) => tracing::warn!("{warning}"),
-            None => tracing::info!("{text}"),
-        }
+        tracing::info!("{text}");
     }
 }
 
@@ -124,7 +140,7 @@ impl Registry {
             chain_id: found,
             generation,
             rules: Arc::new(network.clone()),
-            out: Arc::new(Log),
+            out: Output(None),
             sources: Sources::default(),
             latest: Mutex::default(),
             basis: None,
@@ -135,7 +151,7 @@ impl Registry {
     /// The same, reporting to `out`.
     #[must_use]
     pub fn with_reporter(self, out: Arc<dyn Reporter>) -> Self {
-        Self { out, ..self }
+        Self { out: Output(Some(out)), ..self }
     }
 
     /// For each of these validators, whether `owner` has it registered now.
@@ -202,8 +218,8 @@ impl Registry {
     pub(crate) async fn logs_kept(&self, topics: Topics, what: &str) -> Result<Vec<ContractLog>, ChainError> {
         let (first, latest) = (self.oldest_block().await?, self.rpc.block_number().await?);
         if first > self.rules.deploy_block {
-            self.out.note(format_args!(
-                "warning: {what} from before block {first} are missing: the execution client has pruned them"
+            self.out.warn(format_args!(
+                "{what} from before block {first} are missing: the execution client has pruned them"
             ));
         }
         let mut read =
@@ -293,8 +309,8 @@ impl Registry {
             found.logs.retain(|log| log.block.number >= first);
             self.checkpoint_block().await?;
             if !found.holes.is_empty() {
-                out.note(format_args!(
-                    "warning: the execution client omitted the logs of {}; recovered them from the blocks. The client's log \
+                self.out.warn(format_args!(
+                    "the execution client omitted the logs of {}; recovered them from the blocks. The client's log \
                      index is broken or not built yet",
                     plural(found.holes.len(), "block")
                 ));

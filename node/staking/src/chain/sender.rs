@@ -135,8 +135,8 @@ impl<'a> Sender<'a> {
         let seen = rpc.pending(account, nonce).await;
         let what =
             seen.as_ref().map_or_else(|| "the execution client gives no details".to_owned(), described);
-        self.registry.out.note(format_args!(
-            "warning: if this command sends a transaction, it cancels the pending transaction from {account} (nonce {nonce}): {what}"
+        self.registry.out.warn(format_args!(
+            "if this command sends a transaction, it cancels the pending transaction from {account} (nonce {nonce}): {what}"
         ));
         self.stuck = Some(Stuck { fees: seen.as_ref().and_then(Seen::fees) });
         Ok(true)

@@ -231,8 +231,8 @@ impl Registry {
         let ether = self.ether_of(history, ids, self.sources.each, 0).await?;
         let later = self.at_stake(&cluster, now, ether).await?;
         if later.burn_rate > now.burn_rate {
-            self.out.note(format_args!(
-                "warning: cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; the figures assume this balance",
+            self.out.warn(format_args!(
+                "cluster {}: the oracles have not reported its effective balance of {ether} ETH yet; the figures assume this balance",
                 listed(ids)
             ));
         }

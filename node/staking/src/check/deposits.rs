@@ -39,8 +39,7 @@ pub struct Deposits {
 
 impl DepositData {
     pub(super) fn read(&self, registry: &Registry) -> Result<Deposits> {
-        let warn = |warning| registry.out.note(format_args!("{warning}"));
-        let fork = fork_version(&registry.rules.name, self.fork_version, warn)?;
+        let fork = fork_version(&registry.rules.name, self.fork_version, |text| registry.out.warn(text))?;
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
         for entry in deposit_data::read(&self.files)? {
             by_key.entry(entry.key).or_default().push(entry);
@@ -58,7 +57,7 @@ fn fork_version(network: &str, given: Option<ForkVersion>, warn: impl FnOnce(Str
     };
     if let Some(given) = given.filter(|given| *given != public) {
         warn(format!(
-            "warning: --fork-version {given} is ignored: deposits are checked against {public}, the genesis fork version of {network}"
+            "--fork-version {given} is ignored: deposits are checked against {public}, the genesis fork version of {network}"
         ));
     }
     Ok(public)

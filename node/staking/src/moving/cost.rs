@@ -244,34 +244,50 @@ fn told(amount: Option<Money>) -> String {
     amount.map_or_else(|| "an unknown amount".to_owned(), |amount| format!("about {amount}"))
 }
 
-/// One line for the sum, one for each duty, and one for each thing that is not known.
-impl fmt::Display for MoveCost {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "cost of moving in slot {}: {} in missed rewards and penalties over {} off duty ({} for attestations)",
+/// A line of the report on a move's cost.
+pub(super) enum Line {
+    Note(String),
+    Warning(String),
+}
+
+impl MoveCost {
+    /// One line for the sum, one for each duty, and one for each thing that is not known.
+    pub(super) fn lines(&self) -> Vec<Line> {
+        let gas = self.max_gas.filter(|gas| !gas.units.is_zero());
+        let mut lines = vec![Line::Note(format!(
+            "cost of moving in slot {}: {} in missed rewards and penalties over {} off duty ({} for attestations){}",
             self.slot,
             told(self.total),
             plural(self.epochs, "epoch"),
-            told(self.attestations)
-        )?;
-        if let Some(gas) = self.max_gas.filter(|gas| !gas.units.is_zero()) {
-            write!(f, ", and up to {gas} for gas")?;
-        }
+            told(self.attestations),
+            gas.map(|gas| format!(", and up to {gas} for gas")).unwrap_or_default()
+        ))];
         for Proposal { public_key, index, slot, loss } in &self.proposals {
-            write!(
-                f,
-                "\nwarning: proposal ahead: validator {index} ({public_key}) proposes in slot {slot}. Off duty then, it loses {} and the \
+            lines.push(Line::Warning(format!(
+                "proposal ahead: validator {index} ({public_key}) proposes in slot {slot}. Off duty then, it loses {} and the \
                  block's fees",
                 told(*loss)
-            )?;
+            )));
         }
         if let Some(last) = self.proposals_known_until {
             let other = if self.proposals.is_empty() { "" } else { " other" };
-            write!(f, "\nno{other} block of theirs is due up to slot {last}; later ones are not known yet")?;
+            lines.push(Line::Note(format!(
+                "no{other} block of theirs is due up to slot {last}; later ones are not known yet"
+            )));
         }
-        self.sync_committee.iter().flatten().try_for_each(|member| write!(f, "\nwarning: {member}"))?;
-        self.unknown.iter().try_for_each(|why| write!(f, "\nwarning: {why}"))
+        lines.extend(self.sync_committee.iter().flatten().map(|member| Line::Warning(member.to_string())));
+        lines.extend(self.unknown.iter().cloned().map(Line::Warning));
+        lines
+    }
+}
+
+impl fmt::Display for MoveCost {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = |line| match line {
+            Line::Note(text) => text,
+            Line::Warning(text) => format!("warning: {text}"),
+        };
+        f.write_str(&self.lines().into_iter().map(text).collect::<Vec<_>>().join("\n"))
     }
 }
 

@@ -94,8 +94,8 @@ impl Hold {
             let Some(why) = obstacle(&schedule) else { break };
             if verdict == Verdict::Go {
                 if told.is_none() && !schedule.proposals.is_empty() {
-                    registry.out.note(format_args!(
-                        "warning: moving in spite of {}: --proposal-epochs sets how long to wait",
+                    registry.out.warn(format_args!(
+                        "moving in spite of {}: --proposal-epochs sets how long to wait",
                         plural(schedule.proposals.len(), "known proposal")
                     ));
                 }

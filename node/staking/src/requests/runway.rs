@@ -85,19 +85,18 @@ pub(super) async fn check(
         .chain([stake.consolidating_in, arriving(target)]);
     let total = coming.fold(validator.effective_balance, u64::saturating_add);
     if total > MAX_EFFECTIVE_BALANCE {
-        out.note(format_args!(
-            "warning: the target would hold {}. Any balance above 2048 ETH is paid out to its withdrawal address, and no longer staked",
+        out.warn(format_args!(
+            "the target would hold {}. Any balance above 2048 ETH is paid out to its withdrawal address, and no longer staked",
             ether(total)
         ));
     }
 
     let Some(ids) = history.registrations().remove(&target).map(|registration| registration.operators) else {
-        let found = if state.limits.trust_logs && history.unchecked_blocks > 0 {
-            "warning: the execution client's unverified logs have no registration of the target"
+        if state.limits.trust_logs && history.unchecked_blocks > 0 {
+            out.warn("the execution client's unverified logs have no registration of the target, so no runway was checked");
         } else {
-            "the target does not run on SSV"
-        };
-        out.note(format_args!("{found}, so no runway was checked"));
+            out.note(format_args!("the target does not run on SSV, so no runway was checked"));
+        }
         return Ok(());
     };
     let (cluster, mut stakes) =
@@ -118,7 +117,7 @@ pub(super) async fn check(
     let change = format!("the runway of cluster {} goes from {now} to {}", listed(&ids), plural(then, "day"));
     let lacking = after.asset.money(after.deposit_for(registry.blocks_in(SHORT_RUNWAY_DAYS)));
     if state.limits.allow_short_runway || (lacking.units.is_zero() && !after.is_liquidated) {
-        out.note(format_args!("warning: {change} once the oracles have reported the consolidation"));
+        out.warn(format_args!("{change} once the oracles have reported the consolidation"));
         return Ok(());
     }
     Err(ChainError::ShortRunway(if after.is_liquidated {
