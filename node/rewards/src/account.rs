@@ -132,9 +132,10 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
             }
             paid.by_slot.values().sum()
         }),
-        None => findings.blocks.not_in_sync.with(0),
+        None => figure(&findings.blocks.not_in_sync, |_| 0),
     };
-    let blocks = payments::sum(proposed.iter().map(|one| one.reward.clone()), i64::saturating_add);
+    let blocks =
+        payments::sum(proposed.iter().map(|one| figure(&one.reward, |gwei| *gwei)), i64::saturating_add);
     estimates.ideal += blocks.value().unwrap_or(0);
     let mut block_rows: Vec<_> = proposed.iter().map(|one| proposed_row(one, ledger)).collect();
     for (slot, _, near) in missed {
@@ -161,8 +162,11 @@ fn entry(index: ValidatorIndex, subject: &Subject, findings: &Findings, ledger: 
     })
 }
 
-/// The amount of a finding, which is as sure as that.
+/// The amount of a finding for the books, which is as certain as the finding.
 fn figure<T>(found: &Figure<T>, amount: impl FnOnce(&T) -> i64) -> Figure<i64> {
+    if let Figure::Contradicted(why) = found {
+        return Figure::Unknown(why.clone());
+    }
     found.with(found.as_ref().map_or(0, amount))
 }
 

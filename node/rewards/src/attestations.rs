@@ -249,7 +249,7 @@ impl Check<'_> {
         let differs = |what| {
             let note =
                 if is_unread { " (withdrawals, queues or the sync committee could not be read)" } else { "" };
-            Figure::Unknown(mismatch(what, source.name(), node) + note)
+            Figure::Contradicted(mismatch(what, source.name(), node) + note)
         };
         differing.sort_by_key(|(class, _)| class.is_claimed);
         for (class, told) in differing {

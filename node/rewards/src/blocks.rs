@@ -273,7 +273,7 @@ impl Check<'_> {
     fn verdict(&self, agrees: Option<bool>, what: &str, reporter: &NodeName) -> Figure<()> {
         match agrees.zip(self.changes.as_ref()) {
             Some((true, _)) => Figure::Known(()),
-            Some((false, changes)) => Figure::Unknown(mismatch(what, reporter, &changes.node)),
+            Some((false, changes)) => Figure::Contradicted(mismatch(what, reporter, &changes.node)),
             None => Figure::Unchecked(()),
         }
     }

@@ -17,13 +17,15 @@ pub(crate) enum Figure<T> {
     Unchecked(T),
     /// Why there is no number, with the name of the client.
     Unknown(String),
+    /// Why there is no number: the balances contradict what was reported. The books store it as `Unknown`.
+    Contradicted(String),
 }
 
 impl<T: Copy> Figure<T> {
     pub(crate) const fn value(&self) -> Option<T> {
         match self {
             Self::Known(value) | Self::Unchecked(value) => Some(*value),
-            Self::Unknown(_) => None,
+            Self::Unknown(_) | Self::Contradicted(_) => None,
         }
     }
 
@@ -31,12 +33,12 @@ impl<T: Copy> Figure<T> {
         match self {
             Self::Known(_) => State::Known,
             Self::Unchecked(_) => State::Unchecked,
-            Self::Unknown(_) => State::Unknown,
+            Self::Unknown(_) | Self::Contradicted(_) => State::Unknown,
         }
     }
 
     fn why(&self) -> Option<&str> {
-        if let Self::Unknown(why) = self { Some(why) } else { None }
+        if let Self::Unknown(why) | Self::Contradicted(why) = self { Some(why) } else { None }
     }
 }
 

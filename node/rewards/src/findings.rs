@@ -12,8 +12,6 @@ use crate::entry::Figure;
 
 /// Characters that are kept of a reason.
 const MAX_REASON: usize = 400;
-/// How the reason begins where a figure is contradicted, and not just missing.
-const MISMATCH: &str = "balance mismatch";
 
 /// A reason that is safe to print. It never has a validator's own numbers, so that an epoch has few different ones.
 pub(crate) fn reason(text: &impl Display) -> String {
@@ -23,7 +21,7 @@ pub(crate) fn reason(text: &impl Display) -> String {
 /// The reason where what one node reports is not what the balances show.
 pub(crate) fn mismatch(what: &str, reporter: &NodeName, balances: &NodeName) -> String {
     reason(&format!(
-        "{MISMATCH}: the {what} that {reporter} reports are not what the balances at {balances} show"
+        "balance mismatch: the {what} that {reporter} reports are not what the balances at {balances} show"
     ))
 }
 
@@ -36,7 +34,7 @@ impl<T> Figure<T> {
     pub(crate) const fn as_ref(&self) -> Option<&T> {
         match self {
             Self::Known(value) | Self::Unchecked(value) => Some(value),
-            Self::Unknown(_) => None,
+            Self::Unknown(_) | Self::Contradicted(_) => None,
         }
     }
 
@@ -45,11 +43,7 @@ impl<T> Figure<T> {
     }
 
     pub(crate) const fn is_unknown(&self) -> bool {
-        matches!(self, Self::Unknown(_))
-    }
-
-    pub(crate) fn is_contradicted(&self) -> bool {
-        matches!(self, Self::Unknown(why) if why.starts_with(MISMATCH))
+        self.as_ref().is_none()
     }
 
     /// Another value that is as good as this one.
@@ -58,6 +52,7 @@ impl<T> Figure<T> {
             Self::Known(_) => Figure::Known(value),
             Self::Unchecked(_) => Figure::Unchecked(value),
             Self::Unknown(why) => Figure::Unknown(why.clone()),
+            Self::Contradicted(why) => Figure::Contradicted(why.clone()),
         }
     }
 
@@ -65,8 +60,9 @@ impl<T> Figure<T> {
     pub(crate) fn improve(&mut self, other: Self) {
         let rank = |figure: &Self| match figure {
             Self::Known(_) => 3,
+            Self::Contradicted(_) => 2,
             Self::Unchecked(_) => 1,
-            Self::Unknown(_) => 2 * u8::from(figure.is_contradicted()),
+            Self::Unknown(_) => 0,
         };
         if rank(&other) > rank(self) {
             *self = other;

@@ -143,7 +143,7 @@ impl Opening {
         for index in self.members.iter().chain([&self.block.proposer]) {
             if let Some(claim) = self.confirmed.get(index) {
                 paid.insert(*index, Figure::Known(claim + self.computed.get(index).unwrap_or(&0)));
-            } else if let Some(vote) = found.get(index).filter(|vote| vote.is_contradicted()) {
+            } else if let Some(vote @ Figure::Contradicted(_)) = found.get(index) {
                 paid.insert(*index, vote.with(0));
             }
         }

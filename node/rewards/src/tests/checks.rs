@@ -101,7 +101,7 @@ fn judge(chain: &Chain, Findings { votes, blocks, .. }: &Findings) -> Outcome {
             outcome.unchecked[part] += 1;
             outcome.wrong[part] += usize::from(gwei != paid);
         }
-        Figure::Unknown(why) => {
+        Figure::Unknown(why) | Figure::Contradicted(why) => {
             outcome.unknown[part] += 1;
             outcome.reasons.insert(why);
         }
