@@ -1,7 +1,8 @@
 //! The running node: everything of `capstan run` but its arguments.
 //!
 //! [`config`] merges the layers of configuration, [`setup`] opens the files that it names, [`wire`] starts the [`tasks`], and [`lifecycle`] stops
-//! them. [`view`] answers the API, and [`control`] the commands that act on a running node.
+//! them. The tasks share the state in [`node`]. [`view`] answers the API from it, and [`control`] the commands
+//! that act on a running node.
 
 pub mod arithmetic;
 pub mod audit;
@@ -20,6 +21,7 @@ pub mod keys;
 pub mod lifecycle;
 mod lock_wait;
 pub mod logging;
+pub mod node;
 pub mod operator_names;
 mod ports;
 pub mod reach;

@@ -8,11 +8,15 @@ use std::future::Future;
 use std::time::Duration;
 
 use anyhow::{Context, anyhow};
+use futures::FutureExt;
 use futures::future::select_all;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
+
+/// How long a task may take to stop.
+pub(crate) const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Cancels the returned token at the first SIGINT or SIGTERM; the second one ends the process. Call inside a tokio runtime.
 ///
@@ -76,6 +80,23 @@ impl Tasks {
         let task = tokio::spawn(work(stop.clone()));
         tracing::debug!(task = name, "started");
         self.tasks.push(RunningTask { name, closing, stop, task });
+    }
+
+    /// Starts a task that has [`STOP_TIMEOUT`] to come to an end.
+    pub(crate) fn start<F>(&mut self, name: &'static str, work: impl FnOnce(CancellationToken) -> F)
+    where
+        F: Future<Output = anyhow::Result<()>> + Send + 'static,
+    {
+        self.open(name, STOP_TIMEOUT, work);
+    }
+
+    /// Starts a task that has nothing to clean up: it is stopped by dropping `work`.
+    pub(crate) fn start_cancellable<F>(&mut self, name: &'static str, work: F)
+    where
+        F: Future<Output = anyhow::Result<()>> + Send + 'static,
+    {
+        let work = Box::pin(work);
+        self.start(name, |stop| stop.run_until_cancelled_owned(work).map(|ended| ended.unwrap_or(Ok(()))));
     }
 
     /// Waits until the node is to stop, or a task ends by itself, and stops every task.

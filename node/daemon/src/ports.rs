@@ -8,7 +8,6 @@ use api::{Opener, Server, ServerError};
 use crate::config::NodeConfig;
 use crate::lifecycle::Tasks;
 use crate::view::View;
-use crate::wire::STOP_TIMEOUT;
 
 /// The servers that wait for the node.
 #[derive(Default)]
@@ -45,6 +44,6 @@ impl Ports {
 
 fn run(name: &'static str, server: Server, tasks: &mut Tasks) -> Opener {
     let opener = server.opener();
-    tasks.open(name, STOP_TIMEOUT, |stop| async move { Ok(server.run(stop.cancelled_owned()).await?) });
+    tasks.start(name, |stop| async move { Ok(server.run(stop.cancelled_owned()).await?) });
     opener
 }

@@ -16,7 +16,7 @@ use types::{PublicKeyBytes, Slot, ValidatorIndex};
 use url::Url;
 
 use crate::config::NodeConfig;
-use crate::view::{Known, View};
+use crate::node::{Known, RunningNode};
 
 /// The books in a node's data directory.
 pub(crate) fn books(config: &NodeConfig, rules: &ChainRules) -> Books {
@@ -33,24 +33,24 @@ fn times(rules: &ChainRules) -> Times {
 
 /// Keeps the books until the node stops.
 pub(crate) async fn run(
-    view: Arc<View>,
+    node: Arc<RunningNode>,
     execution_urls: watch::Receiver<Vec<Url>>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let known = view.known.load_full().context("the chain is not known yet")?;
+    let known = node.known.load_full().context("the chain is not known yet")?;
     let books = known.rewards.clone();
-    rewards::run(Arc::new(Node { view, known, execution_urls }), books, stop).await
+    rewards::run(Arc::new(BooksHost { node, known, execution_urls }), books, stop).await
 }
 
-struct Node {
-    view: Arc<View>,
+struct BooksHost {
+    node: Arc<RunningNode>,
     known: Arc<Known>,
     execution_urls: watch::Receiver<Vec<Url>>,
 }
 
-impl Host for Node {
+impl Host for BooksHost {
     fn beacon(&self) -> &BeaconNodes {
-        &self.view.beacon
+        &self.node.beacon
     }
 
     fn network(&self) -> &NetworkRules {
@@ -74,23 +74,23 @@ impl Host for Node {
     }
 
     fn is_ready(&self) -> bool {
-        self.view.overview.load().is_some()
+        self.node.overview.load().is_some()
     }
 
     fn proposes(&self, slot: Slot) -> Option<bool> {
-        self.view.overview.load_full()?.proposes(slot)
+        self.node.overview.load_full()?.proposes(slot)
     }
 
     fn duties(&self, slot: Slot) -> Vec<DutyRecord> {
-        self.view.overview.load_full().and_then(|overview| overview.duties(slot).ok()).unwrap_or_default()
+        self.node.overview.load_full().and_then(|overview| overview.duties(slot).ok()).unwrap_or_default()
     }
 
     fn waiting_duties(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
-        self.view.overview.load_full().map(|overview| overview.waiting_duties(slot)).unwrap_or_default()
+        self.node.overview.load_full().map(|overview| overview.waiting_duties(slot)).unwrap_or_default()
     }
 
     fn proposer(&self, slot: Slot) -> Option<ValidatorIndex> {
-        self.view.overview.load_full()?.proposer(slot)
+        self.node.overview.load_full()?.proposer(slot)
     }
 
     fn history(&self) -> anyhow::Result<History> {
@@ -111,7 +111,7 @@ impl Host for Node {
     }
 
     fn statuses(&self) -> SharedMap<PublicKeyBytes, Validator> {
-        self.view.overview.load_full().map(|overview| overview.beacon_statuses()).unwrap_or_default()
+        self.node.overview.load_full().map(|overview| overview.beacon_statuses()).unwrap_or_default()
     }
 
     fn execution_urls(&self) -> Vec<Url> {

@@ -1,123 +1,58 @@
 //! The node's implementation of [`NodeView`]: it reads the state of each part and converts it to the API's types.
 //!
-//! The API answers from the start on. What is only known once a beacon node told its chain stands in [`Known`]; until then
-//! those answers are empty, the slot is 0, and the status says what is waited for.
+//! Until a beacon node has reported its chain, the answers that need it are empty, the slot is 0, and the status
+//! says what the node is waiting for.
 
 mod beacon_nodes;
 mod contract;
 mod counters;
 mod exits;
 mod owners;
-mod reasons;
 mod remote_signer;
 mod results;
-pub(crate) mod standby_group;
+mod standby_group;
 mod upcoming;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use api::{
     Balance, Clock, Completeness, Doppelganger, Fork, Identity, NodeView, OperatorStatus, Peer, Peers,
     Problems, Reason, Reasons, RegistrationDifference, RegistryStatus, Safety, Stake, Status,
     VALIDATOR_STATES, Validator, ValidatorsStatus, ViewError,
 };
-use arc_swap::ArcSwapOption;
-use beacon::{BeaconNodes, ForkNotice};
-use common::sync::Mutex;
+use beacon::ForkNotice;
 use common::time::unix_seconds;
 use duty::FailureReason;
-use journal::{DutyLog, DutyRecord, Figures, Flaw};
-use network::{NetworkHandle, PeerRecord, PeerState, SubnetBits};
-use operator::{AssignedValidator, Overview, RegistryAge, SlotClock};
-use registry::{Problem, Registry, ValidatorSet};
+use health::{Cause, Report};
+use journal::{DutyRecord, Figures, Flaw};
+use network::{PeerRecord, PeerState, SubnetBits};
+use operator::{AssignedValidator, Overview, RegistryAge};
+use registry::{Problem, ValidatorSet};
 use staking::chain::beacon::Beacon;
-use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use types::{OperatorId, PublicKeyBytes, Slot, SubnetId, ValidatorIndex};
 
-pub use self::reasons::causes;
-use crate::checkpoints::{self, Checkpoints};
-use crate::deafness::Deafness;
-use crate::disks::{self, Disks};
-use crate::keys::network_key::KeyLock;
-use crate::operator_names::NamesFile;
-use crate::reach;
+/// Earlier path of [`crate::node::Known`].
+#[doc(hidden)]
+pub use crate::node::Known;
+use crate::node::RunningNode;
 pub use crate::readiness::fork_reason;
-use crate::readiness::{self, Registration};
-use crate::slashings::{self, Slashings};
-use crate::tasks::accounting::{Accounting, operator_ids};
-use crate::tasks::spare_clients::SpareClients;
+use crate::tasks::accounting::operator_ids;
+use crate::{checkpoints, disks, reach, readiness, slashings};
 
-/// The parts of a running node.
+/// A running node, with what only its API needs.
 pub struct View {
+    /// The state that is shown.
+    pub node: Arc<RunningNode>,
     /// Name of the configured network.
     pub network_name: String,
-    /// SHA-256 of the operator's public key; an observer has none.
-    pub fingerprint: Option<[u8; 32]>,
-    /// The beacon nodes.
-    pub beacon: BeaconNodes,
-    /// The same, for questions about stakes. All share its reading of the queues.
+    /// The beacon nodes, for questions about stakes. All clones share one reading of the queues.
     pub stakes: Beacon,
     /// The runtime of the node's own tasks; the API has others.
     pub runtime: tokio::runtime::Handle,
-    /// The journal of duties.
-    pub log: DutyLog,
-    /// The event log and its subscribers.
+    /// The routes of the event log.
     pub events: api::Events,
-    /// The parts that need the chain, once it is known.
-    pub known: ArcSwapOption<Known>,
-    /// Validators, duties and gossip, once the operator is registered.
-    pub overview: Arc<ArcSwapOption<Overview>>,
-    /// This machine in its standby group, if it has one.
-    pub standby: Option<Arc<standby::Member>>,
-    /// Slashings of its validators, and their brakes.
-    pub slashings: Arc<Slashings>,
-    /// Proposals that turned out to be lost only in the finalized chain.
-    pub lost_at_finality: AtomicU64,
-    /// What the operator calls the others.
-    pub operator_names: arc_swap::ArcSwap<NamesFile>,
-    /// The committees that the operator knows to be dead.
-    pub acknowledged: Arc<arc_swap::ArcSwap<std::collections::BTreeSet<types::CommitteeId>>>,
-    /// Free space where the databases are.
-    pub disks: Disks,
-    /// What made duties fail last.
-    pub aftermath: Mutex<health::Aftermath>,
-    /// On the network key's file.
-    pub key_lock: KeyLock,
-    /// Cancelled when the node stops.
-    pub stop: CancellationToken,
-}
-
-/// The parts that need the chain.
-pub struct Known {
-    /// The chain's time.
-    pub clock: SlotClock,
-    /// The contract's state.
-    pub registry: Registry,
-    /// The other operators.
-    pub network: NetworkHandle,
-    /// This node's name among them.
-    pub peer_id: String,
-    /// The validators that it looks after.
-    pub selection: operator::Selection,
-    /// The remote signer, if there is one.
-    pub signer: Option<Arc<dyn signer::RemoteSigner>>,
-    /// Funds and fees.
-    pub accounting: Accounting,
-    /// What its validators earned.
-    pub rewards: crate::rewards::Books,
-    /// Those that it takes and serves.
-    pub checkpoints: Checkpoints,
-    /// Traces that reached no receiver.
-    pub dropped_traces: crate::traces::Dropped,
-    /// The subnets on which gossip does not work.
-    pub deafness: Deafness,
-    /// The execution clients that are not in use.
-    pub spare_clients: SpareClients,
-    /// The text of own blocks.
-    pub graffiti: String,
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -125,14 +60,6 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 impl Known {
-    fn operator(&self) -> Option<OperatorId> {
-        self.selection.operator(&self.registry.set())
-    }
-
-    fn connected(&self) -> usize {
-        *self.network.connected().borrow()
-    }
-
     fn registry(&self) -> RegistryStatus {
         let status = self.registry.status();
         let known = *self.registry.completeness().borrow();
@@ -160,23 +87,9 @@ impl Known {
     fn genesis_validators_root(&self) -> String {
         hex(self.clock.rules().beacon.genesis.genesis_validators_root.as_slice())
     }
-
-    fn registration(&self) -> Registration {
-        let set = self.registry.set();
-        match set.own_operator {
-            Some(_) => Registration::Registered,
-            None if set.was_removed => Registration::Removed,
-            None => Registration::Unseen,
-        }
-    }
 }
 
 impl View {
-    /// How the conductor stands, once it runs.
-    fn conductor(&self) -> Option<operator::Status> {
-        self.overview.load_full().map(|overview| overview.status())
-    }
-
     /// The validators, explained with what the conductor knows of their shares.
     fn described(&self, conductor: &operator::Status) -> Vec<Validator> {
         self.described_with_stopped(conductor).0
@@ -184,12 +97,13 @@ impl View {
 
     /// With the keys of those whose share has stopped after a failed write.
     fn described_with_stopped(&self, conductor: &operator::Status) -> (Vec<Validator>, HashSet<String>) {
-        let (Some(known), Some(overview)) = (self.known.load_full(), self.overview.load_full()) else {
+        let (Some(known), Some(overview)) = (self.node.known.load_full(), self.node.overview.load_full())
+        else {
             return Default::default();
         };
         let (set, active) = (known.registry.set(), results::active(conductor, known.selection.is_observer()));
         let is_braked = |one: &AssignedValidator| {
-            set.validator(&one.public_key).is_some_and(|row| self.slashings.is_braked(row.owner))
+            set.validator(&one.public_key).is_some_and(|row| self.node.slashings.is_braked(row.owner))
         };
         let describe = |one: AssignedValidator| {
             let committee = conductor
@@ -200,7 +114,7 @@ impl View {
             let active = if is_braked(&one) { Some(results::BRAKED) } else { active.as_deref() };
             Validator { committee_state, ..validator(one, &set, active) }
         };
-        let all = self.slashings.validators(&overview);
+        let all = self.node.slashings.validators(&overview);
         let stopped =
             all.iter().filter(|one| one.cause == operator::Cause::Unusable(operator::Unusable::Stopped));
         let stopped = stopped.map(|one| one.public_key.to_string()).collect();
@@ -209,8 +123,9 @@ impl View {
 
     /// The names of this operator and of those in its committees.
     fn names(&self, known: Option<&Known>) -> api::OperatorNames {
-        let members = self.overview.load().as_deref().map(Overview::operators).unwrap_or_default();
-        self.operator_names
+        let members = self.node.overview.load().as_deref().map(Overview::operators).unwrap_or_default();
+        self.node
+            .operator_names
             .load()
             .of(members.into_iter().chain(known.and_then(Known::operator)).map(OperatorId::get))
     }
@@ -220,7 +135,7 @@ impl View {
         let mut all: Vec<(String, u64)> =
             conductor.drops.iter().map(|(reason, count)| (format!("operator_{reason}"), *count)).collect();
         all.push(("journal_writes".to_owned(), conductor.journal_writes_left_out));
-        all.push(("beacon_events".to_owned(), self.beacon.status().events_dropped));
+        all.push(("beacon_events".to_owned(), self.node.beacon.status().events_dropped));
         if let Some(known) = known {
             let counts = *known.network.drops().borrow();
             let by_reason = network::DropReason::ALL
@@ -234,18 +149,20 @@ impl View {
 
 impl NodeView for View {
     async fn status(&self) -> Status {
-        let (known, conductor, beacon) = (self.known.load_full(), self.conductor(), self.beacon.status());
+        let (known, conductor, beacon) =
+            (self.node.known.load_full(), self.node.conductor(), self.node.beacon.status());
         let known = known.as_deref();
         let (validators, stopped) =
             conductor.as_ref().map(|conductor| self.described_with_stopped(conductor)).unwrap_or_default();
         let is_at_work = conductor.is_some() && known.is_some_and(|known| known.operator().is_some());
-        let brake = self.slashings.status(&validators);
-        let mut reasons = self.reasons(known, conductor.as_ref());
+        let brake = self.node.slashings.status(&validators);
+        let mut reasons = self.node.reasons(known, conductor.as_ref());
         reasons.extend(readiness::of_validators(&validators, &stopped, is_at_work));
         reasons.extend(slashings::reasons(&brake));
         // Only here, on the API's threads: it asks the file system.
-        reasons.extend(self.key_lock.conflict().map(|detail| health::Reason::NetworkKeyShared { detail }));
-        let report = self.judged(reasons);
+        reasons
+            .extend(self.node.key_lock.conflict().map(|detail| health::Reason::NetworkKeyShared { detail }));
+        let report = self.node.judged(reasons);
         let troubled = known.map(|known| known.deafness.troubled()).unwrap_or_default();
         let (status, registry) =
             (conductor.unwrap_or_default(), known.map(Known::registry).unwrap_or_default());
@@ -257,10 +174,10 @@ impl NodeView for View {
             not_ready_codes: report.obstacles().map(|cause| cause.code.to_string()).collect(),
             causes: causes(&report),
             notes: report.notes().map(|cause| cause.sentence.clone()).collect(),
-            is_observer: self.fingerprint.is_none(),
+            is_observer: self.node.fingerprint.is_none(),
             operator: OperatorStatus {
                 id: known.and_then(Known::operator).map(OperatorId::get),
-                public_key_sha256: self.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
+                public_key_sha256: self.node.fingerprint.map(|hash| hex(&hash)).unwrap_or_default(),
             },
             registry,
             beacon: beacon_nodes::status(&beacon, known.map(Known::genesis_validators_root)),
@@ -286,26 +203,26 @@ impl NodeView for View {
             failed_proposals: status.failed_proposals,
             lag: api::Lag { millis: status.lag.millis, is_starved: status.lag.is_starved },
             history_failure: status.history_failure.clone(),
-            journal_failure: self.log.failure(),
-            disks: self.disks.latest().into_iter().map(disks::status).collect(),
+            journal_failure: self.node.log.failure(),
+            disks: self.node.disks.latest().into_iter().map(disks::status).collect(),
             refused: status.refusals.iter().map(|(rule, count)| ((*rule).to_owned(), *count)).collect(),
             dropped: self.dropped(known, &status),
-            safety: safety(&status, self.overview.load().as_deref(), brake),
+            safety: safety(&status, self.node.overview.load().as_deref(), brake),
             signer: known.and_then(Known::signer_status),
-            standby: self.standby.as_deref().map(standby_group::status),
-            forks: self.beacon.fork_notices().iter().map(fork).collect(),
+            standby: self.node.standby.as_deref().map(standby_group::status),
+            forks: self.node.beacon.fork_notices().iter().map(fork).collect(),
             slot: known.map(|known| known.clock.slot().get()).unwrap_or_default(),
             slots_per_epoch: known.map_or(0, |known| known.clock.rules().network.slots_per_epoch()),
             slot_millis: known.map_or(0, |known| known.clock.rules().network.slot_millis()),
             genesis_time: known.map_or(0, |known| known.clock.start_of(Slot(0)) / 1_000),
-            upcoming: self.overview.load().as_deref().map(upcoming::status).unwrap_or_default(),
+            upcoming: self.node.overview.load().as_deref().map(upcoming::status).unwrap_or_default(),
             operator_names: self.names(known),
         }
     }
 
     fn validators(&self) -> Vec<Validator> {
-        let mut all = self.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default();
-        if let Some(known) = self.known.load_full() {
+        let mut all = self.node.conductor().map(|conductor| self.described(&conductor)).unwrap_or_default();
+        if let Some(known) = self.node.known.load_full() {
             known.add_stakes_and_exits(&mut all);
         }
         all
@@ -313,7 +230,7 @@ impl NodeView for View {
 
     async fn stakes(&self, keys: &[PublicKeyBytes]) -> Result<Vec<Stake>, String> {
         // A beacon node that is behind knows nothing of the newest deposits.
-        if let Some(obstacle) = beacon_nodes::obstacle(&self.beacon.status()) {
+        if let Some(obstacle) = readiness::beacon_obstacle(&self.node.beacon.status()) {
             return Err(obstacle.to_string());
         }
         // Connections belong to the runtime that opens them, and duties may use these next.
@@ -323,63 +240,66 @@ impl NodeView for View {
     }
 
     fn registered(&self) -> Box<dyn Iterator<Item = api::RegisteredValidator> + Send> {
-        let all = self.known.load_full().map(|known| known.registered(self.overview.load().as_deref()));
+        let all =
+            self.node.known.load_full().map(|known| known.registered(self.node.overview.load().as_deref()));
         Box::new(all.into_iter().flatten())
     }
 
     fn clusters(&self) -> Vec<api::Cluster> {
-        self.known
+        self.node
+            .known
             .load_full()
-            .map(|known| known.clusters(self.overview.load().as_deref()))
+            .map(|known| known.clusters(self.node.overview.load().as_deref()))
             .unwrap_or_default()
     }
 
     fn committees(&self) -> Arc<health::committee::Committees> {
-        self.overview.load().as_ref().map(|overview| overview.committees().1).unwrap_or_default()
+        self.node.overview.load().as_ref().map(|overview| overview.committees().1).unwrap_or_default()
     }
 
     fn owners(&self) -> Vec<api::Owner> {
-        let parts = self.known.load_full().zip(self.overview.load_full());
+        let parts = self.node.known.load_full().zip(self.node.overview.load_full());
         parts.map(|(known, overview)| known.owners(&overview)).unwrap_or_default()
     }
 
     fn operators(&self) -> Vec<api::Operator> {
-        self.known
+        self.node
+            .known
             .load_full()
-            .map(|known| known.operators(self.overview.load().as_deref()))
+            .map(|known| known.operators(self.node.overview.load().as_deref()))
             .unwrap_or_default()
     }
 
     async fn counters(&self) -> api::Counters {
-        counters::collect(self).await
+        counters::collect(&self.node).await
     }
 
     fn duties(&self, slot: Slot) -> Result<Vec<DutyRecord>, ViewError> {
-        let answer = match self.overview.load_full() {
+        let answer = match self.node.overview.load_full() {
             Some(overview) => overview.duties(slot),
-            None => self.log.of_slot(slot),
+            None => self.node.log.of_slot(slot),
         };
         answer.map_err(|error| ViewError(error.into()))
     }
 
     fn checkpoints(&self) -> Result<Option<Arc<dyn api::Checkpoints>>, String> {
-        let known = self.known.load_full().ok_or("the node is starting: try again")?;
+        let known = self.node.known.load_full().ok_or("the node is starting: try again")?;
         Ok(known.checkpoints.served(&known.registry, &known.peer_id))
     }
 
     fn rewards(&self, epoch: types::Epoch, query: &api::RewardsQuery) -> api::Rewards {
-        let Some(known) = self.known.load_full() else {
+        let Some(known) = self.node.known.load_full() else {
             return api::Rewards::unknown(epoch, 0, "the node is starting".to_owned());
         };
         known.rewards.read(epoch, &query.filter())
     }
 
     fn books(&self) -> Option<rewards::Books> {
-        Some(self.known.load_full()?.rewards.clone())
+        Some(self.node.known.load_full()?.rewards.clone())
     }
 
     fn newest_rewards(&self) -> Option<(types::Epoch, api::Sums)> {
-        self.known.load_full()?.rewards.newest()
+        self.node.known.load_full()?.rewards.newest()
     }
 
     fn events(&self) -> Option<&api::Events> {
@@ -399,12 +319,14 @@ impl NodeView for View {
     }
 
     fn figures(&self) -> Figures {
-        self.overview.load_full().map(|overview| overview.figures()).unwrap_or_default()
+        self.node.overview.load_full().map(|overview| overview.figures()).unwrap_or_default()
     }
 
     fn identity(&self) -> Identity {
         let version = env!("CARGO_PKG_VERSION").to_owned();
-        let Some(known) = self.known.load_full() else { return Identity { version, ..Identity::default() } };
+        let Some(known) = self.node.known.load_full() else {
+            return Identity { version, ..Identity::default() };
+        };
         Identity {
             peer_id: known.peer_id.clone(),
             addresses: vec![known.network.address().to_string()],
@@ -414,8 +336,11 @@ impl NodeView for View {
     }
 
     fn problems(&self) -> Problems {
-        let problem =
-            self.known.load_full().map_or(Some(Problem::Starting), |known| known.registry.status().problem);
+        let problem = self
+            .node
+            .known
+            .load_full()
+            .map_or(Some(Problem::Starting), |known| known.registry.status().problem);
         let is_of_client = |problem: &&Problem| {
             !matches!(
                 problem,
@@ -426,17 +351,36 @@ impl NodeView for View {
             )
         };
         Problems {
-            beacon: beacon_nodes::obstacle(&self.beacon.status()).map(|reason| reason.to_string()),
+            beacon: readiness::beacon_obstacle(&self.node.beacon.status()).map(|reason| reason.to_string()),
             execution: problem.as_ref().filter(is_of_client).map(ToString::to_string),
             registry: problem.as_ref().map(ToString::to_string),
         }
     }
 
     async fn peers(&self) -> Peers {
-        let Some(known) = self.known.load_full() else { return Peers::default() };
+        let Some(known) = self.node.known.load_full() else { return Peers::default() };
         // A network that is stopped has no peers.
         Peers { peers: known.network.peers().await.unwrap_or_default().into_iter().map(peer).collect() }
     }
+}
+
+/// A report as the API shows it.
+#[must_use]
+pub fn causes(report: &Report) -> Vec<api::Cause> {
+    let shown =
+        |Cause { code, sentence, is_obstacle, explained_by, operators, committee, .. }: &Cause| api::Cause {
+            code: code.to_string(),
+            sentence: sentence.clone(),
+            remedy: code.remedy().to_owned(),
+            fault: code.fault().name().to_owned(),
+            stops: code.stops().name().to_owned(),
+            urgency: code.urgency().name().to_owned(),
+            is_obstacle: *is_obstacle,
+            explained_by: explained_by.map(|root| root.to_string()),
+            operators: operators.iter().copied().map(OperatorId::get).collect(),
+            committee: committee.map(|committee| hex(&committee.0)),
+        };
+    report.causes.iter().map(shown).collect()
 }
 
 fn snapshot(origin: &registry::Origin) -> api::Snapshot {

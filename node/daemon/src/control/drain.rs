@@ -7,7 +7,7 @@ use journal::{DutyRole, Outcome};
 use types::Slot;
 
 use super::Drained;
-use crate::view::View;
+use crate::node::RunningNode;
 
 /// How often the duties are looked at in a slot.
 const CHECKS_PER_SLOT: u64 = 48;
@@ -43,16 +43,16 @@ impl Outage {
 }
 
 /// Returns when the node can be away for the next `slots` slots.
-pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::Result<Drained> {
+pub(super) async fn wait(node: &RunningNode, slots: u64, timeout: Duration) -> anyhow::Result<Drained> {
     tracing::info!(slots, "draining: waiting for a gap with no proposal duty");
     let (began, mut outage) = (Instant::now(), Outage::default());
     loop {
         // A node that searches for a duplicate instance has no duty to lose.
-        let signing = view
+        let signing = node
             .overview
             .load_full()
             .filter(|overview| overview.can_sign() && overview.status().searching.is_none());
-        let started = view.known.load_full().filter(|known| known.clock.now().is_some());
+        let started = node.known.load_full().filter(|known| known.clock.now().is_some());
         let (Some(overview), Some(known)) = (signing, started) else {
             return Ok(Drained { last_slot: None });
         };
@@ -63,7 +63,7 @@ pub(super) async fn wait(view: &View, slots: u64, timeout: Duration) -> anyhow::
         let running: Vec<_> =
             duties.iter().filter(|duty| duty.outcome == Outcome::Running).map(|duty| duty.role).collect();
         // Known proposals count in an outage too: a beacon node may be back in time for them.
-        let is_cut_off = outage.lasts(view.beacon.status().is_ready(), now);
+        let is_cut_off = outage.lasts(node.beacon.status().is_ready(), now);
         let proposes = |slot| overview.proposes(slot).or_else(|| is_cut_off.then_some(false));
         match obstacle(now, percent, &running, slots, proposes) {
             None => return Ok(Drained { last_slot: Some(now.get()) }),

@@ -19,9 +19,9 @@ use crate::config::{KEYS, Layers, Loaded, NodeConfig, Row, load};
 use crate::errors::usage;
 use crate::events::EventSettings;
 use crate::logging::LogFilter;
+use crate::node::RunningNode;
 use crate::operator_names::NamesFile;
 use crate::setup::{beacon_settings, execution_urls, watches_relays};
-use crate::view::View;
 
 /// The settings that need no restart.
 pub const RELOADABLE: [&str; 9] = [
@@ -122,8 +122,8 @@ impl Reloader {
     }
 
     /// Reloads and logs the outcome.
-    pub(super) async fn reload(&mut self, view: &View) -> anyhow::Result<Reloaded> {
-        let outcome = self.apply(view).await.context("nothing was reloaded");
+    pub(super) async fn reload(&mut self, node: &RunningNode) -> anyhow::Result<Reloaded> {
+        let outcome = self.apply(node).await.context("nothing was reloaded");
         match &outcome {
             Ok(done) => {
                 tracing::info!(changed = ?done.changed, needs_restart = ?done.needs_restart, "configuration reloaded");
@@ -133,7 +133,7 @@ impl Reloader {
         outcome
     }
 
-    async fn apply(&mut self, view: &View) -> anyhow::Result<Reloaded> {
+    async fn apply(&mut self, node: &RunningNode) -> anyhow::Result<Reloaded> {
         let layers = self.layers.clone();
         let read =
             move || load(&layers).and_then(|loaded| Ok((EventSettings::read(&loaded.config)?, loaded)));
@@ -146,19 +146,19 @@ impl Reloader {
             beacon::Settings { watches_relays: self.watches_relays, ..beacon_settings(&new, &self.rules) };
         let beacon_nodes = match new.beacon == old.beacon {
             true => None,
-            false => Some(view.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(unusable)?),
+            false => Some(node.beacon.try_others(&settings, PROBE_TIMEOUT).await.map_err(unusable)?),
         };
 
-        let (path, old_names) = (new.api.operator_names_file.clone(), view.operator_names.load_full());
+        let (path, old_names) = (new.api.operator_names_file.clone(), node.operator_names.load_full());
         let before = Arc::clone(&old_names);
         let names = Arc::new(spawn_blocking(move || NamesFile::load(path.as_deref(), &before)).await?);
 
         // First, as it writes to the journal and so may still fail.
-        let subscribers = events.replace_subscribers(view).await?;
+        let subscribers = events.replace_subscribers(node).await?;
         self.filter.set(&new.log.level)?;
-        view.operator_names.store(Arc::clone(&names));
+        node.operator_names.store(Arc::clone(&names));
         if let Some(nodes) = beacon_nodes {
-            view.beacon.replace(nodes);
+            node.beacon.replace(nodes);
         }
         if new.execution.urls != old.execution.urls {
             self.execution.send_replace(urls);
@@ -166,7 +166,7 @@ impl Reloader {
         let pace = new.execution.audit_requests_per_s;
         self.audit_pace.send_if_modified(|was| std::mem::replace(was, pace) != pace);
         self.serve_last.send_replace(new.operator.served_last());
-        view.acknowledged.store(Arc::new(new.committees.acknowledged()));
+        node.acknowledged.store(Arc::new(new.committees.acknowledged()));
 
         // Rows hide the paths and passwords of addresses, so the values themselves are compared.
         let differs = [

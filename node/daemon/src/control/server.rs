@@ -20,7 +20,7 @@ use vault::{HistoryBackup, Vault};
 use super::reload::Reloader;
 use super::{Answer, Process, Request, SOCKET, at_socket, drain};
 use crate::describe::Description;
-use crate::view::View;
+use crate::node::RunningNode;
 
 /// Further connections wait in the system's backlog.
 const MAX_CONNECTIONS: usize = 8;
@@ -33,7 +33,7 @@ pub type ExitCodeOf = fn(&anyhow::Error) -> u8;
 
 /// What commands act on.
 pub(crate) struct Controlled {
-    pub view: Arc<View>,
+    pub node: Arc<RunningNode>,
     pub reloader: Mutex<Reloader>,
     /// Set once the chain is known.
     pub vault: OnceLock<Arc<Vault>>,
@@ -62,7 +62,7 @@ impl Socket {
         bound.inspect_err(|error| tracing::warn!(%error, "cannot create the control socket in the data directory: reload, drain and backup cannot reach this node, nor can release-brake")).ok()
     }
 
-    async fn serve(self, node: &Arc<Controlled>) {
+    async fn serve(self, controlled: &Arc<Controlled>) {
         let mut connections = JoinSet::new();
         loop {
             if connections.len() >= MAX_CONNECTIONS {
@@ -72,7 +72,7 @@ impl Socket {
                 Ok((stream, _))
                     if stream.peer_cred().is_ok_and(|peer| [0, self.owner].contains(&peer.uid())) =>
                 {
-                    connections.spawn(Arc::clone(node).serve_connection(stream));
+                    connections.spawn(Arc::clone(controlled).serve_connection(stream));
                 }
                 Ok(_) => {}
                 Err(error) => {
@@ -128,16 +128,16 @@ impl Controlled {
             // The system closes it with the process. That tells the command that locks and ports are free.
             std::mem::forget(stream.into_std());
             tracing::info!("drained; stopping");
-            self.view.stop.cancel();
+            self.node.stop.cancel();
         }
         Ok(())
     }
 
     async fn answer(&self, request: &Request) -> anyhow::Result<Value> {
         Ok(match *request {
-            Request::Reload => to_value(Box::pin(self.reloader.lock().await.reload(&self.view)).await?)?,
+            Request::Reload => to_value(Box::pin(self.reloader.lock().await.reload(&self.node)).await?)?,
             Request::Drain { slots, timeout_s } => {
-                to_value(drain::wait(&self.view, slots, Duration::from_secs(timeout_s)).await?)?
+                to_value(drain::wait(&self.node, slots, Duration::from_secs(timeout_s)).await?)?
             }
             Request::History => match self.vault.get().cloned() {
                 Some(vault) => {
@@ -145,7 +145,7 @@ impl Controlled {
                 }
                 None => to_value(&self.history_at_start)?,
             },
-            Request::ReleaseBrake { owner } => to_value(self.view.slashings.release(owner).await?)?,
+            Request::ReleaseBrake { owner } => to_value(self.node.slashings.release(owner).await?)?,
             Request::Describe { timeout_ms } => {
                 let loaded = self.reloader.lock().await.in_force().clone();
                 to_value(Box::pin(Description::of(&loaded, Duration::from_millis(timeout_ms))).await)?

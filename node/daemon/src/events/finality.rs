@@ -10,7 +10,7 @@ use registry::Finalized;
 use tokio::sync::watch;
 use types::{Slot, ValidatorIndex};
 
-use crate::view::{Known, View};
+use crate::node::{Known, RunningNode};
 
 /// Slots between two attempts. Finality moves once an epoch.
 const PAUSE_SLOTS: u64 = 8;
@@ -20,12 +20,12 @@ const MAX_FAILURES: u32 = 16;
 const SEARCHED_SLOTS: u64 = 32;
 
 /// `claims` is what the execution client calls finalized.
-pub(super) async fn run(view: &View, mut claims: watch::Receiver<Option<Finalized>>) {
+pub(super) async fn run(node: &RunningNode, mut claims: watch::Receiver<Option<Finalized>>) {
     let (mut confirmed, mut failures, mut failed_lookups) = (None, 0_u32, 0);
     while claims.changed().await.is_ok() {
         let claim = claims.borrow_and_update().filter(|claim| confirmed != Some(*claim));
-        let (Some(claim), Some(known)) = (claim, view.known.load_full()) else { continue };
-        match Box::pin(confirm(view, &known, claim, &mut failed_lookups)).await {
+        let (Some(claim), Some(known)) = (claim, node.known.load_full()) else { continue };
+        match Box::pin(confirm(node, &known, claim, &mut failed_lookups)).await {
             Ok(()) => (confirmed, failures, failed_lookups) = (Some(claim), 0, 0),
             Err(error) => {
                 failures = failures.saturating_add(1);
@@ -40,17 +40,17 @@ pub(super) async fn run(view: &View, mut claims: watch::Receiver<Option<Finalize
 }
 
 async fn confirm(
-    view: &View,
+    node: &RunningNode,
     known: &Known,
     claim: Finalized,
     failed_lookups: &mut u32,
 ) -> anyhow::Result<()> {
-    let (log, chain) = (view.events.deliveries.log(), known.clock.rules());
+    let (log, chain) = (node.events.log(), known.clock.rules());
     // A client that stands still on a dead branch would be confirmed by the mere passing of time.
     if let Some(problem) = known.registry.status().problem {
         bail!("{problem}");
     }
-    let epoch = view.beacon.finality().await?.finalized.epoch;
+    let epoch = node.beacon.finality().await?.finalized.epoch;
     ensure!(
         claim.time <= chain.slot_start_millis(chain.network.first_slot(epoch)) / 1000,
         "finality mismatch: the execution client reports block {} as finalized, which is newer than the beacon node's finalized epoch {epoch}; check both clients",
@@ -58,7 +58,7 @@ async fn confirm(
     );
     let (mut verdicts, mut outcome) = (Vec::new(), Ok(()));
     for open in log.blocking(move |log| log.open_proposals(claim)).await? {
-        match proposer_of(open.slot, |id| block_at(view, id)).await {
+        match proposer_of(open.slot, |id| block_at(node, id)).await {
             Ok(found) if found == Some(open.validator_index) => verdicts.push((open, Verdict::Canonical)),
             Ok(_) => verdicts.push((open, Verdict::Orphaned)),
             Err(_) if *failed_lookups >= MAX_FAILURES => verdicts.push((open, Verdict::Unknown)),
@@ -71,7 +71,7 @@ async fn confirm(
     }
     // The ledger has told of the others. It misses those that a restart or a deep reorganisation took from it.
     for lost in log.blocking(move |log| log.report_finality(claim, &verdicts)).await? {
-        view.lost_at_finality.fetch_add(1, Ordering::Relaxed);
+        node.lost_at_finality.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             slot = %lost.slot, index = %lost.validator_index,
             "proposal lost: the block is not in the finalized chain; `capstan duty` shows when it was submitted"
@@ -80,8 +80,8 @@ async fn confirm(
     outcome
 }
 
-async fn block_at(view: &View, id: BlockId) -> Result<Option<BlockVotes>, BeaconError> {
-    match view.beacon.block_votes(id).await {
+async fn block_at(node: &RunningNode, id: BlockId) -> Result<Option<BlockVotes>, BeaconError> {
+    match node.beacon.block_votes(id).await {
         Err(error) if error.is_not_found_somewhere() => Ok(None),
         answer => answer.map(Some),
     }

@@ -24,7 +24,7 @@ use zeroize::Zeroizing;
 
 use crate::config::NodeConfig;
 use crate::errors::usage;
-use crate::view::View;
+use crate::node::RunningNode;
 
 const MIN_TOKEN: usize = 16;
 /// How long subscribers are served after the node has said that it stops.
@@ -69,8 +69,8 @@ impl EventSettings {
     }
 
     /// Serves these subscribers in place of the running ones, and returns their number.
-    pub(crate) async fn replace_subscribers(self, view: &View) -> anyhow::Result<usize> {
-        let (deliveries, count) = (view.events.deliveries.clone(), self.subscribers.len());
+    pub(crate) async fn replace_subscribers(self, node: &RunningNode) -> anyhow::Result<usize> {
+        let (deliveries, count) = (node.events.clone(), self.subscribers.len());
         spawn_blocking(move || deliveries.replace(self.subscribers)).await??;
         Ok(count)
     }
@@ -108,25 +108,24 @@ pub fn token(path: &Path) -> anyhow::Result<Zeroizing<String>> {
 }
 
 /// The log of duties for whoever writes to it: its commits carry their events.
-pub(crate) fn duty_log(view: &View, registry: &Registry) -> DutyLog {
+pub(crate) fn duty_log(node: &RunningNode, registry: &Registry) -> DutyLog {
     let lost = [Warning::NotIncluded, Warning::NotCanonical].map(Warning::name).into();
-    let harmless = view.fingerprint.is_none().then_some(FailureReason::NodeStopped.name());
-    let events =
-        DutyEvents { log: view.events.deliveries.log().clone(), sets: registry.sets(), lost, harmless };
-    view.log.clone().committed_by(Arc::new(events))
+    let harmless = node.fingerprint.is_none().then_some(FailureReason::NodeStopped.name());
+    let events = DutyEvents { log: node.events.log().clone(), sets: registry.sets(), lost, harmless };
+    node.log.clone().committed_by(Arc::new(events))
 }
 
 /// Watches and delivers until `stop`, in a runtime of its own: name lookups, TLS and retries never queue with duties.
-pub async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Result<()> {
+pub async fn run(node: Arc<RunningNode>, stop: CancellationToken) -> anyhow::Result<()> {
     let thread = spawn_blocking(move || {
         let runtime =
             tokio::runtime::Builder::new_current_thread().enable_all().thread_name("events").build()?;
-        let deliveries = view.events.deliveries.clone();
+        let deliveries = node.events.clone();
         runtime.spawn(async move { deliveries.run().await });
         runtime.block_on(async {
             let readiness = ReadinessEvents::default();
-            Box::pin(stop.run_until_cancelled(watcher::run(&view, &readiness))).await;
-            let _too_slow = tokio::time::timeout(LAST_DELIVERY, report_shutdown(&view, &readiness)).await;
+            Box::pin(stop.run_until_cancelled(watcher::run(&node, &readiness))).await;
+            let _too_slow = tokio::time::timeout(LAST_DELIVERY, report_shutdown(&node, &readiness)).await;
         });
         // A name lookup may hang.
         runtime.shutdown_timeout(LAST_DELIVERY);
@@ -136,11 +135,10 @@ pub async fn run(view: Arc<View>, stop: CancellationToken) -> anyhow::Result<()>
 }
 
 /// Reports that the node stops, and waits until the subscribers that work have that.
-async fn report_shutdown(view: &View, readiness: &ReadinessEvents) {
-    let is_due = || {
-        view.events.deliveries.status().subscribers.iter().any(|one| one.backlog > 0 && one.problem.is_none())
-    };
-    if watcher::report_readiness(view, readiness).await.is_ok() {
+async fn report_shutdown(node: &RunningNode, readiness: &ReadinessEvents) {
+    let is_due =
+        || node.events.status().subscribers.iter().any(|one| one.backlog > 0 && one.problem.is_none());
+    if watcher::report_readiness(node, readiness).await.is_ok() {
         while is_due() {
             tokio::time::sleep(LAST_DELIVERY / 50).await;
         }

@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use api::NodeView;
 use events::sources::{
     Brake, ClusterOutlook, ClusterRunway, FeeRaise, OwnValidator, ReadinessEvents, ScheduledFork,
     ValidatorState,
@@ -19,7 +18,8 @@ use tokio::time::Instant;
 use types::{Epoch, OperatorId, Slot};
 
 use super::finality;
-use crate::view::{Known, View};
+use crate::node::clusters::ClusterState;
+use crate::node::{Known, RunningNode};
 
 /// Between two polls while the registry is not open.
 const PAUSE_AT_START: Duration = Duration::from_millis(250);
@@ -57,20 +57,20 @@ impl Survey {
     }
 }
 
-pub(super) async fn run(view: &Arc<View>, readiness: &ReadinessEvents) {
+pub(super) async fn run(node: &Arc<RunningNode>, readiness: &ReadinessEvents) {
     let (claim, claims) = watch::channel(None);
-    tokio::join!(keep_polling(view, readiness, claim), finality::run(view, claims));
+    tokio::join!(keep_polling(node, readiness, claim), finality::run(node, claims));
 }
 
 /// `claim` gets the execution client's finalized block once the log has the events up to it.
 async fn keep_polling(
-    view: &Arc<View>,
+    node: &Arc<RunningNode>,
     readiness: &ReadinessEvents,
     claim: watch::Sender<Option<Finalized>>,
 ) {
     let (mut watcher, mut has_failed, mut due) = (Watcher::default(), false, Instant::now());
     loop {
-        let (shared, now) = (Arc::clone(view), Instant::now());
+        let (shared, now) = (Arc::clone(node), Instant::now());
         let is_due = due <= now;
         let mut done;
         (done, watcher) = spawn_blocking(move || (watcher.poll(&shared), watcher))
@@ -78,20 +78,20 @@ async fn keep_polling(
             .unwrap_or_else(|panic| (Err(panic.into()), Watcher::default()));
         claim.send_replace(watcher.reported.as_ref().and_then(|activity| activity.finalized));
         if is_due {
-            done = done.and(report_readiness(view, readiness).await.map_err(Into::into));
-            let known = view.known.load_full().filter(|_| watcher.activity.is_some());
+            done = done.and(report_readiness(node, readiness).await.map_err(Into::into));
+            let known = node.known.load_full().filter(|_| watcher.activity.is_some());
             let slot = known.map(|known| Duration::from_millis(known.clock.rules().network.slot_millis()));
             due = now.checked_add(slot.unwrap_or(PAUSE_AT_START)).unwrap_or(now);
         }
         // A journal that has stopped says so itself.
-        if let (Err(error), false, None) = (&done, has_failed, view.log.failure()) {
+        if let (Err(error), false, None) = (&done, has_failed, node.log.failure()) {
             tracing::error!(%error, "cannot write events; duties continue");
         }
         has_failed = done.is_err() || (has_failed && !is_due);
         match &mut watcher.activity {
             Some(activity) => tokio::select! {
                 Ok(()) = activity.changed() => {}
-                () = view.slashings.news.notified() => watcher.is_urgent = true,
+                () = node.slashings.news.notified() => watcher.is_urgent = true,
                 () = tokio::time::sleep_until(due) => {}
             },
             None => tokio::time::sleep_until(due).await,
@@ -99,36 +99,39 @@ async fn keep_polling(
     }
 }
 
-pub(super) async fn report_readiness(view: &View, events: &ReadinessEvents) -> Result<(), EventsError> {
-    let (operator, health) = (view.operator(), view.report());
-    let (failure, events) = (view.log.failure(), events.clone());
-    view.events.deliveries.log().blocking(move |log| events.report(log, operator, &health, failure)).await
+pub(super) async fn report_readiness(
+    node: &RunningNode,
+    events: &ReadinessEvents,
+) -> Result<(), EventsError> {
+    let (operator, health) = (node.operator(), node.report());
+    let (failure, events) = (node.log.failure(), events.clone());
+    node.events.log().blocking(move |log| events.report(log, operator, &health, failure)).await
 }
 
 impl Watcher {
-    fn poll(&mut self, view: &View) -> anyhow::Result<()> {
-        let Some(known) = view.known.load_full() else { return Ok(()) };
-        let (log, now) = (view.events.deliveries.log(), known.clock.slot());
+    fn poll(&mut self, node: &RunningNode) -> anyhow::Result<()> {
+        let Some(known) = node.known.load_full() else { return Ok(()) };
+        let (log, now) = (node.events.log(), known.clock.slot());
         // Before the contract's events are read: a validator is then never ready before it is assigned.
         let is_due = std::mem::take(&mut self.is_urgent) || self.polled != Some(now);
-        let overview = view.overview.load_full().filter(|_| is_due);
+        let overview = node.overview.load_full().filter(|_| is_due);
         let has_waiting = overview.as_ref().is_some_and(|overview| overview.waiting_shares() > 0);
-        let validators = overview.map(|overview| view.slashings.validators(&overview));
+        let validators = overview.map(|overview| node.slashings.validators(&overview));
         let activity =
             self.activity.get_or_insert_with(|| known.registry.activity()).borrow_and_update().clone();
         let (Some(activity), set) = (activity, known.registry.set()) else { return Ok(()) };
         log.report_contract(&activity, self.reported.take().as_ref(), &set)?;
         self.reported = Some(activity.clone());
-        log.report_forks(forks(view, &known))?;
-        self.report_committees(view, log)?;
+        log.report_forks(forks(node, &known))?;
+        self.report_committees(node, log)?;
         let Some(validators) = validators else { return Ok(()) };
         let operator = set.own_operator;
         self.report_validators(log, Survey { validators, set, activity, has_waiting })?;
-        operator.map_or(Ok(()), |operator| self.report_brakes(view, log, operator))?;
+        operator.map_or(Ok(()), |operator| self.report_brakes(node, log, operator))?;
         // Finding the clusters takes a pass over all validators of the network.
         let epoch = Some(known.clock.rules().network.epoch_of(now));
         if self.runways_of != epoch {
-            let clusters: Vec<_> = view.clusters().into_iter().filter_map(outlook).collect();
+            let clusters: Vec<_> = known.cluster_states(&known.registry.set()).filter_map(outlook).collect();
             log.report_outlooks(&clusters)?;
             let runway = |one: ClusterOutlook| ClusterRunway {
                 owner: one.owner,
@@ -155,12 +158,12 @@ impl Watcher {
 
     fn report_brakes(
         &mut self,
-        view: &View,
+        node: &RunningNode,
         log: &EventLog,
         operator: OperatorId,
     ) -> Result<(), EventsError> {
         let brake = |vault::Brake { owner, validator, is_released }| Brake { owner, validator, is_released };
-        let brakes: Vec<_> = view.slashings.brakes().into_iter().map(brake).collect();
+        let brakes: Vec<_> = node.slashings.brakes().into_iter().map(brake).collect();
         if brakes != self.brakes {
             log.report_brakes(operator, &brakes)?;
             self.brakes = brakes;
@@ -168,8 +171,8 @@ impl Watcher {
         Ok(())
     }
 
-    fn report_committees(&mut self, view: &View, log: &EventLog) -> Result<(), EventsError> {
-        let judged = view.overview.load().as_ref().map(|overview| overview.committees());
+    fn report_committees(&mut self, node: &RunningNode, log: &EventLog) -> Result<(), EventsError> {
+        let judged = node.overview.load().as_ref().map(|overview| overview.committees());
         // Before the first look the slot is 0 and there are none: what was reported of them would be forgotten.
         if let Some((slot, committees)) = judged.filter(|(slot, _)| *slot != self.judged) {
             log.report_committees(slot, &committees)?;
@@ -205,27 +208,30 @@ fn own_validator(one: &AssignedValidator, set: &ValidatorSet, has_waiting: bool)
     })
 }
 
-fn outlook(cluster: api::Cluster) -> Option<ClusterOutlook> {
-    let raise = |one: api::DeclaredFee| FeeRaise {
-        operator: OperatorId(one.operator),
-        fee: one.fee,
-        until: one.until,
-    };
+/// `None` for a liquidated cluster.
+fn outlook(cluster: ClusterState) -> Option<ClusterOutlook> {
+    let outlook = cluster.account.outlook.as_ref();
+    let raises = outlook.iter().flat_map(|outlook| &outlook.raises).map(|(operator, declared)| FeeRaise {
+        operator: *operator,
+        fee: declared.fee.to_string(),
+        until: declared.until,
+    });
+    let expected_effective_balance = outlook.and_then(|outlook| outlook.expected);
     // After a start the contract's runway alone would look like a deposit, and the true one be reported again.
-    let is_asked = cluster.expected_effective_balance.is_some() || cluster.stake_problem.is_some();
-    (!cluster.liquidated).then_some(ClusterOutlook {
-        owner: cluster.owner.parse().ok()?,
-        operators: cluster.operators.into_iter().map(OperatorId).collect(),
-        effective_balance: cluster.effective_balance,
-        expected_effective_balance: cluster.expected_effective_balance,
+    let is_asked = expected_effective_balance.is_some() || cluster.stake_problem.is_some();
+    (!cluster.membership.liquidated).then_some(ClusterOutlook {
+        owner: cluster.owner,
+        operators: cluster.operators,
+        effective_balance: outlook.and_then(|outlook| outlook.ether),
+        expected_effective_balance,
         contract_runway_days: cluster.contract_runway_days,
         runway_days: cluster.runway_days.filter(|_| is_asked),
-        raises: cluster.declared_fees.into_iter().map(raise).collect(),
+        raises: raises.collect(),
         runway_days_at_declared_fees: cluster.runway_days_at_declared_fees,
     })
 }
 
-fn forks(view: &View, known: &Known) -> Vec<ScheduledFork> {
+fn forks(node: &RunningNode, known: &Known) -> Vec<ScheduledFork> {
     let chain = known.clock.rules();
     let now = chain.network.epoch_of(known.clock.slot());
     let ssv = chain.network.forks.rows().iter().map(|row| (row.fork.name(), row.epoch));
@@ -239,7 +245,7 @@ fn forks(view: &View, known: &Known) -> Vec<ScheduledFork> {
                 problem: None,
             }
         });
-    let notices = view.beacon.fork_notices();
+    let notices = node.beacon.fork_notices();
     let troubled = notices.iter().map(|notice| ScheduledFork {
         name: notice.fork.clone(),
         epoch: notice.epoch,

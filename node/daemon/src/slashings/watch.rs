@@ -20,7 +20,7 @@ use types::{Address, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 
 use super::Slashings;
 use super::proof::{self, Verdict};
-use crate::view::View;
+use crate::node::RunningNode;
 
 /// An older slashing engages no brake: it does not show that keys sign in two places now. About 27 hours.
 pub(super) const RECENT_EPOCHS: u64 = 256;
@@ -86,11 +86,15 @@ pub(super) struct Watch {
 }
 
 /// Runs until the node stops.
-pub(crate) async fn run(view: Arc<View>, clock: SlotClock, stop: CancellationToken) -> anyhow::Result<()> {
+pub(crate) async fn run(
+    node: Arc<RunningNode>,
+    clock: SlotClock,
+    stop: CancellationToken,
+) -> anyhow::Result<()> {
     let (beacon, slashings, member) =
-        (view.beacon.clone(), Arc::clone(&view.slashings), view.standby.clone());
+        (node.beacon.clone(), Arc::clone(&node.slashings), node.standby.clone());
     let ours = move || {
-        let Some((known, overview)) = view.known.load_full().zip(view.overview.load_full()) else {
+        let Some((known, overview)) = node.known.load_full().zip(node.overview.load_full()) else {
             return Vec::new();
         };
         let set = known.registry.set();

@@ -6,17 +6,42 @@ use std::time::Duration;
 
 use common::text;
 use crypto::rsa::OperatorPublicKey;
-use standby::{Etcd, Group, Member, StandbyError, Tls};
-use types::NetworkRules;
+use health::Reason;
+use journal::Outcome;
+use operator::Armory;
+use standby::{Etcd, Group, Machine, Member, StandbyError, Tls};
+use types::{NetworkRules, Slot};
 use url::Url;
 use zeroize::Zeroizing;
 
 use crate::config::StandbySection;
 use crate::errors::{decide, usage};
+use crate::node::RunningNode;
 use crate::setup::Setup;
 
 /// etcd grants no shorter lease by default.
 const SHORTEST_LEASE_S: u64 = 2;
+
+/// This node, as the election of its group sees it.
+pub(crate) struct Candidate {
+    pub node: Arc<RunningNode>,
+    pub armer: Arc<ShareArmer>,
+}
+
+impl Machine for Candidate {
+    fn reasons(&self) -> Option<Vec<Reason>> {
+        self.node.overview.load().is_some().then(|| self.node.own_reasons())
+    }
+
+    fn raise_to_present(&self) -> Result<(), String> {
+        self.armer.raise_to_present().map_err(|error| error.to_string())
+    }
+
+    fn is_busy(&self, slot: Slot) -> bool {
+        let duties = self.node.overview.load_full().and_then(|overview| overview.duties(slot).ok());
+        duties.iter().flatten().any(|duty| duty.outcome == Outcome::Running)
+    }
+}
 
 fn lease_length(section: &StandbySection, rules: &NetworkRules) -> Duration {
     Duration::from_secs(section.lease_s.unwrap_or(rules.slot_millis() / 2_000).max(SHORTEST_LEASE_S))

@@ -22,8 +22,9 @@ use super::usage::{Reading, Usage};
 use super::validators::{self, Comparison};
 use super::{Order, Trial};
 use crate::config::NodeConfig;
+use crate::node::Known;
 use crate::rehearsal::{NotTaken, Operator, Rehearsal, rehearse};
-use crate::view::{Known, View};
+use crate::view::View;
 
 const POLL: Duration = Duration::from_millis(500);
 /// How long the reading of the contract may stand still.
@@ -111,7 +112,9 @@ pub(super) async fn watch(
     let Some(view) = trial.view.get() else { return seen };
     (seen.status, seen.counters, seen.peers) =
         (view.status().await, view.counters().await, view.peers().await.peers);
-    let Some(known) = view.known.load_full().filter(|_| view.overview.load().is_some()) else { return seen };
+    let Some(known) = view.node.known.load_full().filter(|_| view.node.overview.load().is_some()) else {
+        return seen;
+    };
     if let Some(host) = &config.p2p.external_address {
         seen.port = dial(host.to_string(), config.p2p.tcp_port).await;
     }
@@ -156,7 +159,7 @@ impl Watch<'_> {
             self.seen.failure = Some(why);
             return;
         }
-        let Some(known) = view.known.load_full() else { return };
+        let Some(known) = view.node.known.load_full() else { return };
         if view.status().await.validators.mine == 0 {
             return;
         }
@@ -171,11 +174,11 @@ impl Watch<'_> {
 
     async fn read_contract(&self, view: &View) -> Result<(), String> {
         let (mut progress, mut moved, mut told) = (None, Instant::now(), Instant::now());
-        while view.overview.load().is_none() {
+        while view.node.overview.load().is_none() {
             let Status { registry, not_ready_because, .. } = view.status().await;
             // A node would try again for ever.
             if let Some(problem @ Problem::Checkpoint { .. }) =
-                view.known.load_full().and_then(|known| known.registry.status().problem)
+                view.node.known.load_full().and_then(|known| known.registry.status().problem)
             {
                 return Err(problem.to_string());
             }
@@ -211,7 +214,7 @@ impl Watch<'_> {
         let mut slot = first;
         while slot < end {
             middle_of(known, slot).await;
-            self.seen.note_health(slot, &view.report());
+            self.seen.note_health(slot, &view.node.report());
             slot = slot.max(clock.slot()).next();
             let done = slot.get().saturating_sub(first.get());
             if done.is_multiple_of(per_epoch) && slot < end {

@@ -7,13 +7,12 @@ use api::{Cluster, DeclaredFee, OnChain, Operator, RegisteredValidator, Validato
 use api_client::GWEI_PER_ETHER;
 use operator::Overview;
 use registry::{Problem, RegistryStatus, ValidatorRow};
-use staking::chain::Funds;
 use types::{CommitteeId, NetworkRules, OperatorId, PublicKeyBytes};
 
-use super::{Known, exits, hex};
+use super::{exits, hex};
+use crate::node::Known;
+use crate::node::clusters::ClusterState;
 use crate::tasks::accounting::operator_ids;
-
-const SECONDS_OF_A_DAY: u64 = 86_400;
 
 impl Known {
     pub(super) fn registered(
@@ -57,20 +56,11 @@ impl Known {
     }
 
     pub(super) fn clusters(&self, overview: Option<&Overview>) -> Vec<Cluster> {
-        let (set, seconds_per_block) = (self.registry.set(), self.clock.rules().network.seconds_per_slot);
-        let (mut clusters, head) = (Vec::new(), self.registry.status().head_block.unwrap_or(0));
-        let stake_problem = self.accounting.stake_problem();
-        for (key, membership) in self.accounting.clusters_of(&set, &self.selection) {
-            let account = self.accounting.cluster(&key);
-            let ((block, funds), (owner, operators)) = (account.funds.unzip(), key);
+        let set = self.registry.set();
+        let describe = |state: ClusterState| {
+            let ClusterState { owner, membership, account, .. } = state;
+            let (block, funds) = account.funds.unzip();
             let outlook = account.outlook.as_ref();
-            // It goes on shrinking while the funds cannot be read.
-            let passed = block.map_or(0, |block| head.saturating_sub(block));
-            let days = |funds: Option<Funds>| {
-                let blocks =
-                    funds.filter(|funds| !funds.is_liquidated && !membership.liquidated)?.runway_blocks()?;
-                Some(blocks.saturating_sub(passed).saturating_mul(seconds_per_block) / SECONDS_OF_A_DAY)
-            };
             let raises =
                 outlook.iter().flat_map(|outlook| &outlook.raises).map(|(id, declared)| DeclaredFee {
                     operator: id.get(),
@@ -78,10 +68,10 @@ impl Known {
                     from: declared.from,
                     until: declared.until,
                 });
-            let members: Vec<_> = operators.iter().copied().map(OperatorId).collect();
-            let committee = CommitteeId::of(&members);
+            let operators: Vec<_> = state.operators.iter().copied().map(OperatorId::get).collect();
+            let committee = CommitteeId::of(&state.operators);
             let rank = overview.and_then(|overview| overview.rank(committee, owner));
-            clusters.push(Cluster {
+            Cluster {
                 cluster_id: contracts_abi::cluster_id(owner, &operators).to_string(),
                 owner: hex(owner.as_slice()),
                 operators,
@@ -94,18 +84,18 @@ impl Known {
                 effective_balance: outlook.and_then(|outlook| outlook.ether),
                 expected_effective_balance: outlook.and_then(|outlook| outlook.expected),
                 burn_rate: outlook.map(|outlook| outlook.at_stake.burn_rate.to_string()),
-                runway_days: days(outlook.map(|outlook| outlook.at_stake)),
-                contract_runway_days: days(funds),
+                runway_days: state.runway_days,
+                contract_runway_days: state.contract_runway_days,
                 declared_fees: raises.collect(),
-                runway_days_at_declared_fees: days(outlook.and_then(|outlook| outlook.at_declared_fees)),
+                runway_days_at_declared_fees: state.runway_days_at_declared_fees,
                 fee_recipient: hex(set.fee_recipient_of(owner).as_slice()),
                 block,
                 problem: account.problem,
-                stake_problem: stake_problem.clone().filter(|_| !membership.liquidated),
+                stake_problem: state.stake_problem,
                 committee: None,
-            });
-        }
-        clusters
+            }
+        };
+        self.cluster_states(&set).map(describe).collect()
     }
 
     pub(super) fn operators(&self, overview: Option<&Overview>) -> Vec<Operator> {

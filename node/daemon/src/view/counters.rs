@@ -7,10 +7,10 @@ use beacon::RequestKind;
 use network::{ByDirection, DisconnectReason, Traffic};
 use operator::Condition;
 
-use super::View;
+use crate::node::RunningNode;
 
-pub(super) async fn collect(view: &View) -> Counters {
-    let (known, overview) = (view.known.load_full(), view.overview.load_full());
+pub(super) async fn collect(running: &RunningNode) -> Counters {
+    let (known, overview) = (running.known.load_full(), running.overview.load_full());
     let traffic = match &known {
         Some(known) => known.network.traffic().await.unwrap_or_default(),
         None => Traffic::default(),
@@ -21,7 +21,7 @@ pub(super) async fn collect(view: &View) -> Counters {
     let directions =
         |count: ByDirection| Counts::from([("inbound", count.inbound), ("outbound", count.outbound)]);
     let requests =
-        view.beacon.requests().into_iter().map(|(node, RequestKind { call, method, failure }, took)| {
+        running.beacon.requests().into_iter().map(|(node, RequestKind { call, method, failure }, took)| {
             BeaconRequests { node: node.to_string(), call, method, failure, took }
         });
     Counters {
@@ -47,6 +47,6 @@ pub(super) async fn collect(view: &View) -> Counters {
         events_skipped: contract.skipped,
         validators_removed: entered(Condition::Removed),
         shares_unusable: entered(Condition::ShareUnusable),
-        lost_at_finality: view.lost_at_finality.load(Ordering::Relaxed),
+        lost_at_finality: running.lost_at_finality.load(Ordering::Relaxed),
     }
 }

@@ -7,7 +7,8 @@ use operator::{Cost, Overview, Rank};
 use registry::{Action, Activity};
 use types::{Address, CommitteeId, OperatorId, SubnetId};
 
-use super::{Known, hex};
+use super::hex;
+use crate::node::Known;
 
 impl Known {
     /// An observer serves nobody, and has none.

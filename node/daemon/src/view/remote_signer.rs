@@ -1,8 +1,6 @@
 //! What the node shows of its remote signer.
 
-use health::Reason;
-
-use super::Known;
+use crate::node::Known;
 
 impl Known {
     pub(super) fn signer_status(&self) -> Option<api::Signer> {
@@ -21,10 +19,5 @@ impl Known {
             refused: status.refused,
             unanswered: status.unanswered,
         })
-    }
-
-    pub(super) fn signer_obstacle(&self) -> Option<Reason> {
-        let status = self.signer.as_ref()?.status();
-        Some(Reason::SignerDown { problem: status.problem?.to_string(), address: status.address })
     }
 }

@@ -1,18 +1,17 @@
 //! Collects the reasons of all parts. Which of them are obstacles, and which comes first, is for [`health`] to say.
 
-use health::{Cause, Code, Disk, Reason, Report, Role, judge};
-use types::OperatorId;
+use health::{Code, Disk, Reason, Report, Role, judge};
 
-use super::{Known, View, beacon_nodes, hex};
-use crate::{checkpoints, reach, readiness};
+use super::{Known, RunningNode};
+use crate::readiness::{self, Registration};
+use crate::{checkpoints, reach};
 
 impl Known {
     fn reasons(&self, conductor: Option<&operator::Status>) -> Vec<Reason> {
         let (registry, is_observer) = (self.registry.status(), self.selection.is_observer());
-        let registration =
-            if is_observer { readiness::Registration::Registered } else { self.registration() };
-        let mut reasons =
-            readiness::of_duties(registry.problem.as_ref(), registration, conductor, self.connected());
+        let registration = if is_observer { Registration::Registered } else { self.registration() };
+        let peers = *self.network.connected().borrow();
+        let mut reasons = readiness::of_duties(registry.problem.as_ref(), registration, conductor, peers);
         if !is_observer {
             reasons.extend(checkpoints::obstacle(&self.registry));
         } else if conductor.is_some_and(|observer| observer.own_validators == 0) {
@@ -28,14 +27,23 @@ impl Known {
         reasons.extend(self.deafness.reasons());
         reasons
     }
-}
 
-impl View {
-    /// The node's operator, once it is known.
-    pub(crate) fn operator(&self) -> Option<OperatorId> {
-        self.known.load().as_deref().and_then(Known::operator)
+    fn registration(&self) -> Registration {
+        let set = self.registry.set();
+        match set.own_operator {
+            Some(_) => Registration::Registered,
+            None if set.was_removed => Registration::Removed,
+            None => Registration::Unseen,
+        }
     }
 
+    fn signer_obstacle(&self) -> Option<Reason> {
+        let status = self.signer.as_ref()?.status();
+        Some(Reason::SignerDown { problem: status.problem?.to_string(), address: status.address })
+    }
+}
+
+impl RunningNode {
     /// What a standby group's election judges this machine by, beside its own reasons.
     pub(crate) fn own_reasons(&self) -> Vec<Reason> {
         self.reasons(self.known.load_full().as_deref(), self.conductor().as_ref())
@@ -46,13 +54,13 @@ impl View {
         self.judged(self.own_reasons())
     }
 
-    /// Of every part but the election and single validators.
-    pub(super) fn reasons(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<Reason> {
+    /// The reasons of every part but the election and single validators.
+    pub(crate) fn reasons(&self, known: Option<&Known>, conductor: Option<&operator::Status>) -> Vec<Reason> {
         // The parts stop one after the other, which is no trouble of theirs.
         if self.stop.is_cancelled() {
             return vec![Reason::Stopping];
         }
-        let mut reasons = beacon_nodes::reasons(&self.beacon.status());
+        let mut reasons = readiness::of_beacon_nodes(&self.beacon.status());
         let forks = self.beacon.fork_notices();
         // Each node that is left out has its note already.
         reasons.extend(
@@ -64,8 +72,8 @@ impl View {
         reasons
     }
 
-    /// These with the election's.
-    pub(super) fn judged(&self, mut reasons: Vec<Reason>) -> Report {
+    /// Adds the election's reasons to `reasons`, and judges them all.
+    pub(crate) fn judged(&self, mut reasons: Vec<Reason>) -> Report {
         reasons.extend(self.standby.iter().flat_map(|member| member.status().reasons));
         if let Some(known) = self.known.load_full() {
             let mut aftermath = self.aftermath.lock();
@@ -74,23 +82,4 @@ impl View {
         }
         judge(reasons, if self.fingerprint.is_some() { Role::Operator } else { Role::Observer })
     }
-}
-
-/// A report as the API shows it.
-#[must_use]
-pub fn causes(report: &Report) -> Vec<api::Cause> {
-    let shown =
-        |Cause { code, sentence, is_obstacle, explained_by, operators, committee, .. }: &Cause| api::Cause {
-            code: code.to_string(),
-            sentence: sentence.clone(),
-            remedy: code.remedy().to_owned(),
-            fault: code.fault().name().to_owned(),
-            stops: code.stops().name().to_owned(),
-            urgency: code.urgency().name().to_owned(),
-            is_obstacle: *is_obstacle,
-            explained_by: explained_by.map(|root| root.to_string()),
-            operators: operators.iter().copied().map(OperatorId::get).collect(),
-            committee: committee.map(|committee| hex(&committee.0)),
-        };
-    report.causes.iter().map(shown).collect()
 }

@@ -1,0 +1,113 @@
+//! The state that the tasks of a running node share. The API reads it through [`crate::view`].
+//!
+//! The node answers from its start on. The parts that need the chain's genesis and forks are added as [`Known`]
+//! once a beacon node has reported those.
+
+pub(crate) mod clusters;
+mod reasons;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use beacon::BeaconNodes;
+use common::sync::Mutex;
+use events::delivery::Deliveries;
+use journal::DutyLog;
+use network::NetworkHandle;
+use operator::{Overview, SlotClock};
+use registry::Registry;
+use tokio_util::sync::CancellationToken;
+use types::{CommitteeId, OperatorId};
+
+use crate::checkpoints::Checkpoints;
+use crate::deafness::Deafness;
+use crate::disks::Disks;
+use crate::keys::network_key::KeyLock;
+use crate::operator_names::NamesFile;
+use crate::slashings::Slashings;
+use crate::tasks::accounting::Accounting;
+use crate::tasks::spare_clients::SpareClients;
+
+/// The parts of a running node.
+pub struct RunningNode {
+    /// SHA-256 of the operator's public key; an observer has none.
+    pub fingerprint: Option<[u8; 32]>,
+    /// The beacon nodes.
+    pub beacon: BeaconNodes,
+    /// The journal of duties.
+    pub log: DutyLog,
+    /// The event log and its subscribers.
+    pub events: Deliveries,
+    /// The parts that need the chain, once it is known.
+    pub known: ArcSwapOption<Known>,
+    /// Validators, duties and gossip, once the operator is registered.
+    pub overview: Arc<ArcSwapOption<Overview>>,
+    /// This node's membership in its standby group, if it has one.
+    pub standby: Option<Arc<standby::Member>>,
+    /// Slashings of its validators, and their brakes.
+    pub slashings: Arc<Slashings>,
+    /// Proposals that turned out to be lost only in the finalized chain.
+    pub lost_at_finality: AtomicU64,
+    /// The configured display names of operators.
+    pub operator_names: ArcSwap<NamesFile>,
+    /// The committees that the operator knows to be dead.
+    pub acknowledged: Arc<ArcSwap<BTreeSet<CommitteeId>>>,
+    /// Free space where the databases are.
+    pub disks: Disks,
+    /// What made duties fail last.
+    pub aftermath: Mutex<health::Aftermath>,
+    /// The lock on the network key's file.
+    pub key_lock: KeyLock,
+    /// Cancelled when the node stops.
+    pub stop: CancellationToken,
+}
+
+/// The parts that need the chain.
+pub struct Known {
+    /// The chain's time.
+    pub clock: SlotClock,
+    /// The contract's state.
+    pub registry: Registry,
+    /// The P2P network.
+    pub network: NetworkHandle,
+    /// This node's libp2p peer id.
+    pub peer_id: String,
+    /// The validators that it looks after.
+    pub selection: operator::Selection,
+    /// The remote signer, if there is one.
+    pub signer: Option<Arc<dyn signer::RemoteSigner>>,
+    /// Funds and fees.
+    pub accounting: Accounting,
+    /// What its validators earned.
+    pub rewards: crate::rewards::Books,
+    /// The checkpoints that it starts from and serves.
+    pub checkpoints: Checkpoints,
+    /// Traces that reached no receiver.
+    pub dropped_traces: crate::traces::Dropped,
+    /// The subnets on which gossip does not work.
+    pub deafness: Deafness,
+    /// The execution clients that are not in use.
+    pub spare_clients: SpareClients,
+    /// The graffiti of this node's blocks.
+    pub graffiti: String,
+}
+
+impl RunningNode {
+    /// The node's operator, once it is known.
+    pub(crate) fn operator(&self) -> Option<OperatorId> {
+        self.known.load().as_deref().and_then(Known::operator)
+    }
+
+    /// The status of the conductor, once it runs.
+    pub(crate) fn conductor(&self) -> Option<operator::Status> {
+        self.overview.load_full().map(|overview| overview.status())
+    }
+}
+
+impl Known {
+    pub(crate) fn operator(&self) -> Option<OperatorId> {
+        self.selection.operator(&self.registry.set())
+    }
+}

@@ -1,0 +1,141 @@
+//! The first part of a start, which needs no beacon node: reads files, opens the databases, and opens the API.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use beacon::BeaconNodes;
+use common::files;
+use common::sync::Mutex;
+use crypto::rsa::OperatorPublicKey;
+use journal::DutyLog;
+use rustls::ServerConfig;
+use staking::chain::beacon::Beacon;
+use store::{HistoryDb, JournalDb};
+use tokio::task::spawn_blocking;
+use types::Root;
+use vault::{HistoryBackup, interchange};
+
+use crate::control::server::Socket;
+use crate::databases;
+use crate::disks::Disks;
+use crate::events::EventSettings;
+use crate::keys::network_key::KeyLock;
+use crate::lifecycle::Tasks;
+use crate::lock_wait::when_free;
+use crate::node::RunningNode;
+use crate::operator_names::NamesFile;
+use crate::ports::Ports;
+use crate::setup::Setup;
+use crate::slashings::Slashings;
+use crate::tasks::remote_signer::ConfiguredSigner;
+use crate::tasks::{ceremonies, standby_group};
+use crate::traces::Receivers;
+use crate::view::View;
+
+/// A node whose API answers, and what was read or opened for the parts that start later.
+pub(super) struct Opened {
+    pub node: Arc<RunningNode>,
+    pub stakes: Beacon,
+    pub socket: Option<Socket>,
+    pub history: Option<HistoryDb>,
+    pub history_at_start: Option<HistoryBackup>,
+    pub signer: Option<ConfiguredSigner>,
+    pub receivers: Option<Receivers>,
+    pub ceremonies: Option<Arc<ServerConfig>>,
+}
+
+/// Reads the files that the configuration names first, so that a mistake in one is reported at once.
+pub(super) async fn open(setup: &Setup, mut ports: Ports, tasks: &mut Tasks) -> anyhow::Result<Opened> {
+    let Setup { config, rules, public_key, stop, .. } = setup;
+    let signs = public_key.is_some();
+    let ceremonies = ceremonies::certificate(&config.dkg)?;
+    let event_settings = EventSettings::read(config)?;
+    let receivers = Receivers::read(&config.traces)?;
+    let names = NamesFile::load(config.api.operator_names_file.as_deref(), &NamesFile::default());
+    let signer = ConfiguredSigner::read(config, rules)?;
+    let standby = standby_group::member(setup)?;
+
+    let Databases { journal, history, history_at_start, chain, is_in_group } =
+        Databases::open(config.data_dir.clone(), signs).await?;
+    // After the databases: if two nodes share a data directory, that is the error to report.
+    let key_lock = KeyLock::take(&config.p2p.key_file, !signs).await?;
+    // The vault refuses too, but only once a beacon node has answered.
+    if is_in_group && standby.is_none() {
+        return Err(vault::HistoryError::InGroup.into());
+    }
+    let journal = Arc::new(journal);
+    let socket = Socket::bind(&config.data_dir);
+    ports.listen(config, tasks).await?;
+
+    let beacon = BeaconNodes::start(&setup.beacon(), setup.expectations(chain))?;
+    let stakes = Beacon::new(beacon.clone());
+    let events = event_settings.open(&journal, rules, stop).await?;
+    let node = Arc::new(RunningNode {
+        fingerprint: public_key.as_ref().map(OperatorPublicKey::fingerprint),
+        beacon,
+        events: events.deliveries.clone(),
+        log: DutyLog::new(journal),
+        known: ArcSwapOption::empty(),
+        overview: Arc::default(),
+        standby,
+        slashings: Arc::new(Slashings::new(config.safety.slashing_brake && signs)),
+        lost_at_finality: 0.into(),
+        acknowledged: Arc::new(ArcSwap::from_pointee(config.committees.acknowledged())),
+        operator_names: ArcSwap::from_pointee(names),
+        disks: Disks::watch(&config.data_dir)?,
+        aftermath: Mutex::default(),
+        key_lock,
+        stop: stop.clone(),
+    });
+    let view = Arc::new(View {
+        node: Arc::clone(&node),
+        network_name: rules.name.clone(),
+        stakes: stakes.clone(),
+        runtime: tokio::runtime::Handle::current(),
+        events,
+    });
+    ports.open(&view);
+    setup.trial.iter().for_each(|trial| trial.show(&view));
+    Ok(Opened { node, stakes, socket, history, history_at_start, signer, receivers, ceremonies })
+}
+
+/// The files that are open as long as the node runs. The registry opens its own.
+struct Databases {
+    journal: JournalDb,
+    /// The slashing protection database; an observer has none.
+    history: Option<HistoryDb>,
+    /// For a backup that is taken while the node waits for a beacon node.
+    history_at_start: Option<HistoryBackup>,
+    /// The chain that the history belongs to, by its genesis validators root; none at the first start.
+    chain: Option<Root>,
+    /// Whether the history belongs to a standby group.
+    is_in_group: bool,
+}
+
+impl Databases {
+    async fn open(folder: PathBuf, signs: bool) -> anyhow::Result<Self> {
+        let open = move || {
+            files::create_folder(&folder)?;
+            // The slashing protection database is irreplaceable, so its errors are reported first.
+            if signs && databases::has_registry(&folder) {
+                databases::refuse_lost_history(&folder, databases::LOST_HISTORY_REMEDY)?;
+            }
+            let history = signs
+                .then(|| when_free(&folder, HistoryDb::open))
+                .transpose()
+                .map_err(databases::unopened)?;
+            let chain = history.as_ref().map(interchange::chain).transpose()?.flatten();
+            let history_at_start = history.as_ref().map(HistoryBackup::of).transpose()?;
+            let is_in_group = history.as_ref().map(vault::group::position).transpose()?.flatten().is_some();
+            Ok(Self {
+                journal: when_free(&folder, JournalDb::open_or_begin_anew)?,
+                history,
+                history_at_start,
+                chain,
+                is_in_group,
+            })
+        };
+        spawn_blocking(open).await?
+    }
+}
