@@ -21,56 +21,33 @@ const UNDECIDED: u64 = 6;
 /// Owners that a sentence names.
 const NAMED_OWNERS: usize = 2;
 
-/// How a committee stands, the gravest last.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum State {
-    /// It has no active validator, so it needs no quorum.
-    Idle,
-    /// It has had too few duties since this node began to watch.
-    #[default]
-    Unknown,
-    /// It decides, and can lose an operator.
-    Working,
-    /// It decides, and stops with the next operator that fails.
-    NeedsEveryone,
-    /// Too few of its operators are heard, but this node may be the deaf one.
-    NotHeard,
-    /// A quorum is heard, and agrees on nothing.
-    NeverDecides,
-    /// Too many of its operators are silent.
-    NoQuorum,
+types::named_enum! {
+    /// How a committee stands, the gravest last.
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum State {
+        /// It has no active validator, so it needs no quorum.
+        Idle => "idle",
+        /// It has had too few duties since this node began to watch.
+        #[default]
+        Unknown => "unknown",
+        /// It decides, and can lose an operator.
+        Working => "working",
+        /// It decides, and stops with the next operator that fails.
+        NeedsEveryone => "needs_everyone",
+        /// Too few of its operators are heard, but this node may be the deaf one.
+        NotHeard => "not_heard",
+        /// A quorum is heard, and agrees on nothing.
+        NeverDecides => "never_decides",
+        /// Too many of its operators are silent.
+        NoQuorum => "no_quorum",
+    }
 }
 
 impl State {
-    /// Every one of them.
-    pub const ALL: [Self; 7] = [
-        Self::Idle,
-        Self::Unknown,
-        Self::Working,
-        Self::NeedsEveryone,
-        Self::NotHeard,
-        Self::NeverDecides,
-        Self::NoQuorum,
-    ];
-
-    /// Its name in answers, events and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Idle => "idle",
-            Self::Unknown => "unknown",
-            Self::Working => "working",
-            Self::NeedsEveryone => "needs_everyone",
-            Self::NotHeard => "not_heard",
-            Self::NeverDecides => "never_decides",
-            Self::NoQuorum => "no_quorum",
-        }
-    }
-
     /// The state of this name.
     #[must_use]
     pub fn parse(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|state| state.name() == name)
+        Self::from_name(name)
     }
 
     /// Whether it is known to decide.

@@ -60,30 +60,17 @@ pub struct Offer {
     pub consensus_value_wei: Option<Wei>,
 }
 
-/// What is wrong with a leader's block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Flaw {
-    /// It does not build on the head of the chain, as this node's beacon nodes have it.
-    Parent,
-    /// It names another fee recipient than the owner's.
-    FeeRecipient,
-    /// It is on the chain, its fees went to another address, and it has no payment to the owner.
-    Unpaid,
-}
-
-impl Flaw {
-    /// Every flaw, for tables and tests.
-    pub const ALL: [Self; 3] = [Self::Parent, Self::FeeRecipient, Self::Unpaid];
-
-    /// The name used in records and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Parent => "parent",
-            Self::FeeRecipient => "fee_recipient",
-            Self::Unpaid => "unpaid",
-        }
+types::named_enum! {
+    /// What is wrong with a leader's block.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Flaw {
+        /// It does not build on the head of the chain, as this node's beacon nodes have it.
+        Parent => "parent",
+        /// It names another fee recipient than the owner's.
+        FeeRecipient => "fee_recipient",
+        /// It is on the chain, its fees went to another address, and it has no payment to the owner.
+        Unpaid => "unpaid",
     }
 }
 

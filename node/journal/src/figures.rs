@@ -62,51 +62,28 @@ impl Interval {
     }
 }
 
-/// A milestone of a duty whose time in the slot is measured; the label `station` of the metrics.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Station {
-    /// The duty was scheduled.
-    Scheduled,
-    /// The duty was started.
-    Start,
-    /// The own value was there.
-    Data,
-    /// A proposal was accepted.
-    Proposal,
-    /// The committee decided.
-    Decided,
-    /// A quorum of partial signatures was there.
-    PostQuorum,
-    /// A beacon node took the signed object.
-    Submitted,
+types::named_enum! {
+    /// A milestone of a duty whose time in the slot is measured; the label `station` of the metrics.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Station {
+        /// The duty was scheduled.
+        Scheduled => "scheduled",
+        /// The duty was started.
+        Start => "start",
+        /// The own value was there.
+        Data => "data",
+        /// A proposal was accepted.
+        Proposal => "proposal",
+        /// The committee decided.
+        Decided => "decided",
+        /// A quorum of partial signatures was there.
+        PostQuorum => "post_quorum",
+        /// A beacon node took the signed object.
+        Submitted => "submitted",
+    }
 }
 
 impl Station {
-    /// Every one of them.
-    pub const ALL: [Self; 7] = [
-        Self::Scheduled,
-        Self::Start,
-        Self::Data,
-        Self::Proposal,
-        Self::Decided,
-        Self::PostQuorum,
-        Self::Submitted,
-    ];
-
-    /// The name used in metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Scheduled => "scheduled",
-            Self::Start => "start",
-            Self::Data => "data",
-            Self::Proposal => "proposal",
-            Self::Decided => "decided",
-            Self::PostQuorum => "post_quorum",
-            Self::Submitted => "submitted",
-        }
-    }
-
     /// When the record passed it, in microseconds since the start of the slot.
     #[must_use]
     pub const fn of(self, record: &DutyRecord) -> Option<u64> {

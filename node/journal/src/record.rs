@@ -14,28 +14,30 @@ use crate::block::BlockRecord;
 use crate::steps::{Heard, Inclusion, Micros, RoundSpan, StartCause, quorum_time};
 use crate::waited::Waited;
 
-/// The kinds of duty that are recorded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum DutyRole {
-    /// An attestation.
-    Attester,
-    /// The aggregate of a beacon committee's attestations.
-    Aggregator,
-    /// A block.
-    Proposer,
-    /// A sync committee message.
-    SyncCommittee,
-    /// The contribution of a sync subcommittee.
-    SyncCommitteeContribution,
-    /// A builder registration.
-    ValidatorRegistration,
-    /// A voluntary exit.
-    VoluntaryExit,
-    /// A payload attestation.
-    PayloadAttester,
-    /// A proposer's preferences for builders, recorded under the proposal's slot.
-    ProposerPreferences,
+types::named_enum! {
+    /// The kinds of duty that are recorded.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum DutyRole {
+        /// An attestation.
+        Attester => "attester",
+        /// The aggregate of a beacon committee's attestations.
+        Aggregator => "aggregator",
+        /// A block.
+        Proposer => "proposer",
+        /// A sync committee message.
+        SyncCommittee => "sync_committee",
+        /// The contribution of a sync subcommittee.
+        SyncCommitteeContribution => "sync_committee_contribution",
+        /// A builder registration.
+        ValidatorRegistration => "validator_registration",
+        /// A voluntary exit.
+        VoluntaryExit => "voluntary_exit",
+        /// A payload attestation.
+        PayloadAttester => "payload_attester",
+        /// A proposer's preferences for builders, recorded under the proposal's slot.
+        ProposerPreferences => "proposer_preferences",
+    }
 }
 
 impl DutyRole {
@@ -56,35 +58,6 @@ impl DutyRole {
         }
     }
 
-    /// Every role, in the order of their numbers.
-    pub const ALL: [Self; 9] = [
-        Self::Attester,
-        Self::Aggregator,
-        Self::Proposer,
-        Self::SyncCommittee,
-        Self::SyncCommitteeContribution,
-        Self::ValidatorRegistration,
-        Self::VoluntaryExit,
-        Self::PayloadAttester,
-        Self::ProposerPreferences,
-    ];
-
-    /// The name used in records and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Attester => "attester",
-            Self::Aggregator => "aggregator",
-            Self::Proposer => "proposer",
-            Self::SyncCommittee => "sync_committee",
-            Self::SyncCommitteeContribution => "sync_committee_contribution",
-            Self::ValidatorRegistration => "validator_registration",
-            Self::VoluntaryExit => "voluntary_exit",
-            Self::PayloadAttester => "payload_attester",
-            Self::ProposerPreferences => "proposer_preferences",
-        }
-    }
-
     /// The number in keys of the journal: that of the beacon role.
     #[must_use]
     pub(crate) const fn number(self) -> u8 {
@@ -102,33 +75,19 @@ impl DutyRole {
     }
 }
 
-/// The outcome of a duty.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Outcome {
-    /// Not ended yet.
-    Running,
-    /// A beacon node answered 2xx.
-    Submitted,
-    /// The duty failed; the record says why.
-    Failed,
-    /// The validator was not selected to aggregate: nothing was to be done.
-    NotSelected,
-}
-
-impl Outcome {
-    /// Every outcome.
-    pub const ALL: [Self; 4] = [Self::Running, Self::Submitted, Self::Failed, Self::NotSelected];
-
-    /// The name used in records and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Running => "running",
-            Self::Submitted => "submitted",
-            Self::Failed => "failed",
-            Self::NotSelected => "not_selected",
-        }
+types::named_enum! {
+    /// The outcome of a duty.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Outcome {
+        /// Not ended yet.
+        Running => "running",
+        /// A beacon node answered 2xx.
+        Submitted => "submitted",
+        /// The duty failed; the record says why.
+        Failed => "failed",
+        /// The validator was not selected to aggregate: nothing was to be done.
+        NotSelected => "not_selected",
     }
 }
 

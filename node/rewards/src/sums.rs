@@ -48,18 +48,20 @@ pub enum State {
     Unknown,
 }
 
-/// What a validator is paid for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Part {
-    /// Attestation rewards.
-    Attestations,
-    /// Sync committee rewards.
-    SyncCommittee,
-    /// Block proposal rewards.
-    Blocks,
-    /// What blocks paid the fee recipient.
-    Payments,
+types::named_enum! {
+    /// What a validator is paid for.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Part {
+        /// Attestation rewards.
+        Attestations => "attestations",
+        /// Sync committee rewards.
+        SyncCommittee => "sync_committee",
+        /// Block proposal rewards.
+        Blocks => "blocks",
+        /// What blocks paid the fee recipient.
+        Payments => "payments",
+    }
 }
 
 /// Validators by the state of one part, each counted once per epoch.
@@ -275,22 +277,6 @@ impl State {
             Self::Known => "known",
             Self::Unchecked => "unchecked",
             Self::Unknown => "unknown",
-        }
-    }
-}
-
-impl Part {
-    /// All of them.
-    pub const ALL: [Self; 4] = [Self::Attestations, Self::SyncCommittee, Self::Blocks, Self::Payments];
-
-    /// As in JSON.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Attestations => "attestations",
-            Self::SyncCommittee => "sync_committee",
-            Self::Blocks => "blocks",
-            Self::Payments => "payments",
         }
     }
 }

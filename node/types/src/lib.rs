@@ -18,6 +18,7 @@
 #![cfg_attr(not(test), deny(clippy::arithmetic_side_effects))]
 
 mod hashing;
+mod named_enum;
 mod open_enum;
 mod schema;
 

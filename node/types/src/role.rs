@@ -7,30 +7,19 @@ use std::fmt;
 use crate::open_enum::{open_enum, ssz_as_u64};
 use crate::rules::SlotForks;
 
-/// A version of the SSV protocol. The order is the order of activation.
-///
-/// A duty belongs to the fork at the epoch of its slot and never changes it midway
-/// (`SIPs sips/fork_support.md`).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum SsvFork {
-    /// Active on the main network since beacon epoch 327 375.
-    Alan,
-    /// The fork after it; scheduled nowhere yet.
-    Boole,
-}
-
-impl SsvFork {
-    /// Every fork, in the order of activation.
-    pub const ALL: [Self; 2] = [Self::Alan, Self::Boole];
-
-    /// Lower-case name, as in topic names and files.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Alan => "alan",
-            Self::Boole => "boole",
-        }
+crate::named_enum! {
+    /// A version of the SSV protocol. The order is the order of activation; the names are those in
+    /// topics and files.
+    ///
+    /// A duty belongs to the fork at the epoch of its slot and never changes it midway
+    /// (`SIPs sips/fork_support.md`).
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum SsvFork {
+        /// Active on the main network since beacon epoch 327 375.
+        Alan => "alan",
+        /// The fork after it; scheduled nowhere yet.
+        Boole => "boole",
     }
 }
 

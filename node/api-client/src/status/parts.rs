@@ -37,35 +37,21 @@ pub struct BeaconNode {
     pub latency_micros: Option<u64>,
 }
 
-/// The state of a beacon node's relay.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Relay {
-    /// A relay has answered through the beacon node.
-    Working,
-    /// The beacon node says that it has no relay.
-    None,
-    /// No registration gets through to a relay.
-    Failing,
-    /// No recent answer tells, the beacon node is down, or the chain is in Gloas and uses no relay.
-    #[default]
-    #[serde(other)]
-    Unknown,
-}
-
-impl Relay {
-    /// Every state, for metrics.
-    pub const ALL: [Self; 4] = [Self::Working, Self::None, Self::Failing, Self::Unknown];
-
-    /// The name used in the status and in metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Working => "working",
-            Self::None => "none",
-            Self::Failing => "failing",
-            Self::Unknown => "unknown",
-        }
+types::named_enum! {
+    /// The state of a beacon node's relay.
+    #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Relay {
+        /// A relay has answered through the beacon node.
+        Working => "working",
+        /// The beacon node says that it has no relay.
+        None => "none",
+        /// No registration gets through to a relay.
+        Failing => "failing",
+        /// No recent answer tells, the beacon node is down, or the chain is in Gloas and uses no relay.
+        #[default]
+        #[serde(other)]
+        Unknown => "unknown",
     }
 }
 

@@ -6,183 +6,94 @@
 use std::fmt;
 use std::time::Duration;
 
-/// A kind of call (beacon-APIs operation), without its arguments.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Call {
-    /// `GET /eth/v1/beacon/genesis`
-    Genesis,
-    /// `GET /eth/v1/config/spec`
-    Spec,
-    /// `GET /eth/v1/node/version`
-    Version,
-    /// `GET /eth/v1/node/syncing`
-    Syncing,
-    /// `POST /eth/v1/beacon/states/head/validators`
-    Validators,
-    /// `POST /eth/v1/validator/duties/attester/{epoch}`
-    AttesterDuties,
-    /// `POST /eth/v1/validator/duties/sync/{epoch}`
-    SyncDuties,
-    /// `GET /eth/v1/validator/duties/proposer/{epoch}`
-    ProposerDuties,
-    /// `POST /eth/v1/validator/duties/ptc/{epoch}`
-    PtcDuties,
-    /// `GET /eth/v1/validator/attestation_data`
-    AttestationData,
-    /// `GET /eth/v1/beacon/headers/{block_root}`
-    Header,
-    /// `GET /eth/v3/validator/blocks/{slot}`, from Gloas on `POST /eth/v4/validator/blocks/{slot}`
-    ProduceBlock,
-    /// `GET /eth/v1/validator/payload_attestation_data`
-    PayloadAttestationData,
-    /// `GET /eth/v2/validator/aggregate_attestation`
-    Aggregate,
-    /// `GET /eth/v1/validator/sync_committee_contribution`
-    Contribution,
-    /// `POST /eth/v2/beacon/pool/attestations`
-    SubmitAttestations,
-    /// `POST /eth/v1/beacon/pool/sync_committees`
-    SubmitSyncMessages,
-    /// `POST /eth/v2/beacon/blocks` and `POST /eth/v2/beacon/blinded_blocks`
-    PublishBlock,
-    /// `POST /eth/v1/beacon/execution_payload_envelopes`
-    PublishPayload,
-    /// `GET /eth/v1/beacon/execution_payload_envelopes/{block_root}`
-    Payload,
-    /// `POST /eth/v1/beacon/pool/payload_attestations`
-    SubmitPayloadAttestations,
-    /// `POST /eth/v1/validator/proposer_preferences`
-    SubmitPreferences,
-    /// `POST /eth/v1/validator/builder_preferences`
-    SubmitBuilderPreferences,
-    /// `POST /eth/v2/validator/aggregate_and_proofs`
-    SubmitAggregates,
-    /// `POST /eth/v1/validator/contribution_and_proofs`
-    SubmitContributions,
-    /// `POST /eth/v1/beacon/pool/voluntary_exits`
-    SubmitExit,
-    /// `POST /eth/v1/validator/register_validator`
-    RegisterValidators,
-    /// `POST /eth/v1/validator/prepare_beacon_proposer`
-    PrepareProposers,
-    /// `POST /eth/v1/validator/beacon_committee_subscriptions`
-    CommitteeSubscriptions,
-    /// `POST /eth/v1/validator/sync_committee_subscriptions`
-    SyncSubscriptions,
-    /// `GET /eth/v1/beacon/states/head/finality_checkpoints`
-    Finality,
-    /// `GET /eth/v1/beacon/states/head/committees`
-    Committees,
-    /// `POST /eth/v1/validator/liveness/{epoch}`
-    Liveness,
-    /// `GET /eth/v1/beacon/blinded_blocks/{block_id}`, from Gloas on `GET /eth/v2/beacon/blocks/{block_id}`
-    BlockVotes,
-    /// `GET /eth/v1/events`
-    Events,
-    /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`, and `validators` for their balances
-    Stakes,
-    /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
-    Rewards,
-    /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for the accounts of what validators earned
-    Earnings,
-    /// `GET /eth/v2/beacon/blocks/{block_root}`, from Gloas on its envelope, to see whom an own block has paid
-    Payout,
-    /// `GET /eth/v1/beacon/states/head/sync_committees`
-    SyncCommittee,
+types::named_enum! {
+    /// A kind of call (beacon-APIs operation), without its arguments.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+    pub enum Call {
+        /// `GET /eth/v1/beacon/genesis`
+        Genesis => "genesis",
+        /// `GET /eth/v1/config/spec`
+        Spec => "spec",
+        /// `GET /eth/v1/node/version`
+        Version => "version",
+        /// `GET /eth/v1/node/syncing`
+        Syncing => "syncing",
+        /// `POST /eth/v1/beacon/states/head/validators`
+        Validators => "validators",
+        /// `POST /eth/v1/validator/duties/attester/{epoch}`
+        AttesterDuties => "attester_duties",
+        /// `POST /eth/v1/validator/duties/sync/{epoch}`
+        SyncDuties => "sync_duties",
+        /// `GET /eth/v1/validator/duties/proposer/{epoch}`
+        ProposerDuties => "proposer_duties",
+        /// `POST /eth/v1/validator/duties/ptc/{epoch}`
+        PtcDuties => "ptc_duties",
+        /// `GET /eth/v1/validator/attestation_data`
+        AttestationData => "attestation_data",
+        /// `GET /eth/v1/beacon/headers/{block_root}`
+        Header => "header",
+        /// `GET /eth/v3/validator/blocks/{slot}`, from Gloas on `POST /eth/v4/validator/blocks/{slot}`
+        ProduceBlock => "produce_block",
+        /// `GET /eth/v1/validator/payload_attestation_data`
+        PayloadAttestationData => "payload_attestation_data",
+        /// `GET /eth/v2/validator/aggregate_attestation`
+        Aggregate => "aggregate",
+        /// `GET /eth/v1/validator/sync_committee_contribution`
+        Contribution => "contribution",
+        /// `POST /eth/v2/beacon/pool/attestations`
+        SubmitAttestations => "submit_attestations",
+        /// `POST /eth/v1/beacon/pool/sync_committees`
+        SubmitSyncMessages => "submit_sync_messages",
+        /// `POST /eth/v2/beacon/blocks` and `POST /eth/v2/beacon/blinded_blocks`
+        PublishBlock => "publish_block",
+        /// `POST /eth/v1/beacon/execution_payload_envelopes`
+        PublishPayload => "publish_payload",
+        /// `GET /eth/v1/beacon/execution_payload_envelopes/{block_root}`
+        Payload => "payload",
+        /// `POST /eth/v1/beacon/pool/payload_attestations`
+        SubmitPayloadAttestations => "submit_payload_attestations",
+        /// `POST /eth/v1/validator/proposer_preferences`
+        SubmitPreferences => "submit_preferences",
+        /// `POST /eth/v1/validator/builder_preferences`
+        SubmitBuilderPreferences => "submit_builder_preferences",
+        /// `POST /eth/v2/validator/aggregate_and_proofs`
+        SubmitAggregates => "submit_aggregates",
+        /// `POST /eth/v1/validator/contribution_and_proofs`
+        SubmitContributions => "submit_contributions",
+        /// `POST /eth/v1/beacon/pool/voluntary_exits`
+        SubmitExit => "submit_exit",
+        /// `POST /eth/v1/validator/register_validator`
+        RegisterValidators => "register_validators",
+        /// `POST /eth/v1/validator/prepare_beacon_proposer`
+        PrepareProposers => "prepare_proposers",
+        /// `POST /eth/v1/validator/beacon_committee_subscriptions`
+        CommitteeSubscriptions => "beacon_committee_subscriptions",
+        /// `POST /eth/v1/validator/sync_committee_subscriptions`
+        SyncSubscriptions => "sync_committee_subscriptions",
+        /// `GET /eth/v1/beacon/states/head/finality_checkpoints`
+        Finality => "finality_checkpoints",
+        /// `GET /eth/v1/beacon/states/head/committees`
+        Committees => "committees",
+        /// `POST /eth/v1/validator/liveness/{epoch}`
+        Liveness => "liveness",
+        /// `GET /eth/v1/beacon/blinded_blocks/{block_id}`, from Gloas on `GET /eth/v2/beacon/blocks/{block_id}`
+        BlockVotes => "block_votes",
+        /// `GET /eth/v1/events`
+        Events => "events",
+        /// `GET /eth/v1/beacon/states/head/pending_deposits`, `pending_consolidations` and `pending_partial_withdrawals`, and `validators` for their balances
+        Stakes => "stakes",
+        /// `POST /eth/v1/beacon/rewards/attestations/{epoch}`
+        Rewards => "rewards",
+        /// All of `/eth/v1/beacon/rewards`, with the headers and proposers of past epochs, for the accounts of what validators earned
+        Earnings => "earnings",
+        /// `GET /eth/v2/beacon/blocks/{block_root}`, from Gloas on its envelope, to see whom an own block has paid
+        Payout => "payout",
+        /// `GET /eth/v1/beacon/states/head/sync_committees`
+        SyncCommittee => "sync_committee",
+    }
 }
 
 impl Call {
-    /// Every kind, in the order of the enum: for tables and metrics.
-    pub const ALL: [Self; 40] = [
-        Self::Genesis,
-        Self::Spec,
-        Self::Version,
-        Self::Syncing,
-        Self::Validators,
-        Self::AttesterDuties,
-        Self::SyncDuties,
-        Self::ProposerDuties,
-        Self::PtcDuties,
-        Self::AttestationData,
-        Self::Header,
-        Self::ProduceBlock,
-        Self::PayloadAttestationData,
-        Self::Aggregate,
-        Self::Contribution,
-        Self::SubmitAttestations,
-        Self::SubmitSyncMessages,
-        Self::PublishBlock,
-        Self::PublishPayload,
-        Self::Payload,
-        Self::SubmitPayloadAttestations,
-        Self::SubmitPreferences,
-        Self::SubmitBuilderPreferences,
-        Self::SubmitAggregates,
-        Self::SubmitContributions,
-        Self::SubmitExit,
-        Self::RegisterValidators,
-        Self::PrepareProposers,
-        Self::CommitteeSubscriptions,
-        Self::SyncSubscriptions,
-        Self::Finality,
-        Self::Committees,
-        Self::Liveness,
-        Self::BlockVotes,
-        Self::Events,
-        Self::Stakes,
-        Self::Rewards,
-        Self::Earnings,
-        Self::Payout,
-        Self::SyncCommittee,
-    ];
-
-    /// The label used in logs, errors and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Genesis => "genesis",
-            Self::Spec => "spec",
-            Self::Version => "version",
-            Self::Syncing => "syncing",
-            Self::Validators => "validators",
-            Self::AttesterDuties => "attester_duties",
-            Self::SyncDuties => "sync_duties",
-            Self::ProposerDuties => "proposer_duties",
-            Self::PtcDuties => "ptc_duties",
-            Self::AttestationData => "attestation_data",
-            Self::Header => "header",
-            Self::ProduceBlock => "produce_block",
-            Self::PayloadAttestationData => "payload_attestation_data",
-            Self::Aggregate => "aggregate",
-            Self::Contribution => "contribution",
-            Self::SubmitAttestations => "submit_attestations",
-            Self::SubmitSyncMessages => "submit_sync_messages",
-            Self::PublishBlock => "publish_block",
-            Self::PublishPayload => "publish_payload",
-            Self::Payload => "payload",
-            Self::SubmitPayloadAttestations => "submit_payload_attestations",
-            Self::SubmitPreferences => "submit_preferences",
-            Self::SubmitBuilderPreferences => "submit_builder_preferences",
-            Self::SubmitAggregates => "submit_aggregates",
-            Self::SubmitContributions => "submit_contributions",
-            Self::SubmitExit => "submit_exit",
-            Self::RegisterValidators => "register_validators",
-            Self::PrepareProposers => "prepare_proposers",
-            Self::CommitteeSubscriptions => "beacon_committee_subscriptions",
-            Self::SyncSubscriptions => "sync_committee_subscriptions",
-            Self::Finality => "finality_checkpoints",
-            Self::Committees => "committees",
-            Self::Liveness => "liveness",
-            Self::BlockVotes => "block_votes",
-            Self::Events => "events",
-            Self::Stakes => "stakes",
-            Self::Rewards => "rewards",
-            Self::Earnings => "earnings",
-            Self::Payout => "payout",
-            Self::SyncCommittee => "sync_committee",
-        }
-    }
-
     /// Whether each node must take it for itself: it prepares for duties, and the others do not pass it on, or only once.
     #[must_use]
     pub const fn is_for_every_node(self) -> bool {

@@ -17,32 +17,20 @@ const ORIGIN: &[u8] = b"snapshot";
 /// Row of the binding table: number, hash and digest of a block that was to be remembered.
 const MILESTONE: &[u8] = b"milestone";
 
-/// What the contract's history says of a snapshot or a checkpoint.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Finding {
-    /// It is not read yet.
-    Unread,
-    /// The same.
-    Same,
-    /// Its block is not in the chain: it was reorganised, or never was.
-    OtherBlock,
-    /// The state at its block is another one.
-    OtherState,
-}
-
-impl Finding {
-    const ALL: [Self; 4] = [Self::Unread, Self::Same, Self::OtherBlock, Self::OtherState];
-
-    /// What it is called.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Unread => "unread",
-            Self::Same => "same",
-            Self::OtherBlock => "other_block",
-            Self::OtherState => "other_state",
-        }
+types::named_enum! {
+    /// What the contract's history says of a snapshot or a checkpoint.
+    /// A variant is stored as its position, so new ones go last.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Finding {
+        /// It is not read yet.
+        Unread => "unread",
+        /// It has the same state at that block.
+        Same => "same",
+        /// Its block is not in the chain: it was reorganised, or never was.
+        OtherBlock => "other_block",
+        /// The state at its block is another one.
+        OtherState => "other_state",
     }
 }
 

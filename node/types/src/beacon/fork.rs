@@ -10,62 +10,32 @@ byte_id! {
     ForkVersion, 4
 }
 
-/// A fork of the beacon chain, in the order of activation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum BeaconFork {
-    /// Genesis.
-    Phase0,
-    /// Sync committees.
-    Altair,
-    /// The merge.
-    Bellatrix,
-    /// Withdrawals.
-    Capella,
-    /// Blobs.
-    Deneb,
-    /// Attestations across committees.
-    Electra,
-    /// Data availability sampling.
-    Fulu,
-    /// Payloads apart from blocks.
-    Gloas,
+crate::named_enum! {
+    /// A fork of the beacon chain, in the order of activation. The names are those of the beacon API's version
+    /// header.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum BeaconFork {
+        /// Genesis.
+        Phase0 => "phase0",
+        /// Sync committees.
+        Altair => "altair",
+        /// The merge.
+        Bellatrix => "bellatrix",
+        /// Withdrawals.
+        Capella => "capella",
+        /// Blobs.
+        Deneb => "deneb",
+        /// Attestations across committees.
+        Electra => "electra",
+        /// Data availability sampling.
+        Fulu => "fulu",
+        /// Payloads apart from blocks.
+        Gloas => "gloas",
+    }
 }
 
 impl BeaconFork {
-    /// Every fork, in the order of activation.
-    pub const ALL: [Self; 8] = [
-        Self::Phase0,
-        Self::Altair,
-        Self::Bellatrix,
-        Self::Capella,
-        Self::Deneb,
-        Self::Electra,
-        Self::Fulu,
-        Self::Gloas,
-    ];
-
-    /// Lower-case name, as in the beacon API's version header.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Phase0 => "phase0",
-            Self::Altair => "altair",
-            Self::Bellatrix => "bellatrix",
-            Self::Capella => "capella",
-            Self::Deneb => "deneb",
-            Self::Electra => "electra",
-            Self::Fulu => "fulu",
-            Self::Gloas => "gloas",
-        }
-    }
-
-    /// The fork with this name.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|fork| fork.name() == name)
-    }
-
     /// The number of this fork in consensus data.
     #[must_use]
     pub const fn data_version(self) -> DataVersion {
