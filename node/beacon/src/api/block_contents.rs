@@ -220,52 +220,25 @@ fn votes_of<P: Preset>(
     layout: fn(AttestationElectra<P>) -> AnyAttestation,
 ) -> Result<BlockVotes, CallError> {
     let fork = block.fork();
+    macro_rules! of {
+        ($block:expr, $attestations:expr) => {{
+            let body = &$block.message.body;
+            Ok(votes(fork, &$block.message, $attestations, &body.sync_aggregate, &body.voluntary_exits))
+        }};
+    }
+    let electra = |attestation| Aggregate::Electra(layout(attestation));
     match block {
-        SignedProposal::BlindedCapella(block) => {
-            let body = &block.message.body;
-            Ok(votes(
-                fork,
-                &block.message,
-                phase0(&body.attestations),
-                &body.sync_aggregate,
-                &body.voluntary_exits,
-            ))
-        }
-        SignedProposal::BlindedDeneb(block) => {
-            let body = &block.message.body;
-            Ok(votes(
-                fork,
-                &block.message,
-                phase0(&body.attestations),
-                &body.sync_aggregate,
-                &body.voluntary_exits,
-            ))
-        }
+        SignedProposal::BlindedCapella(block) => of!(block, phase0(&block.message.body.attestations)),
+        SignedProposal::BlindedDeneb(block) => of!(block, phase0(&block.message.body.attestations)),
         SignedProposal::BlindedElectra(block) | SignedProposal::BlindedFulu(block) => {
-            let body = &block.message.body;
-            let attestations = body.attestations.iter().cloned().map(|one| Aggregate::Electra(layout(one)));
-            Ok(votes(
-                fork,
-                &block.message,
-                attestations.collect(),
-                &body.sync_aggregate,
-                &body.voluntary_exits,
-            ))
+            of!(block, block.message.body.attestations.iter().cloned().map(electra).collect())
         }
         SignedProposal::Gloas(block) => {
-            let body = &block.message.body;
             // The bytes are those of Electra.
-            let electra = |one: &AttestationGloas<P>| AttestationElectra::from_ssz_bytes(&one.as_ssz_bytes());
-            let attestations =
-                body.attestations.iter().map(|one| Ok(Aggregate::Electra(layout(electra(one)?))));
-            let attestations = attestations.collect::<Result<_, _>>();
-            Ok(votes(
-                fork,
-                &block.message,
-                attestations.map_err(|error: DecodeError| CallError::Malformed(format!("{error:?}")))?,
-                &body.sync_aggregate,
-                &body.voluntary_exits,
-            ))
+            let decode = |one: &AttestationGloas<P>| AttestationElectra::from_ssz_bytes(&one.as_ssz_bytes());
+            let malformed = |error: DecodeError| CallError::Malformed(format!("{error:?}"));
+            let attestations = block.message.body.attestations.iter().map(|one| decode(one).map(electra));
+            of!(block, attestations.collect::<Result<_, _>>().map_err(malformed)?)
         }
         SignedProposal::Capella(_)
         | SignedProposal::Deneb(_)
