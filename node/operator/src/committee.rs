@@ -288,7 +288,7 @@ impl Committee {
         }
         for (id, run) in std::mem::take(&mut self.runs) {
             self.context.drops.count(DropReason::TooManyWaiting, run.dropped_messages());
-            self.early.ended(id);
+            self.early.note_ended(id);
         }
         self.context.end_all(self.id, reason);
     }
@@ -374,7 +374,7 @@ impl Committee {
         }
         // What was to be prepared up to this slot is prepared.
         let _nobodys = self.early.take(slot, |_| false);
-        self.early.forget(slot.saturating_sub(rules.slots_per_epoch()));
+        self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
         self.repeat_exits();
     }
 
@@ -451,7 +451,7 @@ impl Committee {
             if id.role() == RunnerRole::Committee {
                 self.interpreter.decided().end(id.slot);
             }
-            self.early.ended(id);
+            self.early.note_ended(id);
             self.context.journal.write(id.slot, self.id);
         }
     }

@@ -231,7 +231,7 @@ pub(crate) async fn aggregates(
         return Some(found);
     }
     // The committee may have decided on a head that nobody else knows: then the others' votes are aggregated.
-    let data = context.attestation_data.data(slot, None, note).await?;
+    let data = context.attestation_data.get(slot, None, note).await?;
     aggregates_of(context, slot, wanted, (&data, data.beacon_block_root), None, note).await
 }
 

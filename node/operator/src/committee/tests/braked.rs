@@ -72,7 +72,7 @@ async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withhe
         })
     });
     let request = SignRequest { slot, tasks: both.collect() };
-    let mut votes = signer.sign_votes(vec![(Arc::clone(&signers), request)]).await.remove(0);
+    let mut votes = signer.sign_committee_duties(vec![(Arc::clone(&signers), request)]).await.remove(0);
     votes.retain(|one| one.validator == validator);
     votes.sort_by_key(|one| one.role != BeaconRole::Attester);
 
