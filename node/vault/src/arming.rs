@@ -1,4 +1,4 @@
-//! Arming lets a share sign, above a floor; disarming ends that.
+//! Arming a key share loads it for signing and sets its minimum watermarks. Disarming unloads it.
 
 use types::{Epoch, PublicKeyBytes};
 
@@ -9,26 +9,28 @@ use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// How the floor enters when a share is armed.
+/// Whether loading a share for signing raises its existing watermarks to the watermark floor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arming {
-    /// The share was ours all the time (a restart): watermarks of an armed share stay as they are, and the floor is for shares
-    /// the history does not know or that were disarmed.
+    /// The node restarted. A share that is stored as armed for signing keeps its watermarks; only unknown or
+    /// disarmed shares are raised to the watermark floor.
     Resume,
-    /// The share was just assigned to us, or its cluster was reactivated: the floor holds in any case.
+    /// The share was just assigned to us, or its cluster was reactivated. Its watermarks are always raised to
+    /// the floor.
     Anew,
 }
 
 impl Vault {
-    /// Arms shares at one floor: their watermarks are durable when this returns, and they can sign. Arming twice is arming once.
+    /// Arms shares for signing: stores their watermarks, raised to `floor` as `arming` specifies, and loads
+    /// their secret keys. Idempotent.
     ///
     /// # Errors
-    /// A secret that is not that of its share; a failure of the history. Nothing is armed then.
+    /// A secret key does not match its share's public key, or the database failed. No share is armed then.
     pub fn arm(&self, shares: Vec<ArmShare>, floor: Floor, arming: Arming) -> Result<(), ArmError> {
         self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
-    /// As [`Vault::arm`], each share at its own floor.
+    /// Arms shares for signing like [`Vault::arm`], each with its own watermark floor.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -45,15 +47,17 @@ impl Vault {
         Ok(())
     }
 
-    /// The target of the latest attestation that the history holds of a share. Unlike its watermark, that is never a floor.
+    /// Returns the target epoch of a share's latest recorded attestation. Unlike the target watermark, which
+    /// arming and imports also raise, it shows that this node permitted an attestation.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn last_target(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
         Ok(history::attestations(&self.history, share)?.last().map(|vote| vote.target))
     }
 
-    /// Writes the watermarks of shares that are being armed, in one transaction, and returns them.
+    /// Stores the watermarks of shares that are being armed for signing, in one transaction, and returns
+    /// them.
     pub(crate) fn record_armed(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
@@ -68,7 +72,8 @@ impl Vault {
                 let kept = old.filter(|row| row.armed && arming == Arming::Resume);
                 let watermarks =
                     kept.map_or_else(|| floor.raise(old.map(|row| row.watermarks)), |row| row.watermarks);
-                // Other clients keep their history under the validator's key.
+                // Other validator clients export their signing history under the validator's public key, so
+                // watermarks imported for that key apply to the share too.
                 let imported =
                     tables.watermarks(&share.validator)?.filter(|row| row.known_validator().is_none());
                 let watermarks = imported.map_or(watermarks, |row| watermarks.raised_to(row.watermarks));
@@ -90,11 +95,12 @@ impl Vault {
         Ok(recorded)
     }
 
-    /// Notes the validator that each share was given to us for, in this order, in one transaction. A share belongs to its first validator for ever:
-    /// returns those that were asked for by another one.
+    /// Binds each share to the validator that it was registered for, in order and in one transaction. A share
+    /// stays bound to its first validator. Returns the entries whose share is already bound to a different
+    /// one.
     ///
     /// # Errors
-    /// A failure of the history. Nothing is noted then.
+    /// The database failed. Nothing is changed then.
     pub fn claim(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -115,11 +121,12 @@ impl Vault {
         })
     }
 
-    /// Corrects whose these shares are, by a reading of the contract's whole history: a false checkpoint may have named another validator. Their
-    /// watermarks stay.
+    /// Binds shares to the given validators, replacing earlier bindings and keeping the watermarks. Used
+    /// after all contract events have been read, since a forged registry checkpoint may have named the wrong
+    /// validator.
     ///
     /// # Errors
-    /// A failure of the history. Nothing is changed then.
+    /// The database failed. Nothing is changed then.
     pub fn rebind(&self, firsts: &[Signer]) -> Result<(), HistoryError> {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -135,10 +142,11 @@ impl Vault {
         })
     }
 
-    /// Whether a restart finds all of these shares as it left them, so that [`Arming::Resume`] needs no floor.
+    /// Returns `true` if all these shares are stored as armed for signing, so that a restart
+    /// ([`Arming::Resume`]) leaves their watermarks unchanged.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn are_armed(&self, shares: &[PublicKeyBytes]) -> Result<bool, HistoryError> {
         for share in shares {
             if !self.watermarks_row(share)?.is_some_and(|row| row.armed) {
@@ -148,10 +156,11 @@ impl Vault {
         Ok(true)
     }
 
-    /// Raises the watermarks of every armed share to this floor. The others get a floor when they are armed.
+    /// Raises the watermarks of every share that is armed for signing to `floor`. Other shares get a floor
+    /// when they are armed.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
         let shares = history::shares(&self.history)?;
         self.history.transact(|transaction| {
@@ -178,10 +187,12 @@ impl Vault {
         })
     }
 
-    /// Disarms shares: their secrets are dropped at once, their watermarks stay and the next arming raises them to the floor.
+    /// Unloads shares, which stop signing at once. Their watermarks are kept, and are raised to a new floor
+    /// if they are armed again. A secret key stays in memory only while another validator uses the share, or
+    /// a database failure has stopped it.
     ///
     /// # Errors
-    /// A failure of the history. The secrets are gone all the same.
+    /// The database failed. The shares are unloaded nevertheless.
     pub fn disarm(&self, signers: &[Signer]) -> Result<(), HistoryError> {
         let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.release(**signer)).collect();
         unused.iter().for_each(|signer| self.keys.floors.remove(&signer.share));

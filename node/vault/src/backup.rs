@@ -1,8 +1,9 @@
-//! The signing history in a backup, and what makes an outdated one safe.
+//! Backup and restore of the slashing protection database.
 //!
-//! Nobody can tell on an empty machine what was signed after a backup was taken. So a restored history is never trusted to be complete: its shares
-//! are disarmed, which puts them under the floor at the next start, and it is *provisional*: the floor follows the present until the node has
-//! made sure that no other copy of the operator runs.
+//! A new host cannot know what was signed after the backup was taken, so a restored database is never assumed
+//! to be complete. Its shares are stored as disarmed, which raises their watermarks to the current epoch at
+//! the next start. It is also *provisional*: the watermarks keep following the current slot until the node
+//! has checked that no duplicate instance of the operator is running.
 
 use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
@@ -17,7 +18,8 @@ use crate::vault::Vault;
 
 pub(crate) const RESTORED: &[u8] = b"restored";
 
-/// Everything in a history that decides what may be signed. Single votes are left out: the watermarks cover them.
+/// A backup of everything in the slashing protection database that decides what may be signed. Individual
+/// attestations and blocks are left out, as the watermarks cover them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HistoryBackup {
     genesis_validators_root: Option<Root>,
@@ -29,6 +31,7 @@ pub struct HistoryBackup {
     brakes: Vec<Brake>,
 }
 
+/// A key share's validator and watermarks in a backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Share {
     share: PublicKeyBytes,
@@ -39,16 +42,17 @@ struct Share {
 }
 
 impl Share {
+    /// Returns the saved watermarks as a lower bound for the stored ones.
     const fn floor(&self) -> Floor {
         Floor::known(self.source, self.target, self.slot)
     }
 }
 
 impl HistoryBackup {
-    /// Reads a history, also while it signs.
+    /// Takes a backup of the database. The node may be signing meanwhile.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
         let share = |(share, WatermarksRow { validator, watermarks, .. })| Share {
             share,
@@ -73,7 +77,8 @@ impl HistoryBackup {
         self.shares.len()
     }
 
-    /// The watermarks as [`crate::interchange::export`] writes them; `None` before the history is bound to a chain.
+    /// Returns the watermarks as an EIP-3076 interchange document, or `None` if the database was not bound to
+    /// a chain yet.
     #[must_use]
     pub fn interchange(&self) -> Option<Interchange> {
         let watermarks =
@@ -81,11 +86,12 @@ impl HistoryBackup {
         Some(Interchange::of_watermarks(self.genesis_validators_root?, self.shares.iter().map(watermarks)))
     }
 
-    /// How many shares of `db` are missing here, or have signed since. Zero if this is ahead for any share: then each has what the other lacks,
-    /// and only their merger is safe.
+    /// Returns the number of shares in `db` that this backup lacks or has lower watermarks for. Returns zero
+    /// if the backup is ahead of `db` for any share: then neither replaces the other, and they must be
+    /// merged.
     ///
     /// # Errors
-    /// [`HistoryError::OtherChain`]; a failure of the history.
+    /// [`HistoryError::OtherChain`], or a database failure.
     pub fn shares_ahead(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
         if let Some((found, expected)) = history::bound_chain(db)?.zip(self.genesis_validators_root)
             && found != expected
@@ -104,10 +110,11 @@ impl HistoryBackup {
         Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
     }
 
-    /// Merges this into a history, in one transaction. No watermark is lowered, and the history is provisional afterwards.
+    /// Merges the backup into `db` in one transaction. No watermark is lowered, and the database is flagged
+    /// as restored.
     ///
     /// # Errors
-    /// [`HistoryError::OtherChain`]; a failure of the history. Nothing is changed then.
+    /// [`HistoryError::OtherChain`], or a database failure. Nothing is changed then.
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
         db.transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -135,6 +142,7 @@ impl HistoryBackup {
     }
 }
 
+/// Reads all rows of a table whose values are slots.
 fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
     let mut rows = Vec::new();
     db.visit(table, &[], |key, value| {
@@ -144,26 +152,28 @@ fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, His
 }
 
 impl Vault {
-    /// Whether the operator may have been working elsewhere until now: the history is restored, or has never taken part in a consensus.
+    /// Returns `true` if the operator may have been running elsewhere until now: the database was restored
+    /// from a backup, or has never recorded a consensus instance.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn is_provisional(&self) -> Result<bool, HistoryError> {
         Ok(self.is_restored()? || self.last_consensus()?.is_none())
     }
 
-    /// Whether the history is restored and the node has not worked with it yet.
+    /// Returns `true` if the database was restored from a backup and [`Vault::confirm_restore`] has not been
+    /// called since.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn is_restored(&self) -> Result<bool, HistoryError> {
         Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some())
     }
 
-    /// Notes that no other copy of the operator runs: from now on a restored history is complete.
+    /// Clears the flag of a restored database. Call it once no duplicate instance of the operator was found.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn confirm_restore(&self) -> Result<(), HistoryError> {
         self.history.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, RESTORED)?))
     }

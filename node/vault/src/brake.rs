@@ -1,10 +1,11 @@
-//! The slashing brake: the owners for whom no attestation or block is to be signed, because one of their validators was slashed.
+//! The slashing brake: once a validator is slashed, no attestation or block is signed for any validator of
+//! the same owner until the operator releases the brake.
 //!
-//! A brake goes from engaged to released and never back, so a backup or the history of a standby group is merged by taking the later state. It holds
-//! from the moment at which it is in memory, also while the disk or the group takes no write. The vault knows no owners of shares: its caller asks
-//! [`Vault::is_braked`].
+//! A brake goes from engaged to released and never back, so merging a backup or a standby group's rows keeps
+//! the later state. A brake takes effect as soon as it is in memory, even while the disk or the group accepts
+//! no writes. The vault does not know the owners of shares, so its caller must check [`Vault::is_braked`].
 //!
-//! **Bound**: one row for each validator of this operator that was slashed.
+//! **Bound**: one row for each slashed validator of this operator.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,19 +19,21 @@ use crate::group::SharedRow;
 use crate::history::Tables;
 use crate::vault::Vault;
 
-/// In the table `binding`, before the owner and the validator. The value is one byte: 1 once it is released.
+/// Key prefix in the table `binding`, followed by the owner and the validator. The value is one byte: 0 for
+/// engaged, 1 for released.
 const PREFIX: &[u8] = b"brake/";
-/// The first byte of a shared key, before the same.
+/// Key prefix in a standby group's shared database, followed by the owner and the validator.
 pub(crate) const SHARED: u8 = b'b';
 
-/// The brake that one slashing has engaged.
+/// A slashing brake: because `validator` was slashed, no attestation or block is signed for any validator of
+/// `owner` until the brake is released.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Brake {
-    /// Whose validators it stops.
+    /// The owner whose validators are stopped.
     pub owner: Address,
     /// The validator that was slashed.
     pub validator: PublicKeyBytes,
-    /// A person has released it.
+    /// Whether the operator has released the brake by hand.
     pub is_released: bool,
 }
 
@@ -39,7 +42,7 @@ impl Brake {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
 
-    /// `name` is a key without its prefix.
+    /// Decodes a stored slashing brake. `name` is the row's key without its prefix.
     pub(crate) fn decode(name: &[u8], value: &[u8]) -> Option<Self> {
         let (owner, validator) = name.split_first_chunk::<20>()?;
         let is_released = match value {
@@ -50,25 +53,28 @@ impl Brake {
         Some(Self { owner: Address::from(*owner), validator: validator.try_into().ok()?, is_released })
     }
 
+    /// Encodes the slashing brake as a row of a standby group's shared database.
     pub(crate) fn shared(&self) -> SharedRow {
         SharedRow { key: self.key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
 
-/// Whether each is released.
+/// Maps (owner, slashed validator) to whether that slashing brake is released.
 type States = BTreeMap<(Address, PublicKeyBytes), bool>;
 
-/// The brakes in memory: those of the history, and those that could not be written yet.
+/// All slashing brakes in memory, including those that are not written to the database yet.
 #[derive(Default)]
 pub(crate) struct Brakes(Mutex<States>);
 
 impl Brakes {
+    /// Loads the slashing brakes from the database.
     pub(crate) fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();
         brakes.raise(&stored(db)?);
         Ok(brakes)
     }
 
+    /// Merges slashing brakes into memory. A released brake stays released.
     fn raise(&self, brakes: &[Brake]) {
         let mut states = self.lock();
         for brake in brakes {
@@ -76,12 +82,13 @@ impl Brakes {
         }
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
+    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, States> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
+/// Reads all slashing brakes from the database.
 pub(crate) fn stored(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
     let mut brakes = Vec::new();
     db.visit(HistoryTable::Binding, PREFIX, |key, value| {
@@ -92,7 +99,8 @@ pub(crate) fn stored(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 }
 
 impl Tables<'_, '_> {
-    /// Stores a brake, unless that state or a later one is there. True if it was not.
+    /// Stores a slashing brake, unless it is stored already in the same state or as released. Returns `true`
+    /// if it was written.
     pub(crate) fn raise_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
         let (key, value) = (brake.key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
@@ -104,14 +112,14 @@ impl Tables<'_, '_> {
 }
 
 impl Vault {
-    /// Whether a brake of this owner is engaged. Does not block.
+    /// Returns `true` if a slashing brake stops this owner's validators. Does no I/O.
     #[must_use]
     pub fn is_braked(&self, owner: Address) -> bool {
         let of_owner = (owner, PublicKeyBytes([0; 48]))..=(owner, PublicKeyBytes([0xff; 48]));
         self.brakes.lock().range(of_owner).any(|(_, is_released)| !is_released)
     }
 
-    /// Every brake, by owner and validator. Does not block.
+    /// Returns all slashing brakes, sorted by owner and validator. Does no I/O.
     #[must_use]
     pub fn brakes(&self) -> Vec<Brake> {
         let states = self.brakes.lock();
@@ -121,7 +129,8 @@ impl Vault {
             .collect()
     }
 
-    /// Engages the brake for a slashed validator, in memory: call [`Self::save_brakes`] next. False if it was engaged before, released or not.
+    /// Engages the slashing brake for a slashed validator, in memory only: call [`Self::save_brakes`] next.
+    /// Returns `false` if this validator already has a brake, engaged or released.
     pub fn engage_brake(&self, owner: Address, validator: PublicKeyBytes) -> bool {
         let mut states = self.brakes.lock();
         let is_new = !states.contains_key(&(owner, validator));
@@ -129,10 +138,10 @@ impl Vault {
         is_new
     }
 
-    /// Writes the brakes that are in memory only, if there are any.
+    /// Writes the slashing brakes that exist only in memory to the database.
     ///
     /// # Errors
-    /// A failure of the history, or [`HistoryError::Fenced`]. They hold all the same, until the process ends.
+    /// A database failure, or [`HistoryError::Fenced`]. The brakes still apply until the process ends.
     pub fn save_brakes(&self) -> Result<(), HistoryError> {
         let mut unsaved = self.brakes();
         if !unsaved.is_empty() {
@@ -142,18 +151,20 @@ impl Vault {
         self.write_brakes(&unsaved)
     }
 
-    /// Takes over the brakes that were merged into the history. Call before a machine of a standby group signs.
+    /// Loads the slashing brakes that were merged into the database from a standby group. Call it before this
+    /// member of the group signs.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn load_brakes(&self) -> Result<(), HistoryError> {
         stored(&self.history).map(|stored| self.brakes.raise(&stored))
     }
 
-    /// Releases the engaged brakes of an owner, durably. Returns the validators that had engaged them.
+    /// Releases an owner's engaged slashing brakes and stores that. Returns the slashed validators that had
+    /// caused them.
     ///
     /// # Errors
-    /// A failure of the history, or [`HistoryError::Fenced`]. They stay engaged then.
+    /// A database failure, or [`HistoryError::Fenced`]. The brakes stay engaged then.
     pub fn release_brakes(&self, owner: Address) -> Result<Vec<PublicKeyBytes>, HistoryError> {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();
@@ -162,6 +173,7 @@ impl Vault {
         Ok(released.iter().map(|brake| brake.validator).collect())
     }
 
+    /// Writes slashing brakes to the database, and to the standby group's shared database if there is one.
     fn write_brakes(&self, brakes: &[Brake]) -> Result<(), HistoryError> {
         if brakes.is_empty() {
             return Ok(());

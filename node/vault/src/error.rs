@@ -1,66 +1,67 @@
-//! Refusals of the vault and failures of its history.
+//! The reasons for refusing a signature, and the errors of the slashing protection database.
 
 use store::StoreError;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::rules::RuleViolation;
 
-/// Why the vault does not sign.
+/// Why the vault refuses to sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// The share is not armed in this process.
+    /// The share is not loaded for signing, or is waiting until the current slot is certain.
     #[error("the share is not activated")]
     NotArmed,
-    /// The history knows nothing of the share, so nothing can be excluded.
+    /// The database has no watermarks for the share, so a slashable conflict cannot be ruled out.
     #[error("the slashing protection database has no record of the share")]
     NoRecord,
-    /// The history failed for this share: it signs nothing until the history takes writes again.
+    /// A database write for this share failed. It signs nothing until the database has recovered.
     #[error(
         "slashing protection database failure: this share cannot sign until the database is writable again"
     )]
     Stopped,
-    /// The standby group has not confirmed the record.
+    /// The standby group's shared database did not confirm the write, so this node may not be the active
+    /// member.
     #[error("fenced: this machine is not the active member of its standby group")]
     Fenced,
-    /// The object is for a time that has not come.
+    /// The attestation or block is for a future slot.
     #[error("cannot sign for future slot {slot}: the current slot is {now}")]
     Future {
-        /// Of the object.
+        /// The message's slot.
         slot: Slot,
-        /// The current one.
+        /// The current slot.
         now: Slot,
     },
-    /// The target of a vote is not the epoch of its slot.
+    /// The attestation's target epoch is not the epoch of its slot.
     #[error("the attestation's target epoch {target} is not the epoch of slot {slot}")]
     TargetNotOfSlot {
-        /// Of the vote.
+        /// As in the attestation.
         target: Epoch,
-        /// Of the vote.
+        /// As in the attestation.
         slot: Slot,
     },
-    /// Nobody asked for this exit, as far as the history knows.
+    /// The database holds no request of the owner for this voluntary exit.
     #[error(
         "voluntary exit not signed: the slashing protection database has no record that the owner requested it"
     )]
     NotRequested,
-    /// The remote signer gave no usable answer.
+    /// The remote signer is unreachable, or its response is invalid.
     #[error("the remote signer is not available: see `capstan status`")]
     SignerDown,
-    /// The remote signer answered with a refusal.
+    /// The remote signer refused the request.
     #[error("the remote signer refused")]
     SignerRefused,
-    /// Signing it could be slashed for.
+    /// The signature could be slashable.
     #[error("slashable: {0}")]
     Slashable(#[from] RuleViolation),
 }
 
-/// The signing history cannot be used.
+/// Why the slashing protection database cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum HistoryError {
     /// The database failed.
     #[error(transparent)]
     Store(#[from] StoreError),
-    /// A row passed its checksum and is not laid out as the schema says.
+    /// A row has a valid checksum but does not match the schema.
     #[error(
         "malformed row in the slashing protection database (table `{table}`): replace only `history.redb` with its newest copy"
     )]
@@ -68,46 +69,47 @@ pub enum HistoryError {
         /// The table.
         table: &'static str,
     },
-    /// The standby group has not confirmed the record.
+    /// The standby group's shared database did not confirm the write, so this node may not be the active
+    /// member.
     #[error("{}", Refused::Fenced)]
     Fenced,
-    /// The history belongs to a standby group, and the node is to run alone.
+    /// The database belongs to a standby group, but the node is configured to run alone.
     #[error(
         "this slashing protection database belongs to a standby group, whose other machines may have signed more: set standby.etcd_urls \
          again. To leave the group, stop every machine and run `capstan standby dissolve` before you remove the setting"
     )]
     InGroup,
-    /// A row of the standby group is not understood.
+    /// A row of the standby group's shared database cannot be decoded.
     #[error(
         "the shared slashing protection database has a row in an unsupported format: upgrade this machine"
     )]
     SharedLayout,
-    /// A node counts slots otherwise than the history of its signer.
+    /// A node's genesis time, slot length or epoch length differs from that in the remote signer's database.
     #[error(
         "the slashing protection database was created with a different genesis time or slot length: check the network and the data directory"
     )]
     OtherClock,
-    /// The history belongs to another beacon chain.
+    /// The database belongs to another beacon chain.
     #[error(
         "the slashing protection database belongs to the chain with genesis validators root {found}, the beacon node serves {expected}: \
          check the network and the data directory"
     )]
     OtherChain {
-        /// Of the history.
+        /// The database's root.
         found: Root,
-        /// Of the beacon node.
+        /// The beacon node's root.
         expected: Root,
     },
 }
 
 impl HistoryError {
-    /// True when trying again later may help.
+    /// Returns `true` if the error may be transient, so that a retry can succeed.
     #[must_use]
     pub fn may_pass(&self) -> bool {
         if let Self::Store(error) = self { error.may_pass() } else { !self.operator_must_decide() }
     }
 
-    /// True when trying again cannot help and a person must choose (exit code 3 of the commands).
+    /// Returns `true` if no retry can help and the operator must intervene. Commands then exit with code 3.
     #[must_use]
     pub const fn operator_must_decide(&self) -> bool {
         match self {
@@ -122,19 +124,19 @@ impl HistoryError {
     }
 }
 
-/// Why shares cannot be armed.
+/// Why key shares could not be loaded for signing.
 #[derive(Debug, thiserror::Error)]
 pub enum ArmError {
-    /// The secret is not that of the share's public key.
+    /// The secret key does not match the share's public key.
     #[error("the secret key does not match share {share}")]
     KeyMismatch {
         /// Public key of the share.
         share: PublicKeyBytes,
     },
-    /// Nobody here can decrypt the shares.
+    /// The shares are encrypted, and no remote signer is configured to decrypt them.
     #[error("encrypted shares need a remote signer")]
     NoRemote,
-    /// The history failed; nothing was armed.
+    /// The database failed, and no share was loaded.
     #[error(transparent)]
     History(#[from] HistoryError),
 }

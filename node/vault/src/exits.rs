@@ -1,10 +1,12 @@
-//! Exits in flight: what a validator's owner asked for on the contract and no beacon node has yet.
+//! Pending voluntary exits: requested by the validator's owner on the SSV contract, and not yet submitted to
+//! a beacon node.
 //!
-//! An exit cannot be taken back, and the event that asks for it is seen once. So the request is durable before anything is done
-//! about it, it is still there after a restart, and [`crate::Vault::sign_objects`] signs no exit without one.
+//! An exit is irreversible, and the contract event that requests it is processed only once. So the request is
+//! stored before it is acted on, it survives a restart, and [`crate::Vault::sign_objects`] signs no exit
+//! without one.
 //!
-//! **Bound**: one request for each validator, the first of the newest epoch, and at most [`MAX_PENDING`] of them; what comes beyond is refused with
-//! [`ExitError::TooMany`].
+//! **Bound**: one request per validator (the first one of the latest epoch), and at most [`MAX_PENDING`] in
+//! all. Further ones are refused with [`ExitError::TooMany`].
 
 use store::{HistoryTable, StoreError};
 use types::beacon::VoluntaryExit;
@@ -15,25 +17,25 @@ use crate::history::{Tables, read_slot, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// Requests that are held at once: many times what one operator may have as validators.
+/// Maximum number of pending exit requests: many times the number of validators that an operator can have.
 pub const MAX_PENDING: usize = 1 << 16;
 
-/// An exit that was requested and is not done.
+/// A voluntary exit that the owner has requested and that is not completed yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct PendingExit {
-    /// The slot of its duty, the same at every operator. Its epoch is that of the exit.
+    /// The slot of the exit duty, which is the same at every operator. Its epoch is the exit's epoch.
     pub slot: Slot,
-    /// Who leaves.
+    /// The exiting validator.
     pub validator: PublicKeyBytes,
 }
 
-/// Why a request is not held.
+/// Why an exit request was not stored.
 #[derive(Debug, thiserror::Error)]
 pub enum ExitError {
     /// Too many exits are pending.
     #[error("too many pending exits ({MAX_PENDING}): new requests are refused until some complete")]
     TooMany,
-    /// The history failed.
+    /// The database failed.
     #[error(transparent)]
     History(#[from] HistoryError),
 }
@@ -45,27 +47,31 @@ impl From<StoreError> for ExitError {
 }
 
 impl Vault {
-    /// Records that an exit was requested; durable when this returns. True if it is new: a request of the same validator
-    /// gives way only to one of a later epoch. In the same epoch the signed message would be the same, and peers ignore a second duty.
+    /// Stores an exit request durably, and returns `true` if it is new. It replaces the validator's earlier
+    /// request only if its epoch is later: within one epoch the signed message would be the same, and peers
+    /// ignore a second exit duty.
     ///
     /// # Errors
-    /// [`ExitError::TooMany`]; a failure of the history. The request is not held then.
+    /// [`ExitError::TooMany`], or a database failure. The request is not stored then.
     pub fn put_exit(&self, exit: PendingExit) -> Result<bool, ExitError> {
         self.put_exit_within(exit, MAX_PENDING)
     }
 
-    /// As [`Self::put_exit`] for each, in one transaction. Answers in their order.
+    /// Stores several exit requests like [`Self::put_exit`], in one transaction. The results are in the same
+    /// order.
     ///
     /// # Errors
-    /// A failure of the history. None of the requests is held then.
+    /// The database failed. None of the requests is stored then.
     pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
         self.put_exits_within(exits, MAX_PENDING)
     }
 
+    /// Stores an exit request, unless `bound` requests are pending for other validators.
     pub(crate) fn put_exit_within(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
         self.put_exits_within(&[exit], bound)?.pop().unwrap_or(Ok(false))
     }
 
+    /// Stores exit requests in one transaction, up to `bound` pending ones in all.
     fn put_exits_within(
         &self,
         exits: &[PendingExit],
@@ -92,18 +98,18 @@ impl Vault {
         })
     }
 
-    /// Whether this very request is held.
+    /// Returns `true` if an exit request with this validator and slot is stored.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn holds_exit(&self, exit: PendingExit) -> Result<bool, HistoryError> {
         Ok(stored_slot(self.history(), HistoryTable::Exits, &exit.validator.0)? == Some(exit.slot))
     }
 
-    /// The exits that were requested and are not done, oldest slot first.
+    /// Returns the pending exit requests, in ascending order of slot.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn pending_exits(&self) -> Result<Vec<PendingExit>, HistoryError> {
         let mut exits = Vec::new();
         self.history().visit(HistoryTable::Exits, &[], |key, value| {
@@ -114,10 +120,11 @@ impl Vault {
         Ok(exits)
     }
 
-    /// Removes requests that are done or given up, in one transaction. A newer request of the same validator stays.
+    /// Removes completed or abandoned exit requests, in one transaction. A newer request for the same
+    /// validator is kept.
     ///
     /// # Errors
-    /// A failure of the history. The requests are still held then, and will be seen again.
+    /// The database failed. The requests stay pending, and will be processed again.
     pub fn end_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -130,10 +137,11 @@ impl Vault {
         })
     }
 
-    /// Removes the requests of validators that were removed from the contract: a request must not carry over to a new registration.
+    /// Removes the exit requests of validators that were removed from the contract, so that they do not apply
+    /// to a later registration.
     ///
     /// # Errors
-    /// A failure of the history. The requests are still held then.
+    /// The database failed. The requests stay pending then.
     pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
         self.history().transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -146,7 +154,7 @@ impl Vault {
         })
     }
 
-    /// Whether the history holds the request that this exit answers.
+    /// Checks that the owner has requested this validator's exit for the epoch of `exit`.
     pub(crate) fn check_exit(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
         match stored_slot(self.history(), HistoryTable::Exits, &signer.validator.0) {
             Ok(Some(slot)) if self.chain().network.epoch_of(slot) == exit.epoch => Ok(()),
@@ -165,12 +173,13 @@ pub(crate) fn pending(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryEr
 }
 
 impl Tables<'_, '_> {
+    /// Returns the duty slot of a validator's pending exit request.
     fn exit(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
         self.slot(HistoryTable::Exits, &validator.0)
     }
 
     fn exits(&mut self) -> Result<Vec<store::Row>, HistoryError> {
-        // Keys have 48 bytes, so all are below this bound.
+        // Keys are 48 bytes long, so this range covers all of them.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)
     }
 

@@ -1,4 +1,5 @@
-//! A vault whose disk fails when told to, for the tests of crates that cannot reach the database (feature `faulty-disk`).
+//! A vault whose disk can be made to fail, for tests in crates that do not depend on `store` (feature
+//! `faulty-disk`).
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -10,7 +11,7 @@ use types::rules::ChainRules;
 use crate::{HistoryError, Vault};
 
 impl Vault {
-    /// A vault over a new history in memory, and the switch that breaks its disk.
+    /// Returns a vault on a new in-memory database, and a flag that makes its disk fail when set.
     ///
     /// # Errors
     /// As [`Vault::open`].

@@ -1,91 +1,108 @@
-//! The floor: what a share must not sign below when it is armed.
+//! The watermark floor: the values to which a share's watermarks are raised when it is armed for signing.
 //!
-//! A share may have signed elsewhere until a moment ago: on another machine of the same operator, or here before the
-//! history was lost. Its validator may have been with other operators until a moment ago, whose shares are others and whose history is not
-//! ours; those of them that did not hear of the move yet go on. Nothing of all that is known, so arming sets watermarks that keep every
-//! later vote and block clear of it.
+//! A share may have signed elsewhere until a moment ago: on another host of the same operator, or on this one
+//! before the slashing protection database was lost. Its validator may also have been with other operators
+//! until a moment ago. They have other shares and their own databases, and they keep signing until they see
+//! the move. This node knows none of those signatures, so arming sets watermarks under which no later
+//! attestation or block can conflict with them.
 //!
 //! # Rule
 //!
-//! Let `e` be the current epoch, `r` the epoch of the block that gave us the share, by that block's own time. Every committee waits for
-//! one full epoch after it was given a validator ([`Floor::assigned`]): let `f = max(e, r + 1)`.
+//! Let `e` be the current epoch, and `r` the epoch of the execution block that assigned the share to us, by
+//! that block's timestamp. Every committee waits for one full epoch after it is assigned a validator
+//! ([`Floor::assigned`]), so let `f = max(e, r + 1)`. If the share was not newly assigned ([`Floor::now`]),
+//! `f = e`.
 //!
-//! Target floor: `f`. Source floor: `f - 1`, or the justified epoch `j` that our own synced beacon node reports when `j < f - 1`.
-//! Block floor: the current slot, at least the last one of `r + 1`. Afterwards a vote needs `source >= source floor` and `target > f`, a block a
-//! slot above its floor. Where no block gave us the share just now ([`Floor::now`]), `f = e`.
+//! * The target floor is `f`.
+//! * The source floor is `f - 1` (the *plain rule*), or the justified epoch `j` that our synced beacon node
+//!   reports, if `j < f - 1`.
+//! * The block floor is the current slot, and for a newly assigned share at least the last slot of `r + 1`.
+//!
+//! Afterwards an attestation needs `source >= source floor` and `target > f`, and a block needs a slot above
+//! the block floor.
 //!
 //! # Why it is safe
 //!
-//! *The previous operators stop in time.* One that has not applied the block of the move, in `r`, signs nothing slashable for a slot
-//! after `r + 1` (`decisions/0044-moved-validators.md`). Both times are compared by slot, not by anybody's present, so a clock that is wrong or a
-//! signature that comes late changes nothing. Before genesis nobody signs, so a share that is assigned then does not wait.
+//! *The previous operators stop in time.* An operator that has not applied the block of the move, in `r`,
+//! signs nothing slashable for a slot after epoch `r + 1` (`decisions/0044-moved-validators.md`). Both sides
+//! compare slots of duties and blocks, not their clocks, so a wrong clock or a late signature changes
+//! nothing. Nothing is signed before genesis, so a share that is assigned before it does not wait.
 //!
-//! Let `(s', t')` be any vote that was signed elsewhere, by the share or by those operators, and `(s, t)` any vote after arming; `t' <= f < t`.
+//! Let `(s', t')` be the source and target of any attestation that was signed elsewhere, by the share or by
+//! those operators, and `(s, t)` those of any attestation after arming. Then `t' <= f < t`.
 //!
-//! * *No double vote*, as `t' < t`; no double block in the same way.
-//! * *The new vote is not surrounded by the old one*, which would need `t < t'`.
-//! * *The new vote does not surround the old one*, which would need `s < s'`.
+//! * *There is no double vote*, as `t' < t`. The same argument excludes a double proposal.
+//! * *The old attestation does not surround the new one*, which would need `t < t'`.
+//! * *The new attestation does not surround the old one*, which would need `s < s'`.
 //!   - With source floor `f - 1`: `s' < t' <= f`, so `s' <= f - 1 <= s`.
-//!   - With source floor `j`: the old vote may have been signed after `j` was asked for, and name a source that was justified later. But `s` is
-//!     the source that our own beacon node names in epoch `t`: no other vote passes the value check. Fork choice follows no head whose
-//!     source is neither the highest justified epoch the node knows nor one of the last two epochs (`filter_block_tree`, consensus-specs). In the
-//!     first case `s' <= s`, as a synced node knows the blocks that justified `s'`, and the highest never goes back. In the second
-//!     `s >= t - 2 >= f - 1 >= s'`.
+//!   - With source floor `j`: the old attestation may have been signed after we fetched `j`, with a source
+//!     that was justified later. But `s` is the source that our beacon node reports in epoch `t`: no other
+//!     passes the value check. Fork choice follows only heads whose source is the highest justified epoch
+//!     that the node knows, or one of the last two epochs (`filter_block_tree`, consensus-specs). In the
+//!     first case `s' <= s`, as a synced node knows the blocks that justified `s'`, and its highest justified
+//!     epoch never decreases. In the second, `s >= t - 2 >= f - 1 >= s'`.
 //!
-//! The last case rests on the old vote having been an honest one: signed for a source that was justified in blocks which
-//! a synced node has. A node that is not synced when the share is armed may have missed them, so then the plain rule holds. All of this needs one
-//! branch: it fails if another justified an epoch that our node does not know, or lacks the move. For a validator that came from other operators,
-//! `operator::Handover` waits until there is no sign of that.
+//! The last case assumes that the old attestation was honest: its source was justified in blocks that a
+//! synced node has. A beacon node that is not synced when the share is armed may have missed them, so the
+//! plain rule applies then. The whole argument assumes a single branch of the chain. It fails if another
+//! branch justified an epoch that our node does not know, or lacks the move. For a validator that came from
+//! other operators, `operator::Handover` waits until there is no sign of such a branch.
 //!
-//! # What is not known is not stored
+//! # Unknown values are not stored
 //!
-//! No watermark is ever lowered, so a watermark that was guessed would stay. While `j` is not known the floor is [`Certainty::OpenSource`]: the plain rule holds,
-//! in memory only, until a synced node tells `j`. A later `j` is no lower, so the argument above holds for it. While `e` is not known the floor is
-//! [`Certainty::OpenTime`]: the share signs nothing. In both cases the share's row is stored as disarmed, so a restart gives it the floor of that later moment.
+//! Watermarks are never lowered, so a guessed one would be permanent. While `j` is unknown the floor is
+//! [`Certainty::OpenSource`]: the plain rule applies, in memory only, until a synced node reports `j`. A
+//! later `j` is no lower, so the argument above holds for it. While `e` is unknown the floor is
+//! [`Certainty::OpenTime`], and the share signs nothing. In both cases the share's row is stored as disarmed,
+//! so a restart computes a new floor for it.
 //!
-//! # Why not the plain rule alone
+//! # Why the plain rule is not enough
 //!
-//! On a chain that does not finalise, votes carry a source older than `f - 1`, and the plain rule refuses every one of them.
-//! On a young chain nothing is justified yet; operators with more than a third of the stake that all refuse keep it from
-//! being justified, so they would refuse for ever.
+//! On a chain that does not finalise, attestations have a source older than `f - 1`, and the plain rule
+//! refuses all of them. On a young chain nothing is justified yet. If operators with more than a third of the
+//! stake all refuse to attest, nothing ever becomes justified, and they refuse for ever.
 
 use types::rules::NetworkRules;
 use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// Watermarks for a share that is armed now.
+/// A watermark floor: the minimum watermarks of a share that is being armed for signing. They exclude
+/// conflicts with anything that may have been signed elsewhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Floor {
-    /// Lowest source of a later vote.
+    /// Later attestations must have at least this source epoch.
     pub source: Epoch,
-    /// Below every target of a later vote.
+    /// Later attestations must have a target epoch above this one.
     pub target: Epoch,
-    /// Below every slot of a later block.
+    /// Later blocks must have a slot above this one.
     pub slot: Slot,
-    /// How much of it is known.
+    /// Which of these values are final.
     pub certainty: Certainty,
 }
 
-/// How much of a floor is known. [`crate::Vault::settle`] completes it.
+/// Which parts of a watermark floor are final. [`crate::Vault::settle`] completes the others later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
-    /// All of it.
+    /// The floor is complete.
     Known,
-    /// The justified epoch is not known. The source is that of the plain rule, and is not stored.
+    /// The justified epoch is unknown. Until it is known, the source floor is the epoch before the target
+    /// floor, and is held in memory only.
     OpenSource,
-    /// The present is not known. Target and slot are only what the block that gave us the share demands, and the share signs nothing.
+    /// The current slot is uncertain, so the share signs nothing. Target and slot cover only the waiting
+    /// period of a newly registered validator.
     OpenTime,
 }
 
 impl Floor {
-    /// A floor of which everything is known.
+    /// Returns a complete watermark floor with these values.
     #[must_use]
     pub const fn known(source: Epoch, target: Epoch, slot: Slot) -> Self {
         Self { source, target, slot, certainty: Certainty::Known }
     }
 
-    /// The floor of a share whose present is not known. `since` is the epoch of the block that gave it to us, if one did just now.
+    /// Returns the provisional watermark floor of a share that cannot sign yet, because the current slot is
+    /// uncertain. `since` is the epoch of the block that assigned the share to us, if it is newly assigned.
     #[must_use]
     pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
         let (target, slot) =
@@ -93,8 +110,8 @@ impl Floor {
         Self { source: Epoch(0), target, slot, certainty: Certainty::OpenTime }
     }
 
-    /// The floor at `slot` of `epoch`. `justified` is the justified epoch of our own beacon node, `None` when it is not
-    /// synced or does not answer.
+    /// Returns the watermark floor for the current `epoch` and `slot`. `justified` is our beacon node's
+    /// justified epoch, or `None` if that node is not synced or does not respond.
     #[must_use]
     pub fn now(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
@@ -103,8 +120,8 @@ impl Floor {
         Self { source, target: epoch, slot, certainty }
     }
 
-    /// The floor at slot `now` of a share that a block of epoch `since` gave us: the operators who had the validator before may sign until the end
-    /// of the next epoch.
+    /// Returns the watermark floor, at slot `now`, of a share that was assigned to us in epoch `since`. It
+    /// covers the epoch after `since` too, as the validator's previous operators may sign until its end.
     #[must_use]
     pub fn assigned(network: &NetworkRules, since: Epoch, now: Slot, justified: Option<Epoch>) -> Self {
         let waits = since.next();
@@ -112,7 +129,8 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// An open floor for a share with this target watermark. That may be the end of a waiting period, of which a restart knows nothing else.
+    /// Raises an incomplete watermark floor to the share's stored target watermark. After a restart, that
+    /// watermark is the only record of a new validator's waiting period.
     #[must_use]
     pub fn up_to(self, target: Epoch) -> Self {
         let target = self.target.max(target);
@@ -120,7 +138,8 @@ impl Floor {
         Self { source: self.source.max(plain), target, ..self }
     }
 
-    /// The watermarks to be stored for a share with this floor, each the higher of old and new.
+    /// Returns the watermarks to store: the maximum of `old` and this floor. The source floor is left out
+    /// unless the floor is complete.
     #[must_use]
     pub fn raise(self, old: Option<Watermarks>) -> Watermarks {
         let Self { source, target, slot, certainty } = self;
@@ -136,7 +155,7 @@ mod tests {
     use super::{Certainty, Floor, Watermarks};
     use crate::rules::{attestation, is_slashable_pair};
 
-    /// The watermarks that a share is held to: what is stored of the floor, and what stays open.
+    /// The watermarks that apply to a share: the stored part of the floor, and the part in memory.
     fn in_force(floor: Floor) -> Watermarks {
         let (open, share) = (crate::open_floors::OpenFloors::default(), types::PublicKeyBytes([1; 48]));
         if floor.certainty != Certainty::Known {
@@ -156,7 +175,8 @@ mod tests {
         assert_eq!(source(1, Some(Epoch(0))), Epoch(0), "a young chain can be justified");
     }
 
-    /// Every vote that an honest operator could have signed before, against every vote the floor lets through.
+    /// Compares every attestation that an honest operator could have signed before with every one that the
+    /// floor allows.
     #[test]
     fn no_vote_above_the_floor_is_slashable_with_an_earlier_one() {
         let mut compared = 0;
@@ -191,8 +211,8 @@ mod tests {
         NetworkRules::builtin("mainnet").unwrap()
     }
 
-    /// A validator moves at any slot of an epoch. Operators who do not hear of it sign for every slot that begins less than an epoch's time
-    /// after it.
+    /// A validator moves at any slot of an epoch. Operators who do not hear of it sign for every slot that
+    /// begins less than an epoch's time after it.
     #[test]
     fn the_slots_of_two_committees_do_not_overlap() {
         let network = network();
@@ -217,8 +237,8 @@ mod tests {
         }
     }
 
-    /// Every course that justification can take, every vote of the previous operators until they stop, on whatever fork, against every vote
-    /// of the new ones.
+    /// For every course of justification, compares every attestation of the previous operators until they
+    /// stop, on any fork, with every attestation of the new ones.
     #[test]
     fn no_votes_of_two_committees_are_slashable() {
         const EPOCHS: usize = 7;
@@ -236,7 +256,8 @@ mod tests {
                     });
                     let new: Vec<_> = votes()
                         .filter(|(_, target)| target.get() < u64::try_from(EPOCHS).unwrap())
-                        // What fork choice lets our own node name; nothing is asked of it where the plain rule holds.
+                        // What fork choice lets our own node name; nothing is asked of it where the plain
+                        // rule holds.
                         .filter(|(source, target)| {
                             !synced || *source >= in_epoch(*target).min(target.saturating_sub(2))
                         })
@@ -256,7 +277,7 @@ mod tests {
         assert!(waited_for > 100, "sources that were justified after the share was armed");
     }
 
-    /// The source of votes in each epoch: it never goes back, and it is of an earlier epoch.
+    /// The source of attestations in each epoch: it never decreases, and it is an earlier epoch.
     fn courses(epochs: usize) -> Vec<Vec<Epoch>> {
         let longer = |courses: Vec<Vec<Epoch>>, epoch: u64| {
             let next = |course: Vec<Epoch>| {

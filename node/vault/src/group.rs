@@ -1,4 +1,5 @@
-//! The signing history of a machine in a standby group. `decisions/0095-standby-groups.md` argues why it is safe.
+//! The slashing protection database of a node in a standby group, whose members share their watermarks
+//! through etcd. `decisions/0095-standby-groups.md` shows why this is safe.
 
 use std::collections::BTreeMap;
 
@@ -13,16 +14,17 @@ use crate::history::{self, Tables, WatermarksRow, read_triple, started_slot};
 use crate::vault::Vault;
 
 const MEMBERSHIP: &[u8] = b"group";
-/// The first byte of a shared key names the table of the row.
+/// The first byte of a key in the standby group's shared database identifies the kind of row.
 const WATERMARKS: u8 = b'm';
 const STARTED: u8 = b's';
 
-/// A row that the machines of a group share: the watermarks of a share, the last slot of a consensus, or a slashing brake.
+/// A row of a standby group's shared database: a share's watermarks, a committee's last consensus slot, or a
+/// slashing brake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRow {
-    /// The table and the key in it.
+    /// One byte for the kind of row, then its key.
     pub key: Vec<u8>,
-    /// As in the history.
+    /// The value, encoded as in the local database.
     pub value: Vec<u8>,
 }
 
@@ -31,19 +33,20 @@ impl SharedRow {
         Self { key: [&[WATERMARKS], &share.0[..]].concat(), value: row.encode() }
     }
 
+    /// Encodes the last consensus slot of a committee and role.
     pub(crate) fn started(key: &[u8], slot: Slot) -> Self {
         Self { key: [&[STARTED], key].concat(), value: slot.get().to_le_bytes().to_vec() }
     }
 }
 
-/// A state of a group's shared history.
+/// A version of a standby group's shared slashing protection database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Position {
-    /// The random number that the group was founded with.
+    /// The group's identifier, chosen at random when it was created.
     pub group: u64,
-    /// The fencing number: each takeover raises it.
+    /// The fencing token, which increases with each takeover by a member.
     pub term: u64,
-    /// Each write raises it.
+    /// The sequence number, which increases with each write.
     pub sequence: u64,
 }
 
@@ -54,19 +57,21 @@ impl Position {
     }
 }
 
-/// The shared history, as the vault writes to it.
+/// Writes to a standby group's shared slashing protection database, guarded by a fencing token so that only
+/// the active member succeeds.
 pub trait Fence: Send + Sync {
-    /// Stores rows durably, provided that this process holds the term of `position` and no later term has begun. Blocks.
-    /// `None` unless that is confirmed; no further write of that term may succeed then.
+    /// Stores rows durably if this process still holds the term of `position`, and returns the new position.
+    /// Blocks. Returns `None` if the write is not confirmed; no later write of that term may then succeed.
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
 impl Vault {
-    /// Opens the source floors that an earlier holder had open in its memory: it has shared those rows as disarmed. Call after [`merge`] with the
-    /// same rows, and before this machine signs.
+    /// Adopts the source floors that the previously active member of the standby group held only in memory;
+    /// it shared those rows as disarmed. Call it after [`merge`] with the same rows, and before this node
+    /// signs.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
         let floors = &self.keys.floors;
         self.history.transact(|transaction| {
@@ -92,10 +97,10 @@ impl Vault {
         })
     }
 
-    /// Whether a share that [`Vault::raise_all`] would raise has its target watermark below this epoch.
+    /// Returns `true` if any share that is armed for signing has a target watermark below `target`.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn has_share_below(&self, target: Epoch) -> Result<bool, HistoryError> {
         let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
@@ -104,6 +109,7 @@ impl Vault {
     }
 }
 
+/// Decodes a share's public key and watermarks from a row of the standby group's shared database.
 fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
     PublicKeyBytes::try_from(share)
         .ok()
@@ -112,6 +118,7 @@ fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Waterm
 }
 
 impl Tables<'_, '_> {
+    /// Returns the version of the standby group's shared database that the local one includes.
     pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
@@ -124,7 +131,8 @@ impl Tables<'_, '_> {
         )?)
     }
 
-    /// Writes rows of this transaction to the shared history. The transaction must not commit after an error.
+    /// Writes rows of this transaction to the standby group's shared database. After an error the transaction
+    /// must not be committed.
     pub(crate) fn replicate(&mut self, fence: &dyn Fence, rows: Vec<SharedRow>) -> Result<(), HistoryError> {
         if rows.is_empty() {
             return Ok(());
@@ -133,6 +141,7 @@ impl Tables<'_, '_> {
         self.set_position(next.ok_or(HistoryError::Fenced)?)
     }
 
+    /// Merges one row of the standby group's shared database. Stored values are only raised.
     fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
             Some((&WATERMARKS, share)) => {
@@ -140,7 +149,8 @@ impl Tables<'_, '_> {
                 let old = self.watermarks(&share)?;
                 let first = old.and_then(|old| old.known_validator());
                 let merged = WatermarksRow {
-                    // Each machine arms by its own registry, with its own floor.
+                    // The flag stays local: each member arms shares from its own registry, with its own
+                    // watermark floor.
                     armed: old.is_some_and(|old| old.armed),
                     validator: first.unwrap_or(shared.validator),
                     watermarks: old
@@ -157,25 +167,26 @@ impl Tables<'_, '_> {
             Some((&brake::SHARED, name)) => {
                 self.raise_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
-            // A later version may protect something with it.
+            // An unknown row may be a safeguard of a later version, so it must not be ignored.
             Some(_) | None => return Err(HistoryError::SharedLayout),
         }
         Ok(())
     }
 }
 
-/// The state of the shared history that this one covers; `None` outside a group.
+/// Returns the version of the standby group's shared database that `db` includes, or `None` if `db` is in no
+/// group.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
     db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
 }
 
-/// All rows that a group founded on this history begins with.
+/// Returns the rows of `db` that a standby group shares: watermarks, consensus slots and slashing brakes.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     let mut rows: Vec<_> =
         history::shares(db)?.iter().map(|(share, row)| SharedRow::watermarks(share, row)).collect();
@@ -186,7 +197,7 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     Ok(rows)
 }
 
-/// The latest slot of a consensus in these rows.
+/// Returns the latest slot for which these rows record the start of consensus.
 #[must_use]
 pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
     rows.iter()
@@ -195,20 +206,22 @@ pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
         .max()
 }
 
-/// Whether the shares may have signed more than this history knows: it is restored, or has shares and has never been at work.
+/// Returns `true` if the shares may have signed more than `db` records: it was restored from a backup, or it
+/// has rows but has never recorded a consensus instance.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
     let rows = rows(db)?;
     Ok(db.get(HistoryTable::Binding, RESTORED)?.is_some()
         || (!rows.is_empty() && last_consensus(&rows).is_none()))
 }
 
-/// Raises the history to these rows and notes their position, in one transaction. It belongs to that group afterwards.
+/// Merges a standby group's rows into `db` and stores their version, in one transaction. Afterwards `db`
+/// belongs to that group.
 ///
 /// # Errors
-/// The rows are of another chain or layout; a failure of the history. Nothing is changed then.
+/// The rows belong to another chain or cannot be decoded, or the database failed. Nothing is changed then.
 pub fn merge(
     db: &HistoryDb,
     chain: Root,
@@ -223,11 +236,13 @@ pub fn merge(
     })
 }
 
-/// Disarms the shares whose watermarks lack a floor of the group, so that the next start gives them a new one: a source floor that a holder had open,
-/// or the floor of the epoch in which the group `resumed` after a pause. For the history of a stopped node, after [`merge`] with the same rows.
+/// Stores shares as disarmed if their watermarks are below a floor that the standby group enforces, so that
+/// the next start raises them. That is either a source floor that the active member held only in memory, or
+/// the epoch in which the group `resumed` after a pause. Call it on a stopped node's database, after
+/// [`merge`] with the same rows.
 ///
 /// # Errors
-/// The rows are of another layout; a failure of the history. Nothing is changed then.
+/// The rows cannot be decoded, or the database failed. Nothing is changed then.
 pub fn disarm_uncovered(
     db: &HistoryDb,
     rows: &[SharedRow],
@@ -253,18 +268,19 @@ pub fn disarm_uncovered(
     })
 }
 
-/// Takes a history that covers everything its group has signed out of that group.
+/// Removes `db` from its standby group. `db` must already include everything that the group has signed.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
-/// Takes a history out of a group that may have signed more. It counts as restored from a backup afterwards.
+/// Removes `db` from a standby group that may have signed more than `db` records. Afterwards `db` is treated
+/// as restored from a backup.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn abandon(db: &HistoryDb) -> Result<(), HistoryError> {
     HistoryBackup::of(db)?.restore(db)?;
     leave(db)

@@ -1,4 +1,5 @@
-//! The rows of the signing history (layout: `migrations/history`), read and written inside one transaction.
+//! Reads and writes the rows of the slashing protection database. `migrations/history` documents their
+//! layout.
 
 use store::{HistoryDb, HistoryTable, Table as _, Transaction};
 use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Slot};
@@ -6,28 +7,28 @@ use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Sl
 use crate::error::HistoryError;
 use crate::rules::{self, RuleViolation, Safe};
 
-/// Votes are kept one by one for this many epochs below the newest; older ones are covered by the watermarks.
+/// Number of epochs for which individual attestations are kept. The watermarks cover older ones.
 pub(crate) const KEPT_EPOCHS: u64 = 256;
-/// As [`KEPT_EPOCHS`], for blocks.
+/// Number of slots for which individual blocks are kept. The watermarks cover older ones.
 pub(crate) const KEPT_SLOTS: u64 = 8192;
 
 const CHAIN_KEY: &[u8] = b"genesis_validators_root";
 const CLOCK_KEY: &[u8] = b"clock";
 const WATERMARKS_LEN: usize = 1 + 48 + 3 * 8;
 
-/// The watermarks of a share: nothing below them is signed.
+/// The slashing protection watermarks of a key share (EIP-3076, "minimal" strategy).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watermarks {
-    /// Highest source of a vote.
+    /// Highest source epoch. A new attestation must not have a lower one.
     pub source: Epoch,
-    /// Highest target of a vote.
+    /// Highest target epoch. A new attestation must have a higher one.
     pub target: Epoch,
-    /// Highest slot of a block.
+    /// Highest block slot. A new block must have a higher one.
     pub slot: Slot,
 }
 
 impl Watermarks {
-    /// Each watermark at the higher of its two values.
+    /// Returns the maximum of both values for each watermark.
     pub(crate) fn raised_to(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
@@ -37,18 +38,19 @@ impl Watermarks {
     }
 }
 
-/// The row of a share.
+/// A key share's row in the slashing protection database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct WatermarksRow {
-    /// Whether the share belongs to a validator of ours that may have duties.
+    /// Whether the share is armed for signing with its whole watermark floor stored. If not, the next arming
+    /// raises its watermarks to a new floor.
     pub armed: bool,
-    /// The validator it belongs to; zeros when it is only known by import.
+    /// The share's validator; all zeros if the row only comes from an EIP-3076 import.
     pub validator: PublicKeyBytes,
     pub watermarks: Watermarks,
 }
 
 impl WatermarksRow {
-    /// The validator it belongs to; `None` when it is only known by import.
+    /// Returns the share's validator, or `None` if the row only comes from an EIP-3076 import.
     pub(crate) fn known_validator(&self) -> Option<PublicKeyBytes> {
         Some(self.validator).filter(|key| *key != PublicKeyBytes::default())
     }
@@ -86,19 +88,19 @@ pub(crate) fn read_u64(bytes: &[u8], table: &'static str) -> Result<u64, History
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// A row of three numbers in the table `binding`.
+/// Decodes a value of the table `binding` that consists of three little-endian `u64`.
 pub(crate) fn read_triple(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
     let table = "binding";
     let numbers: Vec<u64> = bytes.chunks(8).map(|chunk| read_u64(chunk, table)).collect::<Result<_, _>>()?;
     numbers.try_into().map_err(|_| HistoryError::Layout { table })
 }
 
-/// A row that is one slot.
+/// Decodes a row whose value is a single slot.
 pub(crate) fn read_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, HistoryError> {
     read_u64(bytes, table.name()).map(Slot)
 }
 
-/// The slot under a key, as it is on disk.
+/// Reads the slot that is stored under `key`, outside a transaction.
 pub(crate) fn stored_slot(
     db: &HistoryDb,
     table: HistoryTable,
@@ -107,26 +109,28 @@ pub(crate) fn stored_slot(
     db.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
 }
 
-/// Key of a vote or block: share, number (big-endian), signing root.
+/// Returns the key of a recorded attestation or block: share, target epoch or slot (big-endian), signing
+/// root.
 fn record_key(share: &PublicKeyBytes, number: u64, root: &Root) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes(), root.as_slice()].concat()
 }
 
-/// Key before every record of `share` from `number` on.
+/// Returns the lower bound of the keys of a share's records from the target epoch or slot `number` on.
 fn record_start(share: &PublicKeyBytes, number: u64) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes()].concat()
 }
 
+/// Returns the key under which the last consensus slot of a committee and role is stored.
 pub(crate) fn started_key(committee: &CommitteeId, role: RunnerRole) -> Vec<u8> {
     [&committee.0[..], &role.number().to_be_bytes()].concat()
 }
 
-/// The slot of a committee's last consensus, as it is stored.
+/// Decodes the stored slot of a committee's last consensus instance.
 pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
     read_slot(bytes, HistoryTable::Started)
 }
 
-/// The tables of the history inside one transaction.
+/// Typed access to the slashing protection database within one transaction.
 pub(crate) struct Tables<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
 
 impl Tables<'_, '_> {
@@ -146,12 +150,12 @@ impl Tables<'_, '_> {
         Ok(self.0.put(HistoryTable::Marks, &share.0, &row.encode())?)
     }
 
-    /// The slot under a key.
+    /// Reads the slot that is stored under `key`.
     pub(crate) fn slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
         self.0.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
     }
 
-    /// Stores a slot under a key, unless a later one is there.
+    /// Stores `slot` under `key`, unless the same or a later slot is stored there.
     pub(crate) fn raise_slot(
         &mut self,
         table: HistoryTable,
@@ -164,7 +168,8 @@ impl Tables<'_, '_> {
         Ok(())
     }
 
-    /// Checks a vote and records it. `None` when the share has no watermarks.
+    /// Checks an attestation against the slashing rules, and records it if it is safe and new. Returns `None`
+    /// if the share has no watermarks.
     pub(crate) fn check_and_record_attestation(
         &mut self,
         share: &PublicKeyBytes,
@@ -184,7 +189,8 @@ impl Tables<'_, '_> {
         Ok(Some(verdict))
     }
 
-    /// Checks a block and records it. `None` when the share has no watermarks.
+    /// Checks a block against the slashing rules, and records it if it is safe and new. Returns `None` if the
+    /// share has no watermarks.
     pub(crate) fn check_and_record_block(
         &mut self,
         share: &PublicKeyBytes,
@@ -204,7 +210,7 @@ impl Tables<'_, '_> {
         Ok(Some(verdict))
     }
 
-    /// Removes the records of a share below `number`.
+    /// Removes a share's records whose target epoch or slot is below `number`.
     fn prune(
         &mut self,
         table: HistoryTable,
@@ -218,8 +224,9 @@ impl Tables<'_, '_> {
         Ok(())
     }
 
-    /// Records that consensus begins at `slot`, unless it began at this slot or a later one before. Returns the slot that
-    /// stands in the way. A record beyond `reach` was made by a wrong clock, and is replaced.
+    /// Records that consensus starts at `slot`. If this or a later slot is recorded already, returns that
+    /// slot and writes nothing. A recorded slot after `max_slot` comes from a wrong clock, and is
+    /// overwritten.
     pub(crate) fn record_consensus_start(
         &mut self,
         committee: &CommitteeId,
@@ -238,7 +245,7 @@ impl Tables<'_, '_> {
         Ok(None)
     }
 
-    /// Binds the history to a chain, or checks that it is bound to this one.
+    /// Stores the genesis validators root if the database has none, and otherwise checks that it matches.
     pub(crate) fn bind(&mut self, chain: Root) -> Result<(), HistoryError> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
@@ -247,7 +254,7 @@ impl Tables<'_, '_> {
         }
     }
 
-    /// As [`Self::set_clock`], but a clock that is noted already must be this one.
+    /// Stores the chain's genesis time and slot length, and fails if different ones are stored already.
     pub(crate) fn bind_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         match self
             .0
@@ -260,7 +267,7 @@ impl Tables<'_, '_> {
         }
     }
 
-    /// Notes how the chain counts its slots.
+    /// Stores the chain's genesis time, slot length and epoch length, replacing earlier values.
     pub(crate) fn set_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         let bytes = clock.encode();
         if self.0.get(HistoryTable::Binding, CLOCK_KEY)?.as_ref() != Some(&bytes) {
@@ -270,7 +277,8 @@ impl Tables<'_, '_> {
     }
 }
 
-/// How the chain of a history counts its slots, so that an import can be checked against the current epoch without a beacon node.
+/// The chain's time parameters. They are stored so that an EIP-3076 import can be checked against the current
+/// epoch without a beacon node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct ChainClock {
     /// Unix seconds.
@@ -280,7 +288,8 @@ pub(crate) struct ChainClock {
 }
 
 impl ChainClock {
-    /// Ahead of every chain there is: for a history that no vault has noted the clock in.
+    /// Fallback for a database without stored time parameters. It runs ahead of every real chain, so no valid
+    /// import is refused as being in the future.
     const FASTEST: Self = Self { genesis_time: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 
     pub(crate) fn of(chain: &ChainRules) -> Self {
@@ -291,7 +300,7 @@ impl ChainClock {
         }
     }
 
-    /// The epoch at a moment in Unix seconds; the first one before genesis.
+    /// Returns the epoch at `time` in Unix seconds, or epoch 0 before genesis.
     pub(crate) fn epoch_at(&self, time: u64) -> Epoch {
         let since = time.saturating_sub(self.genesis_time).saturating_mul(1_000);
         self.epoch_of(Slot(since.checked_div(self.slot_millis).unwrap_or(0)))
@@ -311,13 +320,13 @@ impl ChainClock {
     }
 }
 
-/// The clock of the chain that a history is bound to.
+/// Reads the stored time parameters of the chain, or returns [`ChainClock::FASTEST`] if there are none.
 pub(crate) fn chain_clock(db: &HistoryDb) -> Result<ChainClock, HistoryError> {
     let stored = db.get(HistoryTable::Binding, CLOCK_KEY)?;
     stored.map_or(Ok(ChainClock::FASTEST), |bytes| ChainClock::decode(&bytes))
 }
 
-/// The parts of a vote that the history knows.
+/// The fields of an attestation that the slashing protection database stores.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct AttestationRecord {
     pub source: Epoch,
@@ -329,12 +338,12 @@ fn chain_of(bytes: &[u8]) -> Result<Root, HistoryError> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }
 
-/// The chain a history is bound to, if any.
+/// Returns the genesis validators root that the database stores, if any.
 pub(crate) fn bound_chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
     db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| chain_of(&bytes)).transpose()
 }
 
-/// The votes recorded for a share, oldest target first.
+/// Returns the recorded attestations of a share, in ascending order of target epoch.
 pub(crate) fn attestations(
     db: &HistoryDb,
     share: &PublicKeyBytes,
@@ -349,7 +358,7 @@ pub(crate) fn attestations(
     Ok(votes)
 }
 
-/// Number and root of a record's key.
+/// Decodes a record's key into its target epoch or slot, and its signing root.
 fn record_of(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryError> {
     let layout = || HistoryError::Layout { table };
     let (_, rest) = key.split_first_chunk::<48>().ok_or_else(layout)?;
@@ -357,7 +366,7 @@ fn record_of(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryErro
     Ok((u64::from_be_bytes(*number), Root::try_from(root).map_err(|_| layout())?))
 }
 
-/// Every share the history knows, with its row.
+/// Returns every share in the database with its watermarks.
 pub(crate) fn shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
     let mut shares = Vec::new();
     db.visit(HistoryTable::Marks, &[], |key, value| {

@@ -1,8 +1,10 @@
-//! Import and export of the signing history as EIP-3076 interchange (format version 5), and a report on every share.
+//! Import and export of the signing history as EIP-3076 interchange (format version 5), and a report on every
+//! share.
 //!
-//! Entries are per share key, since that is what signs; those of a validator's key pass to its share when that is armed.
-//! Export writes one entry per share with its watermarks ("minimal"),
-//! import raises watermarks and never lowers them, so importing twice, in any order, or something older, is harmless.
+//! Entries are keyed by share public key, since the share is what signs. An entry for a validator's public
+//! key is applied to its share when that is armed for signing. Export writes one entry per share with its
+//! watermarks (the "minimal" format). Import only raises watermarks, so it is safe to import twice, in any
+//! order, or from an outdated file.
 
 use std::collections::BTreeMap;
 
@@ -14,19 +16,19 @@ use crate::error::HistoryError;
 use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow};
 use crate::rules::is_slashable_pair;
 
-/// The version of the format.
+/// The supported version of the EIP-3076 interchange format.
 pub const FORMAT_VERSION: &str = "5";
 
-/// An interchange document.
+/// An EIP-3076 interchange document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Interchange {
-    /// What it is about.
+    /// The format version and the chain.
     pub metadata: Metadata,
-    /// One entry per share; several entries of one share count together.
+    /// One entry per key. Several entries for the same key are merged on import.
     pub data: Vec<Entry>,
 }
 
-/// Head of a document.
+/// The `metadata` object of an EIP-3076 interchange document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Metadata {
     /// Always [`FORMAT_VERSION`].
@@ -35,29 +37,29 @@ pub struct Metadata {
     pub genesis_validators_root: Root,
 }
 
-/// What one key signed.
+/// One key's signed blocks and attestations in an EIP-3076 interchange document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The key.
     pub pubkey: PublicKeyBytes,
     /// Blocks.
     pub signed_blocks: Vec<SignedBlock>,
-    /// Votes.
+    /// Attestations.
     pub signed_attestations: Vec<SignedAttestation>,
 }
 
-/// A block that was signed.
+/// A signed block in an EIP-3076 interchange document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedBlock {
     /// Its slot.
     #[serde(with = "serde_utils::quoted_u64")]
     pub slot: Slot,
-    /// Its signing root, when known.
+    /// The signing root, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_root: Option<Root>,
 }
 
-/// A vote that was signed.
+/// A signed attestation in an EIP-3076 interchange document.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedAttestation {
     /// Its source.
@@ -66,46 +68,47 @@ pub struct SignedAttestation {
     /// Its target.
     #[serde(with = "serde_utils::quoted_u64")]
     pub target_epoch: Epoch,
-    /// Its signing root, when known.
+    /// The signing root, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_root: Option<Root>,
 }
 
-/// Why a document is not imported.
+/// Why an EIP-3076 import or export failed.
 #[derive(Debug, thiserror::Error)]
 pub enum ImportError {
-    /// Another format.
+    /// The document has an unsupported format version.
     #[error("unsupported interchange format version {0}, expected 5")]
     Version(String),
-    /// Another chain.
+    /// The document is for another chain.
     #[error(
         "the interchange file has genesis validators root {found}, but the slashing protection database has {expected}"
     )]
     OtherChain {
-        /// Of the document.
+        /// The document's root.
         found: Root,
-        /// Of the history.
+        /// The database's root.
         expected: Root,
     },
-    /// The history is not bound to a chain yet, so the document cannot be compared with it.
+    /// The database has no genesis validators root yet to compare the document with.
     #[error(
         "the slashing protection database is empty and has no genesis validators root yet: start the node once with its beacon node, then try again"
     )]
     Unbound,
-    /// Nobody can have signed that yet. The share would refuse every duty until the time has come, which may be never.
+    /// The document has a signature for a future epoch. Importing it would block the share's duties until
+    /// that epoch, possibly for ever.
     #[error(
         "the interchange file says that share {share} signed for epoch {found}, but the current epoch is {present}: check the file's \
          origin and this machine's clock"
     )]
     Future {
-        /// Whose entry it is.
+        /// The entry's public key.
         share: PublicKeyBytes,
-        /// What it says.
+        /// The entry's highest epoch.
         found: Epoch,
-        /// The epoch of the chain, by this machine's clock.
+        /// The current epoch by this host's clock.
         present: Epoch,
     },
-    /// The history failed; nothing was imported.
+    /// The database failed, and nothing was imported.
     #[error(transparent)]
     History(#[from] HistoryError),
 }
@@ -116,8 +119,9 @@ impl From<store::StoreError> for ImportError {
     }
 }
 
-/// Raises the watermarks of every share of a document, all in one transaction. Returns the number of shares. `now` is the present in Unix seconds: what is
-/// beyond the next epoch is refused (watermarks of a share that was armed a moment ago are that far ahead).
+/// Imports an EIP-3076 document by raising watermarks, in one transaction, and returns the number of keys in
+/// it. `now` is the current Unix time in seconds. Entries after the next epoch are refused; the next epoch
+/// itself is allowed, because a newly registered validator's watermarks are that far ahead.
 ///
 /// # Errors
 /// [`ImportError`]; nothing is changed then.
@@ -126,7 +130,8 @@ pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize,
     import_and_bind(db, document, now)
 }
 
-/// As [`import`], also before the first start: the history then belongs to the document's chain, and a node on another one refuses it.
+/// Like [`import`], but also works before the node's first start. It then binds the database to the
+/// document's chain, and a node on another chain refuses to open it.
 ///
 /// # Errors
 /// As [`import`].
@@ -166,6 +171,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
     Ok(highest.len())
 }
 
+/// Fails if any imported watermark is after the next epoch.
 fn refuse_future(
     highest: &BTreeMap<PublicKeyBytes, Watermarks>,
     clock: &ChainClock,
@@ -181,6 +187,7 @@ fn refuse_future(
     Ok(())
 }
 
+/// Returns the highest source epoch, target epoch and block slot of an interchange entry.
 fn watermarks_of(entry: &Entry) -> Watermarks {
     let votes = entry.signed_attestations.iter();
     let of_votes = votes.fold(Watermarks::default(), |watermarks, vote| Watermarks {
@@ -192,10 +199,10 @@ fn watermarks_of(entry: &Entry) -> Watermarks {
     Watermarks { slot, ..of_votes }
 }
 
-/// The document of a history.
+/// Exports the watermarks of all shares as an EIP-3076 interchange document.
 ///
 /// # Errors
-/// [`ImportError::Unbound`]; a failure of the history.
+/// [`ImportError::Unbound`], or a database failure.
 pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
     let genesis_validators_root = history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
     Ok(Interchange::of_watermarks(
@@ -205,7 +212,8 @@ pub fn export(db: &HistoryDb) -> Result<Interchange, ImportError> {
 }
 
 impl Interchange {
-    /// The minimal document of these shares.
+    /// Builds an EIP-3076 document in the "minimal" format: one block and one attestation per share, at its
+    /// watermarks.
     pub fn of_watermarks(
         genesis_validators_root: Root,
         shares: impl IntoIterator<Item = (PublicKeyBytes, Watermarks)>,
@@ -225,39 +233,40 @@ impl Interchange {
     }
 }
 
-/// The chain a history is bound to, by its genesis validators root; `None` before a vault was first opened over it.
+/// Returns the genesis validators root to which the database is bound, or `None` if it is not bound yet.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
     history::bound_chain(db)
 }
 
-/// Everything the history holds about one share.
+/// A key share's watermarks and recent attestations, as reported to the operator.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct ShareReport {
     /// The share.
     pub share: PublicKeyBytes,
-    /// The validator it was last armed for; absent when it is only known by import.
+    /// The share's validator; absent if the share is known only from an import.
     pub validator: Option<PublicKeyBytes>,
-    /// Whether it may sign.
+    /// Whether the share is stored as armed for signing.
     pub armed: bool,
-    /// Highest source signed.
+    /// The source watermark.
     pub source: Epoch,
-    /// Highest target signed.
+    /// The target watermark.
     pub target: Epoch,
-    /// Highest block slot signed.
+    /// The block slot watermark.
     pub slot: Slot,
-    /// The latest votes, oldest target first.
+    /// The recent attestations, in ascending order of target epoch.
     pub attestations: Vec<SignedAttestation>,
-    /// Pairs of these votes that could be slashed for. There are none, ever; this is where it shows.
+    /// Number of slashable pairs among `attestations`. It must always be zero, and is reported so that this
+    /// can be audited.
     pub slashable_pairs: usize,
 }
 
-/// The account of every share.
+/// Returns a report on every share in the slashing protection database.
 ///
 /// # Errors
-/// A failure of the history.
+/// The database failed.
 pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
     history::shares(db)?.into_iter().map(|(share, row)| account(db, share, &row)).collect()
 }

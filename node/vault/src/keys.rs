@@ -1,4 +1,4 @@
-//! The shares in memory.
+//! The key shares that are loaded in memory.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -11,9 +11,9 @@ use crate::floor::Certainty;
 use crate::open_floors::OpenFloors;
 use crate::permit::Signer;
 
-/// A decrypted share on its way into the vault.
+/// A decrypted key share, to be loaded for signing by [`crate::Vault::arm`].
 pub struct ArmShare {
-    /// The validator it is a share of.
+    /// The public key of the share's validator.
     pub validator: PublicKeyBytes,
     /// The share's public key, as registered.
     pub share: PublicKeyBytes,
@@ -22,22 +22,24 @@ pub struct ArmShare {
 }
 
 impl ArmShare {
-    /// Who signs with it.
+    /// Returns the public keys of the validator and the share.
     #[must_use]
     pub const fn signer(&self) -> Signer {
         Signer { validator: self.validator, share: self.share }
     }
 }
 
-/// One share. Nothing keeps two validators from being registered with the same share key, so it knows all of them.
+/// A loaded key share. The contract lets several validators register the same share key, so it lists all of
+/// them.
 struct Held {
-    /// `None` if a remote signer has it.
+    /// The secret key; `None` if a remote signer holds it.
     secret: Option<Arc<SecretKey>>,
     validators: BTreeSet<PublicKeyBytes>,
+    /// Set when a database write for this share has failed.
     stopped: bool,
 }
 
-/// All armed shares of this process, by share key.
+/// All key shares that this process has loaded for signing, by share public key.
 #[derive(Default)]
 pub(crate) struct KeyRing {
     held: RwLock<HashMap<PublicKeyBytes, Held>>,
@@ -45,7 +47,7 @@ pub(crate) struct KeyRing {
 }
 
 impl KeyRing {
-    /// Adds a share. A stopped one stays stopped.
+    /// Loads a share for a validator. A share that a database failure has stopped stays stopped.
     pub(crate) fn hold(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| Held {
@@ -56,36 +58,39 @@ impl KeyRing {
         entry.validators.insert(signer.validator);
     }
 
-    /// Releases a share for one validator. True when no validator needs it any more and the secret is gone.
+    /// Unloads a share for one validator. Returns `true` if no validator uses the share any more. Its secret
+    /// key is then dropped, for a stopped share only at [`Self::resume`].
     pub(crate) fn release(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
         entry.validators.remove(&signer.validator);
         let unused = entry.validators.is_empty();
-        // A stopped share must not come back by being armed anew, so it stays, without a validator.
+        // Keep a stopped share's entry even without a validator, so that loading it again does not clear the
+        // flag.
         if unused && !entry.stopped {
             held.remove(&signer.share);
         }
         unused
     }
 
-    /// Releases a share for every validator but this one.
+    /// Unloads a share for every validator except `signer.validator`.
     pub(crate) fn release_others(&self, signer: Signer) {
         if let Some(entry) = self.write().get_mut(&signer.share) {
             entry.validators.retain(|validator| *validator == signer.validator);
         }
     }
 
-    /// The secret of a signer that may sign.
+    /// Returns the secret key of a share that may sign, or the reason why it may not.
     pub(crate) fn secret(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
         self.find(signer)?.ok_or(Refused::NotArmed)
     }
 
-    /// Whether a signer may sign, here or remotely.
+    /// Checks that a share is loaded and may sign, locally or at the remote signer.
     pub(crate) fn check(&self, signer: &Signer) -> Result<(), Refused> {
         self.find(signer).map(drop)
     }
 
+    /// Checks that a share may sign, and returns its secret key unless a remote signer holds it.
     fn find(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
         let held = self.read();
         let entry = held.get(&signer.share).ok_or(Refused::NotArmed)?;
@@ -98,7 +103,7 @@ impl KeyRing {
         Ok(entry.secret.clone())
     }
 
-    /// Stops shares: they sign nothing until [`Self::resume`].
+    /// Stops shares after a database failure. They sign nothing until [`Self::resume`].
     pub(crate) fn stop(&self, shares: impl IntoIterator<Item = PublicKeyBytes>) {
         let mut held = self.write();
         for share in shares {
@@ -108,7 +113,7 @@ impl KeyRing {
         }
     }
 
-    /// Lets stopped shares sign again. Those that were released meanwhile leave.
+    /// Lets the stopped shares sign again, and drops those that were unloaded while they were stopped.
     pub(crate) fn resume(&self) {
         self.write().retain(|_, entry| {
             entry.stopped = false;
@@ -116,18 +121,18 @@ impl KeyRing {
         });
     }
 
-    /// Shares that are stopped.
+    /// Returns the shares that a database failure has stopped.
     pub(crate) fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.read().iter().filter(|(_, held)| held.stopped).map(|(share, _)| *share).collect()
     }
 
-    /// Shares that can sign.
+    /// Returns the number of shares that can sign.
     pub(crate) fn ready(&self) -> usize {
         let held = self.read().values().filter(|held| !held.stopped && !held.validators.is_empty()).count();
         held.saturating_sub(self.floors.count(Certainty::OpenTime))
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
+    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, Held>> {
         self.held.read().unwrap_or_else(PoisonError::into_inner)
     }

@@ -1,4 +1,4 @@
-//! The last slot in which this node may have sent a message of any kind.
+//! Records the last slot in which this node may have sent an SSV message of any kind.
 
 use store::HistoryTable;
 use types::{CommitteeId, RunnerRole, Slot};
@@ -11,27 +11,30 @@ use crate::vault::{ConsensusStart, Vault};
 const LAST_SLOT: &[u8] = b"last_slot";
 
 impl Vault {
-    /// What [`Vault::record_slot`] has left, in this process or an earlier one.
+    /// Returns the last slot in which this node may have sent a message, as stored by [`Vault::record_slot`]
+    /// in this or an earlier process.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn last_slot(&self) -> Result<Option<Slot>, HistoryError> {
         stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
-    /// Records durably that messages are sent in `slot`. A later slot stays, unless it is more than `reach` slots ahead: a clock that was far off
-    /// once must not hide all records after it.
+    /// Records durably that this node sends messages in `slot`. A later recorded slot is kept, unless it is
+    /// more than `max_slots_ahead` after `slot`: a clock that was once far ahead must not block all later
+    /// records.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn record_slot(&self, slot: Slot, reach: u64) -> Result<(), HistoryError> {
         self.record_slot_and_starts(slot, reach, &[], slot).map(drop)
     }
 
-    /// [`Vault::record_slot`] with `reach` and [`Vault::begin_consensus_within`] with `starts_reach`, in one transaction.
+    /// Does [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, which saves a
+    /// disk sync.
     ///
     /// # Errors
-    /// A failure of the history: the node must not speak.
+    /// The database failed. The node must not send messages then.
     pub fn record_slot_and_starts(
         &self,
         slot: Slot,

@@ -1,38 +1,62 @@
-//! Key shares and signing history: the only place a validator signature is made.
+//! Key shares and the slashing protection database: the only place where a validator signature is made.
+//!
+//! # Terms
+//!
+//! * **Watermarks** ([`Watermarks`]): the highest source epoch, target epoch and block slot of a key share,
+//!   as in the "minimal" strategy of EIP-3076. They are never lowered.
+//! * **Permit** ([`Permit`]): proof that one attestation or block passed the slashing checks and is recorded
+//!   on disk.
+//! * **Armed**: a share is armed for signing once [`Vault::arm`] has stored its watermarks and loaded its
+//!   key.
+//! * **Watermark floor** ([`Floor`]): the values to which arming raises the watermarks, so that no new
+//!   signature conflicts with one that may have been made elsewhere. See [`floor`].
+//! * **Open floor**: a watermark floor that is incomplete, because the current slot or the justified epoch is
+//!   not known yet ([`Certainty`]). It is enforced from memory until [`Vault::settle`] completes and stores
+//!   it.
+//!
+//! In names, `history` is the slashing protection database (`history.redb`).
 //!
 //! # Rules
 //!
-//! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and [`Vault::permit_blocks`] check and
-//!    record a whole committee and slot in one transaction of the signing history, and return only when it is on disk.
-//!    [`Vault::sign_many`] takes the permits and uses them up. A [`Permit`] cannot be made, copied or read from bytes
-//!    outside this crate. What nobody can be slashed for ([`Object`], sync committee messages) needs none.
-//! 2. **The vault computes what it signs.** Requests are typed objects; their domain and signing root are computed here from
-//!    the chain the history is bound to. Nothing signs bytes, or a root that a caller brings.
-//! 3. **Three answers.** Safe, the same data again (safe as well: the signature would be the same), or refused because.
-//!    See [`rules`].
-//! 4. **A missing record refuses.** A share signs only after it was armed with a floor ([`floor`]), durably.
-//! 5. **A failed write stops the signer.** Shares whose record could not be written sign nothing more, slashable or not,
-//!    until [`Vault::recover`] has verified the history: [`Refused::Stopped`], and [`Vault::stopped`] makes the readiness red.
-//! 6. **Consensus is recorded too.** [`Vault::begin_consensus`] records the slot before the first own message of it; a node that
-//!    restarts does not take part twice in the consensus of one slot.
-//! 7. **An exit needs a request.** It cannot be taken back, so it is signed only while the history holds the owner's request for
-//!    it ([`Vault::put_exit`]), which survives a restart.
-//! 8. Secrets live in memory only, in one place ([`Vault::arm`] moves them in), zeroized when dropped.
-//! 9. **In a standby group the shared history has every record first** ([`group`]). What its fence refuses is not recorded.
-//! 10. **With a [`Remote`] signer two histories must agree:** that of the node, and that of the signer ([`ServedVault`]).
+//! 1. **No slashable signature without a permit.** [`Vault::permit_attestations`] and
+//!    [`Vault::permit_blocks`] check and record a batch of requests in one database transaction, and return
+//!    only when it is on disk. [`Vault::sign_many`] consumes the permits. A [`Permit`] cannot be constructed,
+//!    copied or deserialised outside this crate. Messages that are not slashable ([`Object`], sync committee
+//!    messages) need none.
+//! 2. **The vault computes what it signs.** Requests are typed objects. Their domain and signing root are
+//!    computed here, for the chain to which the database is bound. No function signs bytes or a root that a
+//!    caller supplies.
+//! 3. **A check has three results:** safe, the same data as before (safe too: the signature is the same), or
+//!    refused with a reason. See [`rules`].
+//! 4. **A share without a record cannot sign.** It must first be armed, which stores its watermarks durably.
+//! 5. **A failed write stops the shares concerned.** They sign nothing, slashable or not, until
+//!    [`Vault::recover`] has verified the database. Requests get [`Refused::Stopped`], and the node is not
+//!    ready while [`Vault::stopped`] lists a share.
+//! 6. **The start of consensus is recorded too.** [`Vault::begin_consensus`] stores the slot before this node
+//!    sends its first message for it, so a restarted node does not take part twice in one consensus instance.
+//! 7. **A voluntary exit needs a request.** An exit is irreversible, so it is signed only while the database
+//!    holds the owner's request for it ([`Vault::put_exit`]), which survives a restart.
+//! 8. **Secret keys are held in memory only,** in one place ([`Vault::arm`] moves them in), and are zeroized
+//!    when dropped.
+//! 9. **In a standby group the shared database is written first** ([`group`]). If that write is not
+//!    confirmed, nothing is recorded locally and no permit is granted.
+//! 10. **With a [`Remote`] signer two databases must allow a signature:** the node's and the signer's
+//!     ([`ServedVault`]).
 //!
 //! # The records
 //!
-//! The history keeps one row of watermarks per share: the highest source, target and block slot it signed, which is the
-//! "minimal" strategy of EIP-3076. Next to it stand the latest votes one by one, with their signing root: they let a
-//! repeated request be told from a second vote, and they let anyone see that no history holds two votes for a target
-//! ([`interchange::show`]). The key is the share's public key, since that is what signs (ssv `ssvsigner/ekm`).
+//! The database keeps one row of watermarks per share. It also keeps the recent attestations and blocks with
+//! their signing roots. These distinguish a repeated request from a double vote, and let an auditor check
+//! that no two recorded attestations are slashable ([`interchange::show`]). Rows are keyed by the share's
+//! public key, since the share is what signs (ssv `ssvsigner/ekm`).
 //!
 //! # Deviations from the Go node
 //!
-//! * Watermarks survive the removal of a validator; the Go node deletes them and relies on the floor at the next addition.
-//! * The same vote may be signed again, as EIP-3076 allows; the Go node refuses it.
-//! * The floor follows the justified epoch of a synced beacon node; see [`floor`] for why that is safe.
+//! * Watermarks survive the removal of a validator. The Go node deletes them, and relies on the watermark
+//!   floor when the validator is added again.
+//! * The same attestation may be signed again, as EIP-3076 allows. The Go node refuses it.
+//! * The source floor follows the justified epoch of a synced beacon node; [`floor`] shows why that is safe.
+//! >>>
 
 mod arming;
 mod backup;

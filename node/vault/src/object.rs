@@ -1,11 +1,12 @@
-//! What a share signs beside votes and blocks: everything that nobody can be slashed for.
+//! The messages that are not slashable, apart from sync committee messages.
 //!
-//! These objects need no permit. Their domain and signing root are computed here, under the rules of the chain the vault is bound
-//! to: exits under Capella's version for ever (EIP-7044), registrations under the genesis version and a zero root
-//! (builder-specs), and so are authorisations of requests to builders; everything else under the fork at the epoch of the duty's slot
-//! (`ssv-spec types/beacon_types.go`). Where an object names its slot, that one counts, whatever the request says.
+//! These objects need no permit. Their domain and signing root are computed here, for the vault's chain.
+//! Voluntary exits always use Capella's fork version (EIP-7044). Builder registrations and authorisations of
+//! builder requests use the genesis fork version and a zero root (builder-specs). All others use the fork at
+//! the epoch of the duty's slot (`ssv-spec types/beacon_types.go`); payload attestations and proposer
+//! preferences use their own slot instead.
 //!
-//! There is no variant for blocks, votes or bytes:
+//! There is no variant for blocks, attestations or raw bytes:
 //!
 //! ```compile_fail
 //! # fn forge(header: types::beacon::BeaconBlockHeader) -> vault::Object {
@@ -19,7 +20,7 @@
 //! # }
 //! ```
 //!
-//! and a root cannot take the place of an object:
+//! A signing root cannot be passed instead of an object:
 //!
 //! ```compile_fail
 //! # fn forge(vault: &vault::Vault, signer: vault::Signer, root: types::Root) {
@@ -27,7 +28,7 @@
 //! # }
 //! ```
 //!
-//! What does compile is this:
+//! The intended use compiles:
 //!
 //! ```
 //! # fn sign(vault: &vault::Vault, signer: vault::Signer) {
@@ -49,39 +50,39 @@ use types::{BeaconDomainType, Epoch, Root, Slot, TreeHash, signing};
 
 use crate::permit::Signer;
 
-/// An object that cannot be slashed for.
+/// A message that is not slashable, and so is signed without a slashing check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Object {
-    /// The epoch, for a block's randomness.
+    /// The epoch, signed as a block's RANDAO reveal.
     Randao(Epoch),
-    /// The slot, to become an aggregator.
+    /// The slot, signed as an attestation aggregator's selection proof.
     SlotSelection(Slot),
-    /// A subcommittee, to become its aggregator.
+    /// The slot and subcommittee, signed as a sync committee aggregator's selection proof.
     SyncSelection(SyncAggregatorSelectionData),
-    /// An aggregate as it is before Electra.
+    /// An aggregate and proof before Electra.
     Aggregate(Box<AggregateAndProof>),
-    /// An aggregate as it is in Electra and Fulu.
+    /// An aggregate and proof in Electra and Fulu.
     AggregateElectra(Box<AnyAggregateAndProof>),
-    /// An aggregate as it is from Gloas on.
+    /// An aggregate and proof from Gloas on.
     AggregateGloas(Box<AnyAggregateAndProofGloas>),
     /// A sync committee contribution.
     Contribution(Box<AnyContributionAndProof>),
     /// A builder registration.
     Registration(ValidatorRegistration),
-    /// The envelope of the payload that belongs to an own block.
+    /// The execution payload envelope for a block that our validator proposed (Gloas).
     Envelope(BlindedEnvelope),
-    /// A vote on the payload of a slot. Two different ones are no offence.
+    /// A payload attestation (Gloas). Signing two different ones is not slashable.
     PayloadAttestation(PayloadAttestationData),
     /// A proposer's preferences, for builders.
     Preferences(ProposerPreferences),
     /// A proposer's authorisation of a bid request to a builder.
     RequestAuth(BuilderRequestAuth),
-    /// A voluntary exit. It cannot be taken back, so it is signed only for a request that the history holds.
+    /// A voluntary exit. It is irreversible, so it is signed only if the database holds the owner's request.
     Exit(VoluntaryExit),
 }
 
 impl Object {
-    /// The root that is signed for a duty of this slot.
+    /// Computes the object's signing root for a duty in the slot `duty`.
     pub(crate) fn signing_root(&self, duty: Slot, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot().unwrap_or(duty));
         signing::signing_root(self.root(), chain.beacon.domain(self.domain(), epoch))
@@ -123,7 +124,8 @@ impl Object {
         }
     }
 
-    /// The slot that the object itself is about, of those that came with Gloas: preferences are signed before it.
+    /// Returns the object's own slot, if that determines the fork instead of the duty's slot. Proposer
+    /// preferences, for example, are signed ahead of their proposal's slot.
     const fn slot(&self) -> Option<Slot> {
         match self {
             Self::PayloadAttestation(data) => Some(data.slot),
@@ -143,13 +145,13 @@ impl Object {
     }
 }
 
-/// An object to be signed.
+/// A request to sign a message that is not slashable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectRequest {
-    /// Who signs.
+    /// The validator and its share.
     pub signer: Signer,
     /// The slot of the duty, whose epoch decides the fork.
     pub slot: Slot,
-    /// What.
+    /// The object to sign.
     pub object: Object,
 }

@@ -1,6 +1,7 @@
-//! Floors that are not known whole yet ([`Certainty`]). They hold in memory, and are stored when the rest is known.
+//! Open floors: watermark floors for which the current slot or the justified epoch is still unknown
+//! ([`Certainty`]). They are enforced from memory, and stored once they are complete.
 //!
-//! **Bound**: one for each share that is armed.
+//! **Bound**: one entry for each share that is armed for signing.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -13,7 +14,8 @@ use crate::history::{Tables, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
-/// By share key. Entries are made and raised inside transactions of the history, which puts them in order with the rows.
+/// The incomplete watermark floors, by share public key. Entries are added and raised inside database
+/// transactions, which serialises them with changes to the stored watermarks.
 #[derive(Default)]
 pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
 
@@ -22,7 +24,8 @@ impl OpenFloors {
         self.lock().get(share).copied()
     }
 
-    /// Holds a share to this floor, and to the open one that it had.
+    /// Sets a share's incomplete watermark floor. If it has one already, each value becomes the maximum of
+    /// both.
     pub(crate) fn open(&self, share: PublicKeyBytes, floor: Floor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
@@ -34,7 +37,7 @@ impl OpenFloors {
         self.lock().remove(share);
     }
 
-    /// Removes floors that are stored now, unless another has taken the place.
+    /// Removes the in-memory floors that are now stored on disk, except those that have changed meanwhile.
     pub(crate) fn close(&self, stored: &[(PublicKeyBytes, Floor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
@@ -44,11 +47,12 @@ impl OpenFloors {
         }
     }
 
+    /// Returns `true` if the share must not sign because its watermark floor still lacks the current slot.
     pub(crate) fn is_waiting(&self, share: &PublicKeyBytes) -> bool {
         self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
     }
 
-    /// Refuses a vote whose source is below the share's open floor.
+    /// Refuses an attestation whose source epoch is below the share's in-memory source floor.
     pub(crate) fn check_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
@@ -58,7 +62,7 @@ impl OpenFloors {
         }
     }
 
-    /// The stored watermarks of a share with its open floor.
+    /// Returns `watermarks` with the source raised to the share's in-memory source floor, if it has one.
     pub(crate) fn apply_to(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
@@ -66,28 +70,31 @@ impl OpenFloors {
         }
     }
 
+    /// Returns the number of incomplete watermark floors of this kind.
     pub(crate) fn count(&self, certainty: Certainty) -> usize {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
+    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Floor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Vault {
-    /// How many armed shares have a floor of this kind.
+    /// Returns the number of shares whose watermark floor is incomplete in the given way.
     #[must_use]
     pub fn open_floors(&self, certainty: Certainty) -> usize {
         self.keys.floors.count(certainty)
     }
 
-    /// Completes open floors, as far as that is possible with the present (the epoch, and the slot up to which no block is signed) and the justified
-    /// epoch of a synced beacon node. A share that has voted under the plain rule needs no justified epoch.
+    /// Completes and stores incomplete watermark floors, as far as the arguments allow. `present` is the
+    /// current epoch and the slot up to which no block may be signed; `justified` is the justified epoch of a
+    /// synced beacon node. A share whose stored source watermark has reached its source floor needs no
+    /// justified epoch.
     ///
     /// # Errors
-    /// A failure of the history. The floors stay open then.
+    /// The database failed. The floors stay incomplete then.
     pub fn settle(
         &self,
         present: Option<(Epoch, Slot)>,
@@ -125,7 +132,8 @@ impl Vault {
             }
             Ok::<_, HistoryError>(settled)
         })?;
-        // Only now: a share that waited must not sign before its floor is on disk.
+        // Memory is updated only after the commit: a waiting share must not sign before its watermark floor
+        // is on disk.
         let mut all = floors.lock();
         for (share, open, floor) in settled {
             match (all.get(&share) == Some(&open), floor.certainty) {

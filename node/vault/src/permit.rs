@@ -1,8 +1,9 @@
-//! The permit to sign one slashable object, granted after the object was recorded.
+//! The permit to sign one attestation or block, granted after it was recorded in the slashing protection
+//! database.
 
 use types::{PublicKeyBytes, Root, SignatureBytes};
 
-/// Whose signature: a validator, and the share that signs for it here.
+/// The public keys of a validator and of this operator's share of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Signer {
     /// The validator.
@@ -11,27 +12,28 @@ pub struct Signer {
     pub share: PublicKeyBytes,
 }
 
-/// A vote to be permitted.
+/// A request for a permit to sign an attestation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AttestationRequest {
-    /// Who votes.
+    /// The attester.
     pub signer: Signer,
-    /// The vote.
+    /// The attestation data.
     pub data: types::beacon::AttestationData,
 }
 
-/// A block to be permitted.
+/// A request for a permit to sign a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockRequest {
-    /// Who proposes.
+    /// The proposer.
     pub signer: Signer,
-    /// The block's header, whose root is that of the block, full or blinded.
+    /// The block's header. It has the same root as the full or blinded block.
     pub header: types::beacon::BeaconBlockHeader,
 }
 
-/// Proof that a slashable object was checked against the signing history and recorded there durably.
+/// Proof that an attestation or block passed the slashing checks and is recorded on disk.
 ///
-/// It is granted by the vault and used up by [`crate::Vault::sign_many`]. There is no other way to get one:
+/// Only the vault grants permits, and [`crate::Vault::sign_many`] consumes them. A caller cannot construct
+/// one:
 ///
 /// ```compile_fail
 /// # fn forge(signer: vault::Signer, root: types::Root) {
@@ -48,7 +50,7 @@ pub struct BlockRequest {
 /// # }
 /// ```
 ///
-/// nor copied, nor can a root take its place:
+/// It cannot be cloned, and a signing root cannot be passed instead:
 ///
 /// ```compile_fail
 /// # fn copy(permit: &vault::Permit) -> vault::Permit {
@@ -62,7 +64,7 @@ pub struct BlockRequest {
 /// # }
 /// ```
 ///
-/// What does compile is this:
+/// The intended use compiles:
 ///
 /// ```
 /// # fn sign(vault: &vault::Vault, now: types::Slot, request: vault::AttestationRequest) {
@@ -77,16 +79,17 @@ pub struct BlockRequest {
 pub struct Permit {
     signer: Signer,
     root: Root,
-    /// The answer of the remote signer, whose history had to permit it too.
+    /// The signature from the remote signer, if one is used. That signer has done its own slashing check.
     remote: Option<SignatureBytes>,
 }
 
 impl Permit {
-    /// Only to be called once the record is durable.
+    /// Creates a permit. Must be called only after the record is committed to disk.
     pub(crate) const fn granted(signer: Signer, root: Root) -> Self {
         Self { signer, root, remote: None }
     }
 
+    /// Attaches the signature that the remote signer returned.
     pub(crate) const fn signed_remotely(self, signature: SignatureBytes) -> Self {
         Self { remote: Some(signature), ..self }
     }
@@ -95,13 +98,13 @@ impl Permit {
         self.remote
     }
 
-    /// Whose signature it is for.
+    /// Returns the validator and share that may sign.
     #[must_use]
     pub const fn signer(&self) -> Signer {
         self.signer
     }
 
-    /// The signing root it is for.
+    /// Returns the signing root that may be signed.
     #[must_use]
     pub const fn root(&self) -> Root {
         self.root

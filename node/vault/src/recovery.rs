@@ -1,7 +1,8 @@
-//! The way back after a failed write.
+//! Recovery of the slashing protection database after a failed write.
 //!
-//! A failed transaction gave no permit, so it does not matter whether it reached the disk. What matters is that the file still has every
-//! transaction that was acknowledged, and the store proves that before it takes another.
+//! A failed transaction granted no permit, so it does not matter whether it reached the disk. What matters is
+//! that the file still has every acknowledged transaction, and `store` verifies that before it accepts
+//! another.
 
 use store::HistoryDb;
 
@@ -9,6 +10,7 @@ use crate::error::HistoryError;
 use crate::keys::KeyRing;
 use crate::vault::Vault;
 
+/// Reopens and verifies a failed database, then lets the stopped shares sign again.
 pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), HistoryError> {
     let (has_failed, stopped) = (history.failure().is_some(), keys.stopped().len());
     if has_failed || stopped > 0 {
@@ -20,16 +22,17 @@ pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), History
 }
 
 impl Vault {
-    /// Why the history takes no writes at the moment.
+    /// Returns why the slashing protection database accepts no writes, if it has failed.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.history.failure()
     }
 
-    /// After a failed write, opens and verifies the history anew, and lets the stopped shares sign again. Does nothing otherwise.
+    /// After a failed write, reopens and verifies the slashing protection database, and lets the stopped
+    /// shares sign again. Does nothing if no write has failed.
     ///
     /// # Errors
-    /// The history still fails; see [`HistoryError::may_pass`].
+    /// The database still fails. [`HistoryError::may_pass`] tells whether a retry can help.
     pub fn recover(&self) -> Result<(), HistoryError> {
         recover(&self.history, &self.keys)
     }

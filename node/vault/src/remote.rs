@@ -1,5 +1,5 @@
-//! The vault of a node whose shares are at a remote signer. It keeps its own history, and hands out a signature only if that history permits it too
-//! (`decisions/0100-remote-signer.md`).
+//! Signing through a remote signer. The node keeps its own slashing protection database, and uses a remote
+//! signature only if that database permits it too (`decisions/0100-remote-signer.md`).
 
 use std::sync::Arc;
 
@@ -16,45 +16,49 @@ use crate::sign::Signed;
 use crate::stopwatch::Awaited;
 use crate::vault::Vault;
 
-/// A share as it stands on the chain, encrypted to the operator key.
+/// A key share as registered in the SSV contract, encrypted to the operator's key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncryptedShare {
-    /// Whose it is.
+    /// The validator and the share's public key.
     pub signer: Signer,
-    /// From the registration.
+    /// The encrypted secret key.
     pub ciphertext: Vec<u8>,
 }
 
-/// Waits for the answers of a remote signer, which come in the order of the requests.
+/// A closure that blocks until the remote signer has responded, and returns its results in the order of the
+/// requests.
 pub type PendingSignatures<'a> = Box<dyn FnOnce() -> Vec<Result<SignatureBytes, Refused>> + 'a>;
 
-/// A signer outside this process.
+/// A remote signer that holds the key shares: `capstan signer` or web3signer.
 pub trait Remote: Send + Sync {
-    /// The signer is to hold this share from now on, and to sign nothing below these watermarks. Does not wait for the signer.
+    /// Tells the remote signer to load this share and to enforce at least these watermarks. Does not wait for
+    /// the signer.
     fn hold(&self, share: EncryptedShare, watermarks: Watermarks);
 
-    /// The signer no longer needs this share. Does not wait for the signer.
+    /// Tells the remote signer to unload this share. Does not wait for the signer.
     fn release(&self, signer: Signer);
 
-    /// Asks for signatures. Blocks for a bounded time, as does the wait for the answers.
+    /// Sends signing requests. This call and the returned closure each block for a bounded time.
     fn sign<'a>(&'a self, requests: &'a [Request]) -> PendingSignatures<'a>;
 
-    /// Whether it is certain to record a vote or block durably before it signs.
+    /// Returns `true` if the remote signer is known to record each attestation and block durably before it
+    /// signs.
     fn keeps_history(&self) -> bool;
 }
 
 impl Vault {
-    /// With a remote signer, every signature is made there, and shares are armed by [`Vault::arm_encrypted`].
+    /// Sets the remote signer that makes all signatures. Shares must then be loaded with
+    /// [`Vault::arm_encrypted`].
     #[must_use]
     pub fn with_remote(mut self, remote: Option<Arc<dyn Remote>>) -> Self {
         self.remote = remote;
         self
     }
 
-    /// As [`Vault::arm_each`], for shares that only the remote signer decrypts.
+    /// Arms shares for signing like [`Vault::arm_each`], but passes them encrypted to the remote signer.
     ///
     /// # Errors
-    /// There is no remote signer; a failure of the history. Nothing is armed then.
+    /// No remote signer is configured, or the database failed. No share is armed then.
     pub fn arm_encrypted(
         &self,
         shares: Vec<(EncryptedShare, Floor)>,
@@ -71,8 +75,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Has `record` grant permits for votes or blocks, and the remote signer, if there is one, sign them. `are_valid` says that all requests passed
-    /// the checks that need no history.
+    /// Calls `record` to check and record attestations or blocks. With a remote signer, also fetches their
+    /// signatures and attaches them to the permits. `are_valid` is `true` if all requests passed the checks
+    /// that need no database.
     pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
@@ -82,7 +87,8 @@ impl Vault {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
         let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above(&row.watermarks));
-        // Both disks write at the same time. Not in a standby group: a fenced machine must not reach the signer.
+        // To save time, the node and the remote signer write their databases in parallel. A member of a
+        // standby group records first: if it has lost the lease, its request must not reach the signer.
         let (permits, signatures) =
             if are_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
                 let answers = self.timed(Awaited::Remote, || remote.sign(&requests));
@@ -104,7 +110,7 @@ impl Vault {
             .collect()
     }
 
-    /// Has the remote signer sign what needs no permit.
+    /// Has the remote signer sign messages that are not slashable.
     pub(crate) fn sign_remotely(
         &self,
         remote: &dyn Remote,
@@ -117,7 +123,8 @@ impl Vault {
             }
             Ok(request.clone())
         };
-        // Registrations come by the thousand: the time of their batch says nothing of the signer.
+        // Builder registrations come in batches of thousands, so their duration says nothing about the
+        // signer's latency.
         let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
         let timing = (!requests.iter().any(is_bulk)).then(|| self.timing(Awaited::Remote));
         let signatures = ask(remote, requests.iter().map(allowed));
@@ -133,7 +140,8 @@ impl Vault {
     }
 }
 
-/// Sends the requests that are allowed; the others keep their place and their reason.
+/// Sends the `Ok` requests to the remote signer. Returns one result per input, in order, with earlier
+/// refusals unchanged.
 fn ask(
     remote: &dyn Remote,
     requests: impl Iterator<Item = Result<Request, Refused>>,

@@ -1,4 +1,4 @@
-//! Everything a share can be asked to sign, as one type: what travels to a remote signer.
+//! One type for all messages that a key share can sign, as they are sent to a remote signer.
 
 use types::beacon::{AttestationData, BeaconBlockHeader};
 use types::{BeaconDomainType, ChainRules, Root, Slot, TreeHash, signing};
@@ -8,7 +8,7 @@ use crate::object::Object;
 use crate::permit::Signer;
 use crate::rules;
 
-/// A message of the beacon chain. There is no variant for bytes or for a signing root.
+/// A beacon chain message to sign. There is deliberately no variant for raw bytes or a signing root.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
     /// An attestation.
@@ -17,21 +17,21 @@ pub enum Message {
     Block(BeaconBlockHeader),
     /// A sync committee message: the slot and its head block.
     Sync(Slot, Root),
-    /// Anything else, with the slot of its duty.
+    /// Any other message that is not slashable, with the slot of its duty.
     Object(Slot, Object),
 }
 
 /// A message and the share that is to sign it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// Who signs.
+    /// The validator and its share.
     pub signer: Signer,
-    /// What.
+    /// The message to sign.
     pub message: Message,
 }
 
 impl Message {
-    /// The slot of its duty.
+    /// Returns the slot of the message's duty.
     #[must_use]
     pub const fn slot(&self) -> Slot {
         match self {
@@ -41,7 +41,7 @@ impl Message {
         }
     }
 
-    /// The root that is signed on this chain.
+    /// Computes the message's signing root on this chain.
     #[must_use]
     pub fn signing_root(&self, chain: &ChainRules) -> Root {
         let epoch = chain.network.epoch_of(self.slot());
@@ -54,7 +54,7 @@ impl Message {
         signing::signing_root(root, chain.beacon.domain(kind, epoch))
     }
 
-    /// The watermarks of a share after it has signed this.
+    /// Returns the watermarks that a share has after it signs this message.
     #[must_use]
     pub fn raise(&self, watermarks: Watermarks) -> Watermarks {
         match self {
@@ -68,7 +68,7 @@ impl Message {
         }
     }
 
-    /// Whether a share with these watermarks may sign it as something new.
+    /// Returns `true` if these watermarks allow signing this message for the first time.
     pub(crate) fn is_above(&self, watermarks: &Watermarks) -> bool {
         match self {
             Self::Attestation(data) => {
@@ -80,20 +80,20 @@ impl Message {
     }
 }
 
-/// Computes the signing roots of a batch. A committee's messages are mostly equal, so the last one is remembered.
+/// Computes the signing roots of a batch. Consecutive messages are mostly equal, so the last root is cached.
 pub struct SigningRoots<'a> {
     chain: &'a ChainRules,
     last: Option<(Message, Root)>,
 }
 
 impl<'a> SigningRoots<'a> {
-    /// On this chain.
+    /// Starts with an empty cache.
     #[must_use]
     pub const fn new(chain: &'a ChainRules) -> Self {
         Self { chain, last: None }
     }
 
-    /// As [`Message::signing_root`].
+    /// Returns the message's signing root, from the cache if the message equals the previous one.
     pub fn of(&mut self, message: &Message) -> Root {
         if let Some((last, root)) = &self.last
             && last == message

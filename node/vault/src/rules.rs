@@ -1,61 +1,63 @@
 //! The rules of EIP-3076, "minimal" strategy, as predicates over plain data.
 //!
-//! Value checks before consensus and the signing itself use the same functions: the value check only asks, signing also records.
+//! The value checks of consensus and the signing path use the same functions. A value check only evaluates
+//! them, while signing also records the message.
 
 use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// Why something may be signed.
+/// Why an attestation or block may be signed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Safe {
-    /// It lies above the watermarks.
+    /// The message is new, and the share's watermarks allow it.
     New,
-    /// Exactly this was recorded before: the signature is the one that exists already.
+    /// The same message is recorded already, so signing it again yields the same signature.
     SameData,
 }
 
-/// Why something must not be signed.
+/// The EIP-3076 rule that signing an attestation or block would violate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RuleViolation {
-    /// The vote contradicts itself.
+    /// The attestation's source epoch is after its target epoch.
     #[error("source epoch {source_epoch} is after target epoch {target}")]
     SourceAfterTarget {
-        /// Of the vote.
+        /// The epoch in the attestation.
         source_epoch: Epoch,
-        /// Of the vote.
+        /// The epoch in the attestation.
         target: Epoch,
     },
-    /// It could surround an earlier vote.
+    /// The attestation could surround an earlier one.
     #[error("source epoch {source_epoch} is below the highest signed source {highest}")]
     SourceBelow {
-        /// Of the vote.
+        /// The epoch in the attestation.
         source_epoch: Epoch,
-        /// Of the history.
+        /// The share's watermark.
         highest: Epoch,
     },
-    /// It would be a second vote for a target, or could be surrounded by an earlier one.
+    /// The attestation could be a double vote, or be surrounded by an earlier one.
     #[error("target epoch {target} is not above the highest signed target {highest}")]
     TargetNotAbove {
-        /// Of the vote.
+        /// The epoch in the attestation.
         target: Epoch,
-        /// Of the history.
+        /// The share's watermark.
         highest: Epoch,
     },
-    /// It would be a second block for a slot, or one for an earlier slot.
+    /// The block's slot is not above the slot watermark, so it could be a double proposal.
     #[error("slot {slot} is not above the highest signed slot {highest}")]
     SlotNotAbove {
-        /// Of the block.
+        /// The block's slot.
         slot: Slot,
-        /// Of the history.
+        /// The share's watermark.
         highest: Slot,
     },
 }
 
-/// Judges a vote. `recorded` says that the history holds exactly this vote, by its signing root.
+/// Checks an attestation against a share's watermarks. `recorded` is `true` if the database already holds an
+/// attestation with the same signing root.
 ///
 /// # Errors
-/// The rule that forbids it.
+/// The rule that the attestation violates.
 pub fn attestation(
     watermarks: &Watermarks,
     source: Epoch,
@@ -77,10 +79,11 @@ pub fn attestation(
     Ok(Safe::New)
 }
 
-/// Judges a block. `recorded` says that the history holds exactly this block, by its signing root.
+/// Checks a block against a share's watermarks. `recorded` is `true` if the database already holds a block
+/// with the same signing root.
 ///
 /// # Errors
-/// The rule that forbids it. Slot 0 is always refused.
+/// The rule that the block violates. A new block for slot 0 is always refused.
 pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe, RuleViolation> {
     if recorded {
         return Ok(Safe::SameData);
@@ -91,7 +94,8 @@ pub fn block(watermarks: &Watermarks, slot: Slot, recorded: bool) -> Result<Safe
     Ok(Safe::New)
 }
 
-/// Whether two different votes, each (source, target), may be slashed for (consensus-specs, `is_slashable_attestation_data`).
+/// Returns `true` if two different attestations, each given as (source, target), are a double vote or a
+/// surround vote (`is_slashable_attestation_data` in consensus-specs).
 #[must_use]
 pub fn is_slashable_pair(one: (Epoch, Epoch), other: (Epoch, Epoch)) -> bool {
     let surrounds = |outer: (Epoch, Epoch), inner: (Epoch, Epoch)| outer.0 < inner.0 && inner.1 < outer.1;
@@ -140,7 +144,7 @@ mod tests {
         assert!(block(&Watermarks::default(), Slot(0), false).is_err());
     }
 
-    /// Whatever is asked for in whatever order, what was granted holds no slashable pair.
+    /// For any requests in any order, the granted attestations contain no slashable pair.
     #[test]
     fn granted_votes_are_never_slashable() {
         let votes: Vec<_> =

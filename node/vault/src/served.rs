@@ -1,4 +1,5 @@
-//! The vault of `capstan signer`: one history and one set of shares for all nodes that connect. It trusts none of them with what can be slashed for.
+//! The vault of the remote signer (`capstan signer`): one slashing protection database and one set of shares
+//! for all nodes that connect. It checks every attestation and block itself, and relies on no node's check.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,10 +19,11 @@ use crate::request::{Message, Request};
 use crate::sign::{self, Job, Signed};
 use crate::vault::Vault;
 
-/// Shares in the history of a signer; further ones are refused. Anybody can encrypt a share to the operator, so a node could fill the disk.
+/// Maximum number of shares in a remote signer's database. Anyone can encrypt a share to the operator's
+/// public key, so without a limit a node could fill the disk.
 pub const MAX_SERVED_SHARES: usize = 1 << 16;
 
-/// The shares and the history of a signer.
+/// The key shares and the slashing protection database of a remote signer.
 pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
@@ -30,24 +32,27 @@ pub struct ServedVault {
     fast: Option<FastArithmetic>,
 }
 
+/// Tracks which shares the remote signer has loaded, and how many new ones it still accepts.
 struct Loads {
-    /// How many more shares the history takes.
+    /// Number of further shares that the database accepts.
     room: usize,
-    /// The shares that were loaded since the start, unloaded ones included. Each is in the history, so that bounds them.
+    /// The shares loaded since the signer started, including unloaded ones. Each has a row in the database,
+    /// which bounds this set.
     shares: HashSet<PublicKeyBytes>,
 }
 
-/// A [`ServedVault`] under the fork schedule of one node. The slashing rules do not depend on forks, so nodes may differ in it.
+/// One node's access to the remote signer's vault, with that node's fork schedule. The slashing rules do not
+/// depend on forks, so nodes may have different schedules.
 pub struct Session {
     vault: Vault,
     loads: Arc<Mutex<Loads>>,
 }
 
 impl ServedVault {
-    /// Takes a history, for at most `limit` shares. No share is loaded yet.
+    /// Opens the remote signer's vault, which will hold at most `limit` shares. No share is loaded yet.
     ///
     /// # Errors
-    /// The history belongs to a standby group, or fails.
+    /// The database belongs to a standby group, or cannot be read.
     pub fn open(history: HistoryDb, limit: usize) -> Result<Self, HistoryError> {
         if group::position(&history)?.is_some() {
             return Err(HistoryError::InGroup);
@@ -63,10 +68,10 @@ impl ServedVault {
         Self { fast, ..self }
     }
 
-    /// Begins to serve a node. The first one binds the history to its chain and genesis time.
+    /// Starts a session for a node. The first session binds the database to its chain and genesis time.
     ///
     /// # Errors
-    /// The history is bound to another chain or time, or fails.
+    /// The database is bound to another chain, genesis time or slot length, or it failed.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
         self.history.transact(|transaction| {
             let mut tables = Tables(transaction);
@@ -95,13 +100,13 @@ impl ServedVault {
         self.keys.ready()
     }
 
-    /// Number of shares whose record could not be written.
+    /// Returns the number of shares that were stopped by a failed database write.
     #[must_use]
     pub fn stopped(&self) -> usize {
         self.keys.stopped().len()
     }
 
-    /// As [`Vault::failure`].
+    /// Returns why the database accepts no writes, if it has failed.
     #[must_use]
     pub fn failure(&self) -> Option<String> {
         self.history.failure()
@@ -115,22 +120,27 @@ impl ServedVault {
         crate::recovery::recover(&self.history, &self.keys)
     }
 
-    /// Drops the secret of a share. Its history stays as it is, because another node may still need the share and load it again.
+    /// Drops a share's secret key. Its stored row is unchanged, because another node may still need the share
+    /// and load it again.
     pub fn unload(&self, signer: Signer) {
         self.keys.release(signer);
     }
 }
 
 impl Session {
-    /// The chain of this node.
+    /// Returns the chain rules of this session's node.
     #[must_use]
     pub fn chain(&self) -> &ChainRules {
         self.vault.chain()
     }
 
-    /// Takes shares in, each with the watermarks of the node's history, and returns those that can sign now. Left out are new ones
-    /// beyond the limit. A share that is new here, or restored, gets the floor of slot `now` whatever the node says. The node's watermarks count
-    /// only at a share's first load since the start: a standby that joins has a floor of its own, which would silence the active machine.
+    /// Loads shares, each with the watermarks that the node reports for it, and returns those that can now
+    /// sign. New shares beyond the signer's limit are skipped.
+    ///
+    /// A share that is new to the signer, or restored from a backup, is raised to the current epoch and slot
+    /// whatever the node reports. The node's watermarks are used only at a share's first load since the
+    /// signer started: a standby node that joins later has higher ones, which would block the active node's
+    /// duties.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -146,7 +156,8 @@ impl Session {
                 let Some(left) = room.checked_sub(1) else { continue };
                 room = left;
             }
-            // No honest watermark is higher, and a higher one would silence the share for good.
+            // An honest node reports no higher watermarks, and one far in the future would block the share
+            // permanently.
             let mut floor = Floor::known(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
@@ -160,7 +171,8 @@ impl Session {
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
         loads.room = room;
-        // The latest word on a share's validator counts: the signer cannot check it, and the watermarks belong to the share.
+        // The validator named in the latest load replaces earlier ones. The signer cannot verify it, and
+        // watermarks are kept per share, so slashing protection does not depend on it.
         for signer in &loaded {
             self.vault.keys.release_others(*signer);
             loads.shares.insert(signer.share);
@@ -168,7 +180,8 @@ impl Session {
         Ok(loaded)
     }
 
-    /// Signs in the order of the requests, votes and blocks by permit. Exits are signed on the node's word: only the node reads the contract.
+    /// Signs the requests, in order. Attestations and blocks must pass the slashing checks. Voluntary exits
+    /// are signed unchecked, because only the node reads the owner's request from the contract.
     pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<Signed, Refused>> {
         let (mut votes, mut blocks) = (Vec::new(), Vec::new());
         for &Request { signer, ref message } in requests {

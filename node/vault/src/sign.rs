@@ -1,4 +1,4 @@
-//! Signing in batches: by `blst`, or root by root with the faster arithmetic where it was chosen.
+//! BLS signing in batches: with `blst`, or with our faster arithmetic if that is enabled.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,22 +12,22 @@ use crate::permit::Signer;
 /// A partial signature.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Signed {
-    /// Whose.
+    /// The validator and its share.
     pub signer: Signer,
-    /// Over what.
+    /// The signing root.
     pub root: Root,
-    /// The signature, by the share.
+    /// The share's BLS signature.
     pub signature: SignatureBytes,
 }
 
-/// One signature to be made.
+/// A signing root with the secret key that is to sign it, or the reason why signing is refused.
 pub(crate) struct Job {
     pub signer: Signer,
     pub root: Root,
     pub secret: Result<Arc<SecretKey>, Refused>,
 }
 
-/// Makes the signatures, in the order of the jobs.
+/// Returns a signature or a refusal for each job, in order. Jobs with the same root are signed together.
 pub(crate) fn sign(jobs: &[Job], fast: Option<FastArithmetic>) -> Vec<Result<Signed, Refused>> {
     let mut by_root: BTreeMap<Root, Vec<(usize, &SecretKey)>> = BTreeMap::new();
     for (index, job) in jobs.iter().enumerate() {

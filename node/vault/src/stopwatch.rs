@@ -1,37 +1,41 @@
-//! Lets the caller time what a signature waits for, each party by itself. The vault has no clock.
+//! Lets the caller measure how long signing waits for the disk, etcd and the remote signer. The vault itself
+//! reads no clock.
 
 use std::sync::{Arc, PoisonError};
 
 use crate::vault::Vault;
 
-/// What the vault waits for.
+/// An external dependency that the vault waits for while it signs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
-    /// A transaction of the history, which includes the write to a fence.
+    /// A transaction of the slashing protection database, including any write to a standby group's shared
+    /// database.
     History,
-    /// The shared history of a standby group.
+    /// A write to a standby group's shared database in etcd.
     Fence,
     /// The remote signer.
     Remote,
 }
 
-/// Times the waits of a vault.
+/// Measures how long the vault waits for the disk, etcd and the remote signer.
 pub trait Stopwatch: Send + Sync {
-    /// A wait begins, and lasts until the answer is dropped.
+    /// Starts a measurement, which ends when the returned guard is dropped.
     fn start(&self, awaited: Awaited) -> Box<dyn Send>;
 }
 
 impl Vault {
-    /// From now on this stopwatch is told of the waits of duties.
+    /// Sets the stopwatch that measures how long signing waits for the disk, etcd and the remote signer.
     pub fn time_with(&self, stopwatch: Arc<dyn Stopwatch>) {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 
+    /// Starts a measurement if a stopwatch is set. It ends when the returned guard is dropped.
     pub(crate) fn timing(&self, awaited: Awaited) -> Option<Box<dyn Send>> {
         let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))
     }
 
+    /// Runs `work` and reports its duration to the stopwatch.
     pub(crate) fn timed<T>(&self, awaited: Awaited, work: impl FnOnce() -> T) -> T {
         let _timing = self.timing(awaited);
         work()

@@ -1,6 +1,6 @@
-//! The vault itself: permit, sign, begin consensus. Arming is in [`crate::arming`].
+//! Grants permits, signs, and records the start of consensus. [`crate::arming`] loads the shares.
 //!
-//! All calls block for the time of a disk write or of BLS signing: callers run them off the I/O reactor.
+//! Calls block on disk writes or BLS signing, so callers must run them outside the async executor.
 
 use std::collections::HashMap;
 use std::sync::{Arc, RwLock};
@@ -26,31 +26,34 @@ use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, Job, Signed};
 use crate::stopwatch::{Awaited, Stopwatch};
 
-/// From this number of shares on, one pass over all watermarks is quicker than a read for each. Those that vote in one slot are fewer.
+/// From this many shares on, one scan of all watermarks is faster than one read per share. The attesters of a
+/// single slot are usually fewer.
 pub(crate) const MANY_SHARES: usize = 256;
 
-/// May consensus of a slot begin?
+/// Whether this node may take part in a consensus instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConsensusStart {
-    /// Yes, and it is recorded.
+    /// The node may take part, and the start is recorded on disk.
     Started,
-    /// No: this node has already begun consensus for that slot, or for a later one.
+    /// The node must not send messages: it has already started consensus for this slot or a later one.
     AlreadyStarted {
-        /// The last slot for which it began consensus.
+        /// The last slot for which this node started consensus.
         last: Slot,
     },
 }
 
-/// Which state of which history: lets the registry notice that the history is older than the one it armed its shares in.
+/// Identifies a slashing protection database and its last commit. The registry stores it to detect that the
+/// database was replaced or rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryVersion {
-    /// Identity of the file.
+    /// Identifier of the database file.
     pub id: FileId,
-    /// Number of its last commit.
+    /// Sequence number of the database's last commit.
     pub generation: Generation,
 }
 
-/// Shares, and the history of what they signed. See the crate's page for the rules.
+/// Holds the key shares and the slashing protection database, and signs with the shares. The crate's
+/// documentation lists the rules.
 pub struct Vault {
     pub(crate) history: Arc<HistoryDb>,
     pub(crate) keys: Arc<KeyRing>,
@@ -63,15 +66,18 @@ pub struct Vault {
 }
 
 impl Vault {
-    /// Opens the vault over a signing history. A new history is bound to the chain; no share is armed yet.
+    /// Opens the vault on a slashing protection database, and binds a new database to the chain. No share is
+    /// armed for signing yet.
     ///
     /// # Errors
-    /// [`HistoryError::OtherChain`] when the history belongs to another beacon chain, [`HistoryError::InGroup`] when to a standby group; a failure of the database.
+    /// [`HistoryError::OtherChain`] if the database belongs to another beacon chain,
+    /// [`HistoryError::InGroup`] if it belongs to a standby group, or a database failure.
     pub fn open(history: HistoryDb, chain: Arc<ChainRules>) -> Result<Self, HistoryError> {
         Self::open_fenced(history, chain, None)
     }
 
-    /// As [`Vault::open`]. With a fence, nothing is permitted and no consensus begins unless the fence has recorded it.
+    /// Like [`Vault::open`], optionally for a member of a standby group. With a `fence`, no permit is granted
+    /// and no consensus starts until the group's shared database has recorded it.
     ///
     /// # Errors
     /// As [`Vault::open`].
@@ -101,14 +107,16 @@ impl Vault {
         })
     }
 
-    /// With `Some`, shares that sign one root together pass through our faster, unaudited arithmetic. Otherwise `blst` makes every signature.
+    /// With `Some`, signatures over the same root are made together by our faster, unaudited BLS arithmetic.
+    /// With `None`, `blst` makes every signature.
     #[must_use]
     pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
         Self { fast, ..self }
     }
 
-    /// Asks for permits to sign votes, in the order of the requests. Those that are granted are recorded, all in one transaction,
-    /// durable when this returns. `now` is the current slot.
+    /// Checks attestations against the slashing rules, and returns a permit or a refusal for each, in order.
+    /// The permitted ones are recorded in one transaction, which is on disk when this returns. `now` is the
+    /// current slot; later slots are refused.
     pub fn permit_attestations(
         &self,
         now: Slot,
@@ -142,7 +150,7 @@ impl Vault {
         self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
-    /// As [`Vault::permit_attestations`], for blocks.
+    /// Checks and records blocks as [`Vault::permit_attestations`] does attestations.
     pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, Refused>> {
         let checked = requests.iter().map(|request| {
             self.keys.check(&request.signer)?;
@@ -165,8 +173,8 @@ impl Vault {
         self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
-    /// Signs what was permitted, in the order of the permits. A share
-    /// that was disarmed or stopped in between does not sign.
+    /// Consumes the permits and returns their signatures, in order. A share that was unloaded or stopped
+    /// since its permit was granted does not sign.
     pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
         if self.remote.is_some() {
             let signed = |permit: Permit| {
@@ -180,8 +188,8 @@ impl Vault {
         sign::sign(&permits.into_iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
-    /// Signs the sync committee messages of one slot and head block, in the order of the signers. They cannot be slashed
-    /// for, so they need no permit; a stopped share does not sign them either.
+    /// Signs the sync committee messages for one slot and head block, in the order of `signers`. They are not
+    /// slashable, so they need no permit. A share that a database failure has stopped is still refused.
     pub fn sign_sync_messages(
         &self,
         slot: Slot,
@@ -198,8 +206,9 @@ impl Vault {
         sign::sign(&jobs, self.fast)
     }
 
-    /// Signs objects that cannot be slashed for, in the order of the requests.
-    /// A stopped share signs none of them, and an exit is signed only if it was requested ([`Vault::put_exit`]).
+    /// Signs objects that are not slashable, in the order of the requests. A share that a database failure
+    /// has stopped is refused, and so is a voluntary exit that its owner did not request
+    /// ([`Vault::put_exit`]).
     pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
             let typed = |one: &ObjectRequest| Request {
@@ -221,11 +230,12 @@ impl Vault {
         sign::sign(&requests.iter().map(job).collect::<Vec<_>>(), self.fast)
     }
 
-    /// Records that this node begins consensus of committees at `slot`, in one transaction, before it says anything. Answers
-    /// in the order of the committees. On [`ConsensusStart::AlreadyStarted`] the node follows and does not speak.
+    /// Records, in one transaction, that this node starts consensus at `slot` for each committee and role.
+    /// Call it before sending any consensus message. The results are in the order of `committees`; on
+    /// [`ConsensusStart::AlreadyStarted`] the node may follow the instance but must not send messages.
     ///
     /// # Errors
-    /// A failure of the history: the node must not speak.
+    /// The database failed. The node must not send consensus messages then.
     pub fn begin_consensus(
         &self,
         committees: &[(CommitteeId, RunnerRole)],
@@ -234,7 +244,8 @@ impl Vault {
         self.begin_consensus_within(committees, slot, Slot(u64::MAX))
     }
 
-    /// As [`Vault::begin_consensus`], but a record of a slot after `reach` does not count: a clock that was far off once must not silence a committee.
+    /// Like [`Vault::begin_consensus`], but ignores recorded slots after `max_slot`. Otherwise a clock that
+    /// was once far ahead would keep this node out of consensus until that slot.
     ///
     /// # Errors
     /// As [`Vault::begin_consensus`].
@@ -250,7 +261,8 @@ impl Vault {
         })
     }
 
-    /// Records the starts in this transaction, and in the shared history if there is one.
+    /// Records the starts of consensus in this transaction, and in the standby group's shared database if
+    /// there is one.
     pub(crate) fn record_consensus_starts(
         &self,
         tables: &mut Tables<'_, '_>,
@@ -274,18 +286,19 @@ impl Vault {
         Ok(answers)
     }
 
-    /// The latest slot in whose consensus this operator has spoken, in this process or an earlier one.
+    /// Returns the latest slot for which the start of a consensus instance is recorded, by this or an earlier
+    /// process.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn last_consensus(&self) -> Result<Option<Slot>, HistoryError> {
         self.last_consensus_within(Slot(u64::MAX))
     }
 
-    /// As [`Vault::last_consensus`], without the records of slots after `reach`.
+    /// Like [`Vault::last_consensus`], but ignores recorded slots after `max_slot`.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn last_consensus_within(&self, reach: Slot) -> Result<Option<Slot>, HistoryError> {
         let mut last = None;
         self.history.visit(HistoryTable::Started, &[], |_, value| {
@@ -295,10 +308,10 @@ impl Vault {
         Ok(last)
     }
 
-    /// The latest slot in whose consensus this operator has spoken for a committee. Nothing is recorded.
+    /// Returns the latest slot for which the start of consensus is recorded for one committee and role.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn last_consensus_of(
         &self,
         committee: CommitteeId,
@@ -307,10 +320,11 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Started, &started_key(&committee, role))
     }
 
-    /// The watermarks of shares, their open floors included, for value checks; `None` where the history knows nothing.
+    /// Returns each share's watermarks for the value checks of consensus, or `None` for an unknown share. A
+    /// source floor that is held only in memory is included.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// The database failed.
     pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
         let with_floors = |share, row: WatermarksRow| self.keys.floors.apply_to(share, row.watermarks);
         if shares.len() < MANY_SHARES {
@@ -323,7 +337,7 @@ impl Vault {
         Ok(shares.iter().map(|share| rows.get(share).map(|row| with_floors(share, *row))).collect())
     }
 
-    /// What the history has of a share.
+    /// Reads a share's row from the slashing protection database.
     pub(crate) fn watermarks_row(
         &self,
         share: &PublicKeyBytes,
@@ -332,25 +346,26 @@ impl Vault {
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
-    /// Shares whose record could not be written; they sign nothing until [`Vault::recover`] has succeeded.
+    /// Returns the shares that were stopped by a failed database write. They sign nothing until
+    /// [`Vault::recover`] succeeds.
     #[must_use]
     pub fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.keys.stopped()
     }
 
-    /// Number of shares that can sign.
+    /// Returns the number of shares that can sign.
     #[must_use]
     pub fn ready(&self) -> usize {
         self.keys.ready()
     }
 
-    /// The state of the history.
+    /// Returns the identifier and the last commit of the slashing protection database.
     #[must_use]
     pub fn history_version(&self) -> HistoryVersion {
         HistoryVersion { id: self.history.id(), generation: self.history.generation() }
     }
 
-    /// The history, for export while the node runs.
+    /// Returns the slashing protection database, for exports while the node runs.
     #[must_use]
     pub fn history(&self) -> &HistoryDb {
         &self.history
@@ -360,7 +375,8 @@ impl Vault {
         &self.chain
     }
 
-    /// Judges and records the checked requests in one transaction, and hands out the permits after its commit.
+    /// Runs the slashing checks and records the requests in one transaction. Permits are created only after
+    /// the commit.
     fn permit<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
@@ -369,7 +385,7 @@ impl Vault {
             &Checked<W>,
         ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
-        // Even an empty transaction would wait for the one that is being written.
+        // Even an empty transaction would block until the current write has finished.
         if checked.is_empty() {
             return Vec::new();
         }
@@ -399,18 +415,19 @@ impl Vault {
             Ok(answers)
         });
         match recorded {
-            // The transaction is on disk: now there may be permits.
+            // The transaction is on disk, so permits may now be created.
             Ok(answers) => {
                 let grant = |(signer, root)| Permit::granted(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
             }
-            // The history is sound, and the shares sign again in a later term.
+            // The local database is intact, so the shares are not stopped: they sign again when this node
+            // regains the standby group's lease.
             Err(HistoryError::Fenced) => refuse(checked, Refused::Fenced),
             Err(error) => self.stop(checked, &error),
         }
     }
 
-    /// The history failed: the shares that asked are stopped, and nobody gets a permit.
+    /// Handles a database failure: stops the shares of the valid requests, and refuses every request.
     fn stop<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
@@ -422,17 +439,18 @@ impl Vault {
         refuse(checked, Refused::Stopped)
     }
 
+    /// Looks up the secret key with which `signer` is to sign `root`.
     fn job(&self, signer: Signer, root: Root) -> Job {
         Job { signer, root, secret: self.keys.secret(&signer) }
     }
 }
 
-/// Refuses every request; those that were refused already keep their reason.
+/// Refuses every request with `why`. A request that was refused earlier keeps its reason.
 fn refuse<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 
-/// A request that has passed the checks which need no history.
+/// A signing request that has passed the checks that need no database access.
 struct Checked<W> {
     signer: Signer,
     what: W,
