@@ -1,4 +1,5 @@
-//! What keeps this operator from a wrong signature, and watches over those of its committees.
+//! The safety guards: checks that keep this operator from signing wrongly, and monitors of its committees and
+//! its host.
 
 pub(crate) mod arming;
 pub(crate) mod clock_check;

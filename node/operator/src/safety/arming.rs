@@ -1,8 +1,11 @@
-//! The registry's access to the vault: shares are armed with the floor of the moment, and exits that owners ask for are kept.
+//! Connects the registry to the vault: arms shares for signing with a watermark floor for the current slot,
+//! and stores the voluntary exits that owners request.
 //!
-//! The floor is no better than the clock. With one that is ahead a share would refuse every vote until that time has come, and with one that is behind it
-//! would vote where it may have voted elsewhere. So the clock is held against the beacon nodes first ([`crate::safety::clock_check`]); while it
-//! is in doubt the new shares wait, and the registry goes on without them. A share that a restart finds armed needs no floor, and does not wait for anything.
+//! The watermark floor is only as good as the clock. With a fast clock a share would refuse every attestation
+//! until that time has come; with a slow one it could attest in an epoch in which it has already attested
+//! elsewhere. So the clock is first checked against the beacon nodes ([`crate::safety::clock_check`]). While
+//! it is in doubt, new shares do not sign, but the registry keeps processing blocks. A share that is stored
+//! as armed needs no new floor after a restart, and signs at once.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -17,10 +20,10 @@ use crate::clock::{SlotClock, unix_millis};
 use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
 use crate::state::exits;
 
-/// No justified epoch is known.
+/// Sentinel for an unknown justified epoch.
 const UNKNOWN: u64 = u64::MAX;
 
-/// The justified epoch of a synced beacon node of ours, as of a moment ago.
+/// The justified epoch last reported by one of our synced beacon nodes. Clones share the value.
 #[derive(Debug, Clone)]
 pub struct JustifiedEpoch(Arc<AtomicU64>);
 
@@ -31,13 +34,14 @@ impl Default for JustifiedEpoch {
 }
 
 impl JustifiedEpoch {
-    /// The epoch, if one is known.
+    /// Returns the justified epoch, if it is known.
     #[must_use]
     pub fn get(&self) -> Option<Epoch> {
         Some(self.0.load(Ordering::Relaxed)).filter(|epoch| *epoch != UNKNOWN).map(Epoch)
     }
 
-    /// Asks once. Nodes that are not synced, or do not answer, leave nothing known; then it returns what each has said.
+    /// Fetches the justified epoch once. If no synced beacon node responds, the epoch becomes unknown and the
+    /// error is returned.
     pub async fn refresh(&self, beacon: &BeaconNodes) -> Option<BeaconError> {
         let answer = beacon.justified().await;
         let answer = answer.inspect_err(|error| tracing::debug!(%error, "the justified epoch is not known"));
@@ -46,18 +50,21 @@ impl JustifiedEpoch {
     }
 }
 
-/// Arms and disarms shares as the registry says, and keeps what their owners ask for.
+/// Loads and unloads key shares in the vault as the registry directs, choosing their initial watermarks. Also
+/// stores the owners' exit requests.
 pub struct ShareArmer {
     vault: Arc<Vault>,
     clock: SlotClock,
     justified: JustifiedEpoch,
     witness: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
-    /// Slots without a block after which the clock is in doubt.
+    /// Number of slots without a block after which our clock is suspected to be ahead. At least one epoch is
+    /// always allowed.
     gap: u64,
 }
 
 impl ShareArmer {
-    /// An armer for this vault. `witness` tells what the beacon nodes say of the time whenever it is asked.
+    /// Creates the armer for a vault. `evidence` returns the beacon nodes' current head slots and clock
+    /// offsets.
     #[must_use]
     pub fn new(
         vault: Arc<Vault>,
@@ -68,14 +75,16 @@ impl ShareArmer {
         Self { vault, clock, justified, witness: Box::new(witness), gap: 0 }
     }
 
-    /// Where votes are signed for longer than an epoch without a block (`safety.registry_max_age_s`), shares are armed for as long.
+    /// Applies `safety.registry_max_age_s`. If it allows attesting for longer than an epoch without a new
+    /// block, shares can be armed for signing for just as long.
     #[must_use]
     pub fn with_registry_max_age(self, age: Option<Duration>) -> Self {
         let millis = age.map_or(0, |age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
         Self { gap: millis.checked_div(self.clock.rules().network.slot_millis()).unwrap_or(0), ..self }
     }
 
-    /// Keeps the justified epoch up to date and [looks](Self::look), once a slot. Ends only when the history has failed in a way that cannot pass.
+    /// Once per slot, refreshes the justified epoch and calls [`Self::retry_pending`]. Returns only when the
+    /// slashing protection database has failed permanently.
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
@@ -94,7 +103,7 @@ impl ShareArmer {
                 tokio::time::sleep(slot).await;
             }
         };
-        // Apart, so that a beacon node that hangs does not hold up the recovery of the history.
+        // A separate loop, so that a hanging beacon node does not delay the recovery of the database.
         let looking = async {
             loop {
                 let armer = Arc::clone(&self);
@@ -111,10 +120,11 @@ impl ShareArmer {
         }
     }
 
-    /// Opens what can be opened by now: a history whose writes failed, and floors for which the time or the justified epoch was missing. Blocks.
+    /// Recovers the slashing protection database after a failed write, and completes the watermark floors
+    /// that were waiting for the current slot or the justified epoch. Blocks.
     ///
     /// # Errors
-    /// The history fails.
+    /// The database failed.
     pub fn retry_pending(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
         let is_waiting = self.vault.open_floors(Certainty::OpenTime) > 0;
@@ -123,12 +133,13 @@ impl ShareArmer {
         self.vault.settle(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
-    /// Raises the watermarks of all armed shares to the floor of this moment, for a node that takes over from another copy of the operator.
+    /// Raises the watermarks of all loaded shares to the current epoch and slot, for a node that takes over
+    /// from another instance of the operator.
     ///
     /// # Errors
-    /// The clock is in doubt, or the history failed.
+    /// The clock is in doubt, or the database failed.
     pub fn raise_to_present(&self) -> Result<(), ArmFailed> {
-        // A share that a failed write has stopped signs again soon.
+        // Shares stopped by a failed write count too, as they will sign again after the recovery.
         if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
             return Ok(());
         }
@@ -136,26 +147,31 @@ impl ShareArmer {
         Ok(self.for_writing().raise_all(self.floor_without_history(now, self.justified.get()))?)
     }
 
-    /// The vault, for a write that somebody waits for and repeats at a pace of their own. It need not wait for the next [look](Self::look) too.
+    /// Returns the vault after trying to recover it from a failed write. A caller that retries a write thus
+    /// need not wait for the next [`Self::retry_pending`].
     fn for_writing(&self) -> &Vault {
-        // If the history still fails, the write says so.
+        // If the database still fails, the caller's write reports the error.
         let _ = self.vault.recover();
         &self.vault
     }
 
-    /// The floor of a share whose latest records are lost, or on another machine. They may hold the next block, signed with a clock that was ahead.
+    /// Returns the watermark floor for a share whose latest signatures are unknown: lost, or recorded on
+    /// another host. It covers the next slot too, whose block may have been signed with a fast clock.
     fn floor_without_history(&self, now: Slot, justified: Option<Epoch>) -> Floor {
         let is_before_genesis = now == Slot(0) && self.clock.now().is_none();
         let slot = if is_before_genesis { now } else { now.next() };
         Floor::now(self.clock.rules().network.epoch_of(now), slot, justified)
     }
 
-    /// The current slot, if it is certain enough. `last_block` is the time of the newest block that gives us a share.
+    /// Returns the current slot, if the beacon nodes confirm our clock. `last_block` is the timestamp of the
+    /// newest execution block that assigns us a share.
     fn present(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
         current_slot(self.clock.rules(), unix_millis(), last_block, &(self.witness)(), self.gap)
     }
 
-    /// The floor of a share that waits until the clock is certain. None where its waiting period could not be stored without the clock.
+    /// Returns the provisional watermark floor of a share that must wait until the clock is confirmed.
+    /// Returns `None` for a newly assigned share whose block timestamp is missing or implausible, as its
+    /// waiting period cannot be computed.
     fn waiting_floor(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
         let rules = self.clock.rules();
         let since = match arming {
@@ -169,13 +185,16 @@ impl ShareArmer {
         Some(Floor::waiting(&rules.network, since))
     }
 
+    /// Returns the watermark floor for a share that is armed for signing at slot `now`. `since` is the
+    /// timestamp of the execution block that assigned it to us.
     fn floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
             (Arming::Resume, _) => return self.floor_without_history(now, justified),
             (Arming::Anew, None) => Some(epoch),
-            // Nobody signs before genesis; a block of long ago has no time, which is before it as well.
+            // A block from before genesis needs no waiting period, as nothing was signed then. An old block
+            // whose timestamp was not fetched counts as one of those.
             (Arming::Anew, Some(time)) => rules.epoch_at(time.saturating_mul(1_000)),
         };
         since.map_or_else(
@@ -185,7 +204,7 @@ impl ShareArmer {
     }
 }
 
-/// The failure of a look, unless it may pass.
+/// Returns the database error if it is permanent. A transient one is only logged.
 fn lasting(error: HistoryError) -> Option<HistoryError> {
     if !error.may_pass() {
         return Some(error);
@@ -261,7 +280,7 @@ impl Armer for ShareArmer {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");
                 }
                 Ok(_) => {}
-                // The blocks must not wait for that.
+                // Not an error for the caller: the registry must keep processing blocks.
                 Err(error @ ExitError::TooMany) => {
                     tracing::error!(validator = %exit.validator, %error, "exit request lost: the owner must request the exit again");
                 }

@@ -1,12 +1,16 @@
-//! The time of the chain, before something durable is built on it: our clock may be wrong.
+//! Checks our clock before a value that depends on it, such as a watermark, is stored.
 //!
-//! Two things witness for it:
-//! * the newest block that a beacon node of ours knows, and the one that gives us a share. No block is of the future, so a clock that is a little behind them is
-//!   wrong, and the block tells the time. Where they are far apart, the clock or a beacon node is wrong, and nobody can tell;
-//! * the dates of the beacon nodes' answers ([`crate::safety::clock_offset`]), once they are known.
+//! There are two sources of evidence:
 //!
-//! Where they disagree the later time counts: a share that is armed too late in time loses votes, one that is armed too early may be slashed. Where it
-//! would lose too many, or only some beacon nodes have a block of the future, there is no answer, and whoever asks tries again.
+//! * The newest block that one of our beacon nodes knows, and the execution block that assigns us a share.
+//!   Blocks are never from the future, so if our clock is slightly behind one, the block's slot is used. If
+//!   they are far apart, either the clock or a beacon node is wrong, and we cannot tell which.
+//! * The beacon nodes' clocks, measured from the `Date` headers of their responses
+//!   ([`crate::safety::clock_offset`]).
+//!
+//! If the sources disagree, the later time is used: a watermark that is too high costs attestations, while
+//! one that is too low risks a slashing. If it would cost too many, or only some beacon nodes report a future
+//! block, the check fails and the caller retries later.
 
 use std::time::Duration;
 
@@ -15,13 +19,15 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_offset::ClockState;
 
-/// Epochs by which the chain may be said to be ahead of our clock, and at most be without any block, before the time is in doubt.
+/// Maximum number of epochs by which the chain may be reported ahead of our clock. Also the upper limit of
+/// the time without a block before our clock is in doubt.
 const TOLERATED_EPOCHS: u64 = 8;
 
-/// What was recorded of a slot further ahead is disregarded, so no wrong clock or beacon node silences a node for longer.
+/// Recorded slots more than this many epochs in the future are ignored. This limits how long a wrong clock or
+/// beacon node can keep this node from its duties.
 pub(crate) const REACH_EPOCHS: u64 = 2;
 
-/// Why the time is not certain enough; each says what to do.
+/// Why our clock cannot be trusted. Each message tells the operator what to check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ClockDoubt {
     #[error(
@@ -50,19 +56,19 @@ pub(crate) enum ClockDoubt {
     Disputed { now: Slot, said: Slot },
 }
 
-/// What the beacon nodes say of the time.
+/// The beacon nodes' head slots and clock offsets, against which our clock is checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TimeEvidence {
-    /// The slot of the newest block that one of them knows.
+    /// The highest head slot among the beacon nodes.
     pub newest_block: Option<Slot>,
-    /// The slot that all of them have reached.
+    /// The lowest head slot among the beacon nodes.
     pub common_block: Option<Slot>,
-    /// How far our clock is ahead of each of theirs, where it is known.
+    /// How far our clock is ahead of each beacon node's clock, where that has been measured.
     pub clocks: Vec<ClockOffset>,
 }
 
 impl TimeEvidence {
-    /// Those of our chain, as they are now.
+    /// Collects the current head slots and clock offsets of the beacon nodes that are on our chain.
     #[must_use]
     pub fn of(status: &Status) -> Self {
         // A node without a score is not known to be on our chain.
@@ -71,7 +77,9 @@ impl TimeEvidence {
         Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::of_heads(&heads) }
     }
 
-    /// Of each node's head, and whether it syncs. One that does not answer says neither, and can take no head back: it yields to a synced one.
+    /// Takes each beacon node's head slot and whether it is syncing (`None` if it does not respond). An
+    /// unresponsive node cannot correct a wrong head, so it does not count for the newest block if any node
+    /// is synced.
     fn of_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
         let is_any_synced = heads.clone().any(|(_, syncing)| syncing == Some(false));
         let heard = heads.clone().filter(|(_, syncing)| syncing.is_some() || !is_any_synced);
@@ -82,13 +90,15 @@ impl TimeEvidence {
         }
     }
 
-    /// The newest block, unless it is more than a slot ahead both of the slot that the clocks show and of another node's head.
+    /// Returns the highest head slot, unless it is more than one slot after both `dated` (the current slot by
+    /// the clocks) and the lowest head slot.
     pub(crate) fn undisputed_block(&self, dated: Slot) -> Option<Slot> {
         self.newest_block
             .filter(|head| self.common_block.is_none_or(|common| *head <= common.max(dated).next()))
     }
 
-    /// Without the clocks, unless half of `nodes` have one. A beacon node's clock that runs fast is known sooner than the right ones.
+    /// Drops the clock offsets unless at least half of the `nodes` beacon nodes have one. A fast clock is
+    /// measured sooner than a correct one, so early measurements are biased.
     pub(crate) fn without_minority_clocks(mut self, nodes: usize) -> Self {
         if self.clocks.len() < nodes.div_ceil(2) {
             self.clocks.clear();
@@ -97,7 +107,8 @@ impl TimeEvidence {
     }
 }
 
-/// The slot of our clock (`now`, Unix milliseconds); if that is certainly behind the beacon nodes' clocks, the latest slot that theirs may show.
+/// Returns the current slot by our clock (`now`, in Unix milliseconds). If our clock is certainly behind the
+/// beacon nodes' clocks, returns the latest slot that theirs may show.
 pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
     let dates = ClockState::default().after(&witness.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
@@ -105,19 +116,21 @@ pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &TimeEvidence) -
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
 }
 
-/// The latest slot of which a record counts: [`REACH_EPOCHS`] after the latest time that anybody tells.
+/// Returns the highest recorded slot that is not treated as the result of a wrong clock: [`REACH_EPOCHS`]
+/// after the latest slot that our clock or a beacon node reports.
 pub(crate) fn reach(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
     let told = dated_slot(rules, now, witness).max(witness.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
-/// Whether a block of this time, in Unix seconds, can have been made by now, by our clock or by the beacon nodes' newest block.
+/// Returns `true` if `block_time` (Unix seconds) is at most one slot after our clock or the beacon nodes'
+/// newest block, whichever is later.
 pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witness: &TimeEvidence) -> bool {
     let known = rules.slot_at(now).max(witness.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
 
-/// The latest slots for which something slashable may be signed.
+/// The latest slots for which attestations and blocks may be signed now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct SigningHorizon {
     pub attestations: Slot,
@@ -125,31 +138,37 @@ pub(crate) struct SigningHorizon {
 }
 
 impl SigningHorizon {
-    /// The slot of our clock (`now`, Unix milliseconds). If that is certainly ahead of the beacon nodes' clocks, no later than what the floor
-    /// after a restore would cover: the chain's epoch, and the block after its slot.
+    /// Both limits are normally the slot of our clock (`now`, in Unix milliseconds). If our clock is
+    /// certainly ahead of the beacon nodes', attestations are limited to the chain's current epoch and blocks
+    /// to its next slot. The watermark floor after a restore from backup covers no more than that.
     pub(crate) fn at(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
         let dates = ClockState::default().after(&witness.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
-        // Blocks prove the time where it is the dates that are wrong.
+        // The newest block is a lower bound of the time, in case the beacon nodes' clocks are the wrong ones.
         let chain = slot_at(now.saturating_sub(ahead)).max(witness.newest_block.unwrap_or_default());
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
         Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
     }
 
-    /// Whether a slot is so near that this node speaks in it. What it said of a later one, nobody would hear.
+    /// Returns `true` if this node may send messages for `slot` now. Peers would ignore messages for a later
+    /// slot as too early.
     pub(crate) fn includes(self, slot: Slot) -> bool {
         slot <= self.attestations.max(self.blocks)
     }
 }
 
-/// The current slot, by our clock (`now`, Unix milliseconds) and by those who know better. `last_block` is when the newest execution block was made that
-/// something is done for, in Unix seconds. `gap` is how many slots the chain may be without a block, an epoch at least: a share that is armed by a
-/// clock that is ahead by less is late by no more than that.
+/// Returns the current slot: the latest one that our clock (`now`, in Unix milliseconds), the beacon nodes or
+/// `last_block` indicate.
+///
+/// `last_block` is the timestamp, in Unix seconds, of the newest execution block being processed. `gap` is
+/// the number of slots that the chain may go without a block, at least an epoch. A clock that is ahead by
+/// less goes unnoticed, and delays a new share's duties by at most that long.
 ///
 /// # Errors
-/// Our clock may be ahead, or is far behind what it is told, or behind what only some beacon nodes tell.
+/// No head block is known, our clock may be ahead, it is far behind the chain, or only some beacon nodes
+/// report a future block.
 pub(crate) fn current_slot(
     rules: &ChainRules,
     now: u64,
@@ -162,14 +181,15 @@ pub(crate) fn current_slot(
     let dates = ClockState::default().after(&witness.clocks);
     let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
-    // A block of this slot or the last proves our clock, whatever date a proxy writes.
+    // A block in this or the previous slot confirms our clock, whatever `Date` header a proxy sends.
     if ahead_millis > 0 && head.next() < slot_at(now) {
         return Err(ClockDoubt::AheadOfDates { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
     let dated = dated_slot(rules, now, witness);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
-    // A slow clock that one node shares looks the same as a lie of the other. To believe either would store a wrong watermark.
+    // We cannot tell a slow clock, shared by one beacon node, from a false head at the other. Trusting the
+    // wrong one would store a wrong watermark.
     if witness.undisputed_block(dated).is_none() {
         return Err(ClockDoubt::Disputed { now: ours, said: head });
     }
@@ -177,7 +197,7 @@ pub(crate) fn current_slot(
     if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
         return Err(ClockDoubt::Ahead { now: latest, block: head });
     }
-    // One node that is wrong must not silence a share until that slot has come.
+    // A single faulty beacon node must not raise a share's watermarks far into the future.
     if latest > ours.saturating_add(tolerated) {
         return Err(ClockDoubt::Behind { now: ours, said: latest });
     }

@@ -1,47 +1,50 @@
-//! Our clock against those of the beacon nodes, and when that is worth an alarm.
+//! Compares our clock with the beacon nodes' clocks, and decides when to raise an alarm.
 //!
-//! Slots are wall clock time. Other operators ignore what comes more than 1.05 s before its slot, and the Go node before 2.5.0 what comes more
-//! than 50 ms before it. A node whose clock is behind begins every duty late. The dates of the beacon nodes'
-//! answers tell how far ours is off ([`beacon::ClockOffset`]; why these: `decisions/0031-clock-offset.md`).
+//! Slots follow the wall clock. Other operators ignore messages that arrive more than 1.05 s before their
+//! slot (50 ms for the Go node before 2.5.0), and a node whose clock is behind starts every duty late. The
+//! offset is measured from the `Date` headers of the beacon nodes' responses ([`beacon::ClockOffset`],
+//! `decisions/0031-clock-offset.md`).
 //!
-//! * With several nodes the one in the middle counts, so that one node with a bad clock neither hides ours nor is taken for it; of two
-//!   the one that is nearer to ours.
-//! * An alarm needs certainty: the offset less its error is beyond [`ALARM`]. It ends when the offset itself is below half of that.
-//! * Duties can be done with an alarm, only less well. Beyond [`UNFIT`] beacon nodes take what we make for the past or the future, and the
-//!   node is not ready.
+//! * With several beacon nodes the median offset is used, so one node with a bad clock neither hides an error
+//!   of ours nor causes a false alarm. Of two middle values, the one nearer to our clock is used.
+//! * The alarm is raised when the offset minus its measurement error exceeds [`ALARM_OFFSET`]. It is cleared
+//!   when the offset itself falls to half of that.
+//! * Duties continue during an alarm. Beyond [`MAX_GOSSIP_DISPARITY`] beacon nodes may reject our messages as
+//!   too early or too late, and this node is not ready.
 
 use std::time::Duration;
 
 use beacon::ClockOffset;
 use health::Reason;
 
-/// Beyond this, alert: a clock is wrong.
+/// Clock offset above which the alarm is raised.
 const ALARM: Duration = Duration::from_millis(100);
-/// How far apart the clocks of beacon nodes may be (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
+/// Clock difference that beacon nodes tolerate in gossip (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
 const UNFIT: Duration = Duration::from_millis(500);
 
-/// How our clock stands.
+/// The offset of our clock from the beacon nodes' clocks, and whether the alarm is raised.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ClockState {
-    /// How far our clock is ahead of the beacon nodes', in milliseconds; negative when it is behind. `None` while too little is known.
+    /// How far our clock is ahead of the beacon nodes' clocks, in milliseconds; negative if it is behind.
+    /// `None` until it has been measured.
     pub ahead_millis: Option<i64>,
-    /// How far off that may be, in milliseconds.
+    /// The measurement error of `ahead_millis`, in milliseconds.
     pub error_millis: u64,
-    /// Whether it is worth an alarm.
+    /// Whether the offset is large enough to raise the alarm.
     pub is_off: bool,
 }
 
-/// What changed between two looks.
+/// A change of the clock alarm between two measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Turn {
-    /// An alarm began.
+    /// The alarm was raised.
     Off,
-    /// It ended.
+    /// The alarm was cleared.
     Right,
 }
 
 impl ClockState {
-    /// How the clock stands after what the nodes say now.
+    /// Returns the next state, given each beacon node's latest clock offset.
     #[must_use]
     pub fn after(self, nodes: &[ClockOffset]) -> Self {
         let Some(offset) = middle(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
@@ -54,6 +57,7 @@ impl ClockState {
         }
     }
 
+    /// Returns how the clock alarm changes from this state to `next`, if it does.
     pub(crate) const fn turn(self, next: Self) -> Option<Turn> {
         match (self.is_off, next.is_off) {
             (false, true) => Some(Turn::Off),
@@ -62,39 +66,42 @@ impl ClockState {
         }
     }
 
-    /// How far our clock is known to be ahead, in milliseconds, and no further than a fit one can be; negative when it is behind.
+    /// Returns how far our clock is ahead in milliseconds (negative if behind), clamped to
+    /// [`MAX_GOSSIP_DISPARITY`]. Returns 0 if the offset is within its measurement error.
     pub(crate) fn known_ahead_millis(self) -> i64 {
         let most = i64::try_from(UNFIT.as_millis()).unwrap_or(i64::MAX);
         let known = self.ahead_millis.filter(|ahead| ahead.unsigned_abs() > self.error_millis);
         known.unwrap_or(0).clamp(most.saturating_neg(), most)
     }
 
-    /// By how many milliseconds a slot's first messages are delayed, so that no peer takes them for too early.
+    /// Returns the delay in milliseconds for a slot's first messages, so that peers do not reject them as too
+    /// early when our clock is ahead.
     pub(crate) fn lead_millis(self) -> u64 {
         u64::try_from(self.known_ahead_millis()).unwrap_or(0)
     }
 
-    /// Whether the clocks are certainly further apart than this.
+    /// Returns `true` if the clock offset minus its measurement error exceeds `bound`.
     pub(crate) fn is_beyond(self, bound: Duration) -> bool {
         let ahead = self.ahead_millis.map_or(0, i64::unsigned_abs);
         Duration::from_millis(ahead.saturating_sub(self.error_millis)) > bound
     }
 
-    /// Whether it is so far off that the node is not fit for its duties.
+    /// Returns `true` if the alarm is raised and the offset exceeds the 500 ms that beacon nodes tolerate in
+    /// gossip. The node is not ready then.
     #[must_use]
     pub fn exceeds_gossip_disparity(&self) -> bool {
         self.is_off
             && self.ahead_millis.is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > UNFIT)
     }
 
-    /// By how much, where it is off.
+    /// Returns the measured clock offset if the alarm is raised.
     #[must_use]
     pub fn problem(&self) -> Option<health::ClockOffset> {
         let ahead_millis = self.ahead_millis.filter(|_| self.is_off)?;
         Some(health::ClockOffset { ahead_millis, error_millis: self.error_millis })
     }
 
-    /// The reason, where it is off.
+    /// Returns the health reason to report if the clock alarm is raised.
     #[must_use]
     pub fn reason(&self, slot_millis: u64) -> Option<Reason> {
         let offset = self.problem()?;
@@ -106,7 +113,7 @@ impl ClockState {
     }
 }
 
-/// The offset in the middle; of two in the middle the smaller one.
+/// Returns the median clock offset. Of two middle values, returns the one closer to zero.
 fn middle(nodes: &[ClockOffset]) -> Option<ClockOffset> {
     let mut sorted = nodes.to_vec();
     sorted.sort_by_key(|offset| offset.ahead_micros);

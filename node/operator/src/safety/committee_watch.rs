@@ -1,7 +1,7 @@
-//! The health of each committee of ours: judged once in a slot, and read by every view. [`health::committee`] has the definition, and
-//! [`crate::safety::quorum_watch`] the evidence.
+//! Evaluates the health of each of our committees once per slot, for the API and readiness.
+//! [`health::committee`] defines the states, and [`crate::safety::quorum_watch`] collects the evidence.
 //!
-//! **Bound**: one entry for each committee of ours.
+//! **Bound**: one entry for each of our committees.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -16,10 +16,11 @@ use crate::safety::quorum_watch::QuorumWatch;
 use crate::state::directory::Directory;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// Epochs after the first duty by which every committee with an active validator has had one: a new history sits one out.
+/// Number of epochs after this node's first duty within which every committee with an active validator has
+/// had a duty. Shares in a new slashing protection database skip one epoch.
 const FIRST_EPOCHS: u64 = 3;
 
-/// What one look rests on.
+/// The inputs for evaluating the health of our committees.
 #[derive(Clone, Copy)]
 pub(crate) struct Sources<'a> {
     pub rules: &'a NetworkRules,
@@ -29,15 +30,15 @@ pub(crate) struct Sources<'a> {
     pub ledger: &'a Ledger,
 }
 
-/// The validators of one committee that are not liquidated.
+/// A committee's validators in clusters that are not liquidated, counted by owner.
 #[derive(Default)]
 struct Load {
     by_owner: BTreeMap<Address, usize>,
-    /// One of them attests, or may.
+    /// Whether at least one of the validators is active, or has an unknown status.
     is_active: bool,
 }
 
-/// The latest verdicts.
+/// The latest evaluated health of each of our committees.
 #[derive(Debug, Default)]
 pub(crate) struct CommitteeWatch {
     latest: ArcSwap<(Slot, Arc<Committees>)>,
@@ -45,17 +46,19 @@ pub(crate) struct CommitteeWatch {
 }
 
 impl CommitteeWatch {
-    /// The slot of the last look, and what it found.
+    /// Returns the slot of the last evaluation, and the committees' health at that slot.
     pub(crate) fn latest(&self) -> (Slot, Arc<Committees>) {
         (**self.latest.load()).clone()
     }
 
-    /// The committees that are known to be dead, from the next look on.
+    /// Sets the committees whose failure the operator has acknowledged. It takes effect at the next
+    /// evaluation.
     pub(crate) fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
         self.acknowledged.store(committees);
     }
 
-    /// Judges every committee, and tells the log and the ledger what has changed.
+    /// Evaluates the health of each of our committees, logs the changes, and passes the committees that are
+    /// considered dead to the duty ledger.
     pub(crate) fn look(&self, sources: Sources<'_>, now: Slot) {
         let Sources { rules, directory, quorums, ledger, .. } = sources;
         let mut loads = loads(sources, now);
@@ -87,6 +90,7 @@ impl CommitteeWatch {
     }
 }
 
+/// Counts each committee's validators by owner, leaving out liquidated clusters.
 fn loads(Sources { rules, directory, statuses, .. }: Sources<'_>, now: Slot) -> HashMap<CommitteeId, Load> {
     let (epoch, known) = (rules.epoch_of(now), statuses.all());
     let mut loads = HashMap::<_, Load>::new();
@@ -102,7 +106,7 @@ fn loads(Sources { rules, directory, statuses, .. }: Sources<'_>, now: Slot) -> 
     loads
 }
 
-/// Tells which committees have begun to fail since the last look, and which have stopped.
+/// Logs the committees that have started or stopped failing since the last evaluation.
 fn tell(before: &Committees, now: &Committees) {
     let state_in = |all: &Committees, id| all.get(id).map(|one| one.health.state).unwrap_or_default();
     let failing = now.iter().filter(|one| one.health.state.is_failing());

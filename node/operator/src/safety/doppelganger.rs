@@ -1,26 +1,29 @@
-//! Doppelganger protection: a validator of ours that may be running elsewhere signs nothing slashable until it was seen to be alone.
+//! Doppelganger protection: a validator that may be running elsewhere signs nothing slashable until it is
+//! cleared.
 //!
 //! ```text
-//!  new ─> two epochs of silence to go ─┬─ silent in an epoch ─> one less ─> none to go: safe
-//!                                      └─ alive in an epoch ──> two again, and a warning
-//!  a quorum of its own committee signed with us: safe at once
+//!  new ─> two quiet epochs to go ─┬─ not live in an epoch ─> one fewer ─> none to go: cleared
+//!                                 └─ live in an epoch ─────> two again, and a warning
+//!  a quorum of its own committee signed for it: cleared at once
 //! ```
 //!
-//! * Once an epoch, in its last slot, the beacon nodes are asked which validators under observation showed life in the epoch before.
-//!   The first question comes at once, about the epoch before the start.
-//! * In a cluster that runs, a validator shows life all the time, because the other operators sign for it. So a quorum that this node
-//!   sees with its own eyes clears it: a quorum of these operators cannot be at work for it elsewhere too. Whoever is under observation
-//!   therefore follows consensus as always; only signatures are withheld ([`duty::Withheld::Doppelganger`]).
-//! * Withheld are attestations, blocks and the randomness for them; and aggregates too, since beacon nodes count an
-//!   aggregate as a sign of life: a committee that starts as a whole would see itself for ever. Selection proofs are signed: they reach
-//!   no beacon node on their own, and a leader that lacks one leaves its aggregator out for the whole committee.
-//! * An epoch that nobody asked about (the machine slept, the clock jumped) starts the two epochs anew; a question without an answer
-//!   changes nothing. Nothing is kept on disk: every start begins from the beginning.
+//! * In the last slot of each epoch, the beacon nodes are asked which of the uncleared validators were live
+//!   in the previous epoch. The first query is sent at once, for the epoch before the start.
+//! * In a running cluster a validator is always live, because the other operators sign for it. So a quorum of
+//!   partial signatures that this node observes clears it: a quorum of these operators cannot be signing for
+//!   it elsewhere too. An uncleared validator therefore takes part in consensus as usual, and only its
+//!   signatures are withheld ([`duty::Withheld::Doppelganger`]).
+//! * Attestations, blocks and RANDAO reveals are withheld. So are aggregates, since beacon nodes count them
+//!   as liveness: a committee that starts as a whole would keep detecting itself. Selection proofs are
+//!   signed: on their own they reach no beacon node, and a leader that lacks one omits that aggregator for
+//!   the whole committee.
+//! * A skipped epoch (the host was suspended, or the clock jumped) restarts the two epochs. A failed query
+//!   changes nothing. Nothing is stored on disk, so every start of the node repeats the check.
 //!
-//! Source: `ssv doppelganger/`. Deviations: aggregates are withheld, and in the
-//! first epoch of a chain the epoch before it counts as silent, since there was none.
+//! Source: `ssv doppelganger/`. Deviations: aggregates are withheld, and at genesis the missing previous
+//! epoch counts as quiet.
 //!
-//! **Bound**: one entry for each validator of ours that takes part.
+//! **Bound**: one entry for each of our active validators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -29,32 +32,33 @@ use duty::runner::ShareObject;
 use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 
-/// Epochs of silence after which a validator is safe.
+/// Number of epochs without liveness after which a validator passes the doppelganger check.
 const EPOCHS: u8 = 2;
 
-/// Where in time a tick is.
+/// The current slot's position in its epoch, for scheduling liveness queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Tick {
     /// The current epoch.
     pub epoch: Epoch,
-    /// Whether this is the last slot of it.
+    /// Whether this is the epoch's last slot.
     pub is_last_slot: bool,
 }
 
-/// What the beacon nodes are to be asked.
+/// A validator liveness query to send to the beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Question {
-    /// In which epoch?
+    /// The epoch to query.
     pub epoch: Epoch,
-    /// Who showed life?
+    /// The validators to query.
     pub validators: Vec<ValidatorIndex>,
 }
 
+/// One validator's progress through the doppelganger check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Watched {
     remaining: u8,
     saw_quorum: bool,
-    /// It showed life in the last epoch asked about.
+    /// Whether the validator was live in the last queried epoch.
     alive: bool,
 }
 
@@ -65,13 +69,15 @@ impl Watched {
         self.remaining == 0 || self.saw_quorum
     }
 
+    /// Counts an epoch in which the validator was not live.
     fn silent(&mut self) {
         self.remaining = self.remaining.saturating_sub(1);
         self.alive = false;
     }
 }
 
-/// The duty that an object belongs to, if it is withheld while its validator is under observation.
+/// Returns the object's duty role if doppelganger protection withholds its signature for an uncleared
+/// validator, and otherwise `None`.
 pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     match object {
         ShareObject::Randao(_) | ShareObject::Block(_) | ShareObject::Envelope(_) => {
@@ -89,37 +95,40 @@ pub(crate) const fn withheld_role(object: &ShareObject) -> Option<BeaconRole> {
     }
 }
 
-/// How many validators are under observation.
+/// The progress of the doppelganger check over all our validators.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DoppelgangerStatus {
-    /// Validators that sign nothing slashable yet.
+    /// Number of validators that have not passed the check, and so sign nothing slashable.
     pub watched: usize,
-    /// Those of them that showed life, though this node did not sign for them.
+    /// Number of `watched` validators that were live although this node did not sign for them.
     pub alive: usize,
-    /// No beacon node has answered the last question: as long as none does, only a quorum of its committee clears a validator.
+    /// Whether the last liveness query failed on all beacon nodes. Until one succeeds, only a quorum of its
+    /// committee clears a validator.
     pub is_unanswered: bool,
 }
 
-/// The rules, fed with ticks, answers and what duties saw.
+/// The state machine of doppelganger protection. Its inputs are slot ticks, liveness responses and observed
+/// signature quorums.
 #[derive(Debug, Default)]
 pub(crate) struct Doppelganger {
     validators: BTreeMap<ValidatorIndex, Watched>,
     start: Option<Epoch>,
     last_round: Option<Epoch>,
-    /// The epoch of the question that has no answer yet.
+    /// The epoch of the liveness query that is awaiting its response.
     asked: Option<Epoch>,
     is_unanswered: bool,
 }
 
 impl Doppelganger {
-    /// At each slot: `own` are our validators that take part in this epoch. Returns a question that is due.
+    /// Advances by one slot, and returns a liveness query if one is due. `own` are our validators that are
+    /// active in this epoch.
     pub(crate) fn tick(&mut self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<Question> {
         self.validators.retain(|index, _| own.contains(index));
         for index in own {
             self.validators.entry(*index).or_insert(Watched::NEW);
         }
         let is_due = match self.start {
-            // Before the beacon nodes told who takes part there is nobody to ask about.
+            // The first query waits until the beacon nodes have reported our active validators.
             None => !own.is_empty(),
             Some(start) => tick.is_last_slot && tick.epoch != start,
         };
@@ -134,6 +143,8 @@ impl Doppelganger {
         self.ask(tick.epoch)
     }
 
+    /// Returns the liveness query for the epoch before `now`, unless all validators are cleared or `now` is
+    /// the genesis epoch.
     fn ask(&mut self, now: Epoch) -> Option<Question> {
         let open: Vec<_> = self.validators.iter().filter(|(_, watched)| !watched.is_safe()).collect();
         let validators: Vec<_> = open.into_iter().map(|(index, _)| *index).collect();
@@ -148,7 +159,8 @@ impl Doppelganger {
         Some(Question { epoch, validators })
     }
 
-    /// The answer to the question about `epoch`; one that comes after the next question is not heard. Returns who showed life.
+    /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live. A
+    /// response that arrives after the next query is ignored.
     pub(crate) fn answer(&mut self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
         if self.asked.take_if(|asked| *asked == epoch).is_none() {
             return Vec::new();
@@ -168,8 +180,8 @@ impl Doppelganger {
         doubles
     }
 
-    /// The signature of a vote or a block of this validator came together from partial signatures of its committee. True if that made it
-    /// safe.
+    /// Clears a validator because a quorum of its committee signed an attestation or block for it. Returns
+    /// `true` if it was not cleared before.
     pub(crate) fn saw_quorum(&mut self, index: ValidatorIndex) -> bool {
         let Some(watched) = self.validators.get_mut(&index) else { return false };
         let was_safe = watched.is_safe();
@@ -177,11 +189,12 @@ impl Doppelganger {
         !was_safe
     }
 
-    /// Whether a validator may sign what is slashable. One that was never seen here may not.
+    /// Returns `true` if the validator has passed the doppelganger check. An unknown validator has not.
     pub(crate) fn is_safe(&self, index: ValidatorIndex) -> bool {
         self.validators.get(&index).copied().is_some_and(Watched::is_safe)
     }
 
+    /// Returns a hash of the indices of all tracked validators.
     fn digest(&self) -> Root {
         let hash = self
             .validators
@@ -200,12 +213,12 @@ impl Doppelganger {
     }
 }
 
-/// The rules shared by those who feed and those who ask them; without rules everybody is safe.
+/// A shared handle to doppelganger protection. If the protection is disabled, every validator may sign.
 #[derive(Clone, Default)]
 pub(crate) struct DoppelgangerWatch(Option<Arc<Mutex<Doppelganger>>>);
 
 impl DoppelgangerWatch {
-    /// A watch that watches, or one that does not.
+    /// Creates the handle, with doppelganger protection enabled or disabled.
     pub(crate) fn new(is_on: bool) -> Self {
         Self(is_on.then(Arc::default))
     }
@@ -214,72 +227,76 @@ impl DoppelgangerWatch {
         self.0.is_some()
     }
 
-    /// As [`Doppelganger::is_safe`].
+    /// Returns `true` if the validator has passed the doppelganger check, or the protection is disabled.
     pub(crate) fn is_safe(&self, index: ValidatorIndex) -> bool {
         self.rules().is_none_or(|rules| rules.is_safe(index))
     }
 
-    /// Of a validator under observation, whether it showed life in the last epoch asked about.
+    /// For a validator that has not passed the doppelganger check, returns whether it was live in the last
+    /// queried epoch. Otherwise returns `None`.
     pub(crate) fn observed(&self, index: ValidatorIndex) -> Option<bool> {
         self.rules()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
     }
 
-    /// As [`Doppelganger::saw_quorum`].
+    /// Clears a validator because a quorum of its committee signed an attestation or block for it.
     pub(crate) fn saw_quorum(&self, index: ValidatorIndex) {
         if self.rules().is_some_and(|mut rules| rules.saw_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 
-    /// Whole signatures of votes; those of sync committees do not count.
+    /// Clears the validators whose attestation signatures were recombined. Sync committee messages do not
+    /// count.
     pub(crate) fn saw_attestations(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
             self.saw_quorum(object.duty.validator_index);
         }
     }
 
-    /// The whole signature of a block.
+    /// Clears the proposer of a block whose signature was recombined.
     pub(crate) fn saw_block(&self, submission: &duty::runner::Submission) {
         if let duty::runner::Submission::Block { id: slot, .. } = submission {
             self.saw_quorum(slot.validator);
         }
     }
 
-    /// As [`Doppelganger::tick`].
+    /// Advances doppelganger protection by one slot, and returns a liveness query if one is due.
     pub(crate) fn tick(&self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<Question> {
         self.rules()?.tick(tick, own)
     }
 
-    /// As [`Doppelganger::answer`].
+    /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live.
     pub(crate) fn answer(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
         self.rules().map(|mut rules| rules.answer(epoch, alive)).unwrap_or_default()
     }
 
-    /// No beacon node has answered the last question.
+    /// Records that the last liveness query failed on all beacon nodes.
     pub(crate) fn record_query_failure(&self) {
         if let Some(mut rules) = self.rules() {
             rules.is_unanswered = true;
         }
     }
 
-    /// A digest of the validators, if the protection is on and has cleared them all.
+    /// Returns a hash of our validators' indices, if doppelganger protection is enabled and has cleared them
+    /// all.
     pub(crate) fn cleared(&self) -> Option<Root> {
         self.rules().filter(|rules| rules.observation().watched == 0).map(|rules| rules.digest())
     }
 
-    /// Clears the validators if the active machine of the standby group has [cleared](Self::cleared) exactly these.
+    /// Clears all validators if the standby group's active node has [cleared](Self::cleared) exactly the same
+    /// set.
     pub(crate) fn inherit(&self, cleared: Root) {
         if let Some(mut rules) = self.rules().filter(|rules| rules.digest() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);
         }
     }
 
-    /// `None` when the protection is off.
+    /// Returns the progress of the doppelganger check, or `None` if the protection is disabled.
     pub(crate) fn observation(&self) -> Option<DoppelgangerStatus> {
         self.rules().map(|rules| rules.observation())
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
+    // Locks the state machine of doppelganger protection. Returns `None` if the protection is disabled.
     fn rules(&self) -> Option<MutexGuard<'_, Doppelganger>> {
         self.0.as_ref().map(|rules| rules.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -1,25 +1,29 @@
-//! A second live copy of this operator, recognised by what it says.
+//! Detects a duplicate instance of this operator from its gossip messages.
 //!
-//! Two nodes that sign with the same shares do not know what the other one signed: a validator can be slashed for the two votes they
-//! make. So a node listens for itself. A message is another copy's if all of this holds:
+//! Two nodes that sign with the same shares do not know what the other has signed, so a validator can be
+//! slashed for their conflicting attestations. Each node therefore watches gossip for its own operator id. A
+//! message comes from a duplicate instance if all of these hold:
 //!
-//! * its only signer is this operator, and the signature is that of its key (the intake has verified it);
-//! * this process did not make it: every own message is signed at one place (`Identity::sign`), and remembered there before
-//!   anybody else can have it;
-//! * it was said in a later slot than that of our start. What an earlier process of this operator said may still come back; it spoke for slots up
-//!   to the one it stopped in, and of preferences for proposals up to an epoch ahead ([`earliest_send_slot`]).
+//! * Its only signer is this operator, and the signature is valid (the intake has verified it).
+//! * This process did not send it. All our messages are signed in `Identity::sign`, which records them before
+//!   they are published.
+//! * It was sent in a later slot than the one in which this process started. Messages of an earlier process
+//!   may still arrive: they are for slots up to the one in which it stopped, or, for proposer preferences, up
+//!   to an epoch ahead ([`earliest_send_slot`]).
 //!
-//! After a start a node searches for another copy before it takes on duties ([`crate::intake::duplicate_search`]): so it is the newcomer that stops, before it has
-//! signed anything. Whoever is at work answers its question, and goes on.
+//! After a start, a node searches for a duplicate instance before it begins its duties
+//! ([`crate::intake::newcomer`]). So it is the new instance that stops, before it has signed with any share.
+//! The running instance answers its probe and continues.
 //!
-//! Echoes that come back by way of peers, however late or often, are recognised. Whoever stores our messages to send them again long
-//! after cannot trip the rule either: when the memory is full its oldest slot is forgotten, and messages of that slot and of those
-//! before it are not judged any more.
+//! Our own messages are recognised when peers relay them back, however late or often. A much later replay
+//! cannot trigger the rule either: when the record of sent messages is full its oldest slot is dropped, and
+//! messages for that and earlier slots are no longer checked.
 //!
-//! From the first such message on this process signs no message any more ([`crate::SignError::DuplicateInstance`]), and the node ends with the
-//! exit code that says that a person must choose.
+//! Once a duplicate instance is detected, this process signs no more messages
+//! ([`crate::SignError::DuplicateInstance`]), and the node exits with the code that asks the operator to
+//! intervene.
 //!
-//! **Bound**: [`REMEMBERED`] messages, 32 bytes each; the oldest slot leaves first.
+//! **Bound**: [`MAX_SENT_MESSAGES`] digests of 32 bytes each; the oldest slot is dropped first.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -35,21 +39,22 @@ use types::{
 
 use crate::clock::unix_millis;
 
-/// Own messages that are remembered: with 500 committees and 16 messages a slot each, those of sixteen slots.
+/// Maximum number of sent messages to remember: 16 slots' worth, with 500 committees and 16 messages per
+/// committee and slot.
 const REMEMBERED: usize = 1 << 17;
 
 type Digest = [u8; 32];
 
-/// How another copy of this operator showed itself.
+/// The message by which a duplicate instance of this operator was detected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DuplicateInstance {
     /// This operator.
     pub operator: OperatorId,
-    /// The duty it spoke about.
+    /// The slot of the message's duty.
     pub slot: Slot,
-    /// The kind of duty.
+    /// The role of the message's duty.
     pub role: RunnerRole,
-    /// The peer that brought the message.
+    /// The peer that relayed the message.
     pub from: String,
 }
 
@@ -66,22 +71,23 @@ impl fmt::Display for DuplicateInstance {
     }
 }
 
-/// What was said, and from where on it counts.
+/// Digests of the messages that this process has sent, and the slot after which an unknown message proves a
+/// duplicate instance.
 #[derive(Debug)]
 struct Memory {
     said: BTreeMap<Slot, HashSet<Digest>>,
     count: usize,
     bound: usize,
-    /// What was said up to this slot may be of an earlier process of this operator.
+    /// Messages sent up to this slot may come from an earlier process of this operator.
     start: Slot,
-    /// When that was set, on the steady clock and in Unix milliseconds.
+    /// When `start` was set, by the monotonic clock and in Unix milliseconds.
     begun: Option<(Instant, u64)>,
-    /// The latest slot whose messages were forgotten.
+    /// The latest slot whose digests were dropped to stay within `bound`.
     forgotten: Slot,
 }
 
 impl Memory {
-    /// A memory that judges nothing before it [`begins`](Self::detect_after).
+    /// Creates an empty record for at most `bound` messages. It detects nothing until `start` is set.
     const fn with_bound(bound: usize) -> Self {
         Self {
             said: BTreeMap::new(),
@@ -93,6 +99,7 @@ impl Memory {
         }
     }
 
+    /// Adds a message's digest, and drops the oldest slots while there are more than `bound`.
     fn record_sent(&mut self, slot: Slot, digest: Digest) {
         if self.said.entry(slot).or_default().insert(digest) {
             self.count = self.count.saturating_add(1);
@@ -105,14 +112,15 @@ impl Memory {
         }
     }
 
-    /// `from` is the first slot in which a message about `slot` can have been said.
+    /// Returns `true` if a message for `slot` was sent by another instance of this operator. `from` is the
+    /// earliest slot in which it can have been sent.
     fn is_foreign(&self, slot: Slot, from: Slot, digest: &Digest) -> bool {
         from > self.start.max(self.forgotten)
             && !self.said.get(&slot).is_some_and(|said| said.contains(digest))
     }
 }
 
-/// The first slot in which a message of this role about `slot` can have been said.
+/// Returns the earliest slot in which a message for this role and duty slot can have been sent.
 pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Slot {
     match rules.role_rules(slot, role).map(|rules| rules.opening) {
         Some(Opening::EpochBefore) => {
@@ -123,18 +131,19 @@ pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slo
     }
 }
 
-/// How this node is there for other operators.
+/// This node's stage in the search for a duplicate instance, which precedes its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Presence {
-    /// Not under its own name: it searches for another copy as a stranger who has so many peers.
+    /// Searching under a temporary peer id, with this many peers.
     Hidden { peers: usize },
-    /// Under its own name, but it takes on no duties yet.
+    /// Connected under its permanent peer id, but not performing duties yet.
     Silent,
-    /// It does its duties.
+    /// Performing duties.
     Active,
 }
 
-/// What this process has said with the operator's key, and whether somebody else says things with it too.
+/// Detects a duplicate instance of this operator: records the messages that this process signs with the
+/// operator key, and reports any others signed with it.
 #[derive(Clone)]
 pub(crate) struct DuplicateDetector {
     memory: Arc<Mutex<Memory>>,
@@ -154,15 +163,17 @@ impl Default for DuplicateDetector {
 }
 
 impl DuplicateDetector {
-    /// Messages for slots after `start` count from now on. Without this call nobody is a duplicate instance. To be called again with each search: after a
-    /// start under a clock that was ahead nobody would be heard until that slot had come.
+    /// Enables detection for messages sent after the slot `start`; before the first call nothing is detected.
+    /// Call it again with each search, or a start with a fast clock would disable detection until that future
+    /// slot.
     pub(crate) fn detect_after(&self, start: Slot) {
         let mut memory = self.memory();
         (memory.start, memory.begun) = (start, Some((Instant::now(), unix_millis())));
     }
 
-    /// Slots by which the clock was set forward since [`Self::detect_after`], if that is more than an epoch. It may have been behind then, by more than
-    /// the used slots cover, and an earlier process may have spoken for as much longer.
+    /// Returns the number of slots by which the wall clock has jumped forward since [`Self::detect_after`],
+    /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
+    /// earlier process may be for that many more slots.
     pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.memory().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
@@ -170,36 +181,38 @@ impl DuplicateDetector {
         if slots > rules.network.slots_per_epoch() { slots } else { 0 }
     }
 
-    /// From now on this node is there in this way.
+    /// Publishes this node's stage in the search for a duplicate instance.
     pub(crate) fn set_presence(&self, presence: Presence) {
         self.has_worked.fetch_or(presence == Presence::Active, Ordering::Relaxed);
         self.presence.send_replace(presence);
     }
 
-    /// Whether a search has ended since the start.
+    /// Returns `true` if a search for a duplicate instance has finished since this process started.
     pub(crate) fn has_worked(&self) -> bool {
         self.has_worked.load(Ordering::Relaxed)
     }
 
-    /// How this node is there, with every change.
+    /// Subscribes to this node's stage in the search for a duplicate instance.
     pub(crate) fn presence(&self) -> watch::Receiver<Presence> {
         self.presence.subscribe()
     }
 
-    /// Remembers an own message. To be called before anybody else can have it.
+    /// Records a message as sent by this process. Must be called before the message is published.
     pub(crate) fn record_sent(&self, message: &SsvMessage) {
         if let Some(slot) = slot_of(message) {
             self.memory().record_sent(slot, message.signed_digest());
         }
     }
 
-    /// Whether another copy made a message; as [`Self::hear`], without any consequence.
+    /// Returns `true` if a duplicate instance sent the message. Unlike [`Self::check_received`], it does not
+    /// report the duplicate.
     pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
         self.memory().is_foreign(slot, from, &message.signed_digest())
     }
 
-    /// Judges a message about `slot` whose only signer is this operator, and whose signature holds; `from` is the first slot in which it can
-    /// have been [said](earliest_send_slot). True if another copy made it; the first one is told to everybody who [listens](Self::listen).
+    /// Checks a received message for `slot` that is validly signed by this operator alone. `from` is the
+    /// [earliest slot](earliest_send_slot) in which it can have been sent. Returns `true` if a duplicate
+    /// instance sent it, and reports the first such message to the [subscribers](Self::subscribe).
     pub(crate) fn check_received(
         &self,
         message: &SsvMessage,
@@ -220,22 +233,23 @@ impl DuplicateDetector {
         true
     }
 
-    /// Whether another copy is searched for longer than that should take, and duties are left out for it.
+    /// Sets whether the search for a duplicate instance is taking longer than expected, so that duties are
+    /// being missed.
     pub(crate) fn set_search_overdue(&self, is_in_vain: bool) {
         self.in_vain.store(is_in_vain, Ordering::Relaxed);
     }
 
-    /// See [`Self::set_search_overdue`].
+    /// Returns `true` if the search for a duplicate instance is taking longer than expected.
     pub(crate) fn is_search_overdue(&self) -> bool {
         self.in_vain.load(Ordering::Relaxed)
     }
 
-    /// Whether another copy was heard.
+    /// Returns `true` if a duplicate instance of this operator was detected.
     pub(crate) fn has_detected(&self) -> bool {
         self.heard.borrow().is_some()
     }
 
-    /// Changes once, when another copy is heard.
+    /// Returns a receiver that changes once, when a duplicate instance is detected.
     pub(crate) fn subscribe(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.heard.subscribe()
     }
@@ -246,7 +260,7 @@ impl DuplicateDetector {
     }
 }
 
-/// The slot that a message of ours is about.
+/// Returns the duty slot of a consensus or partial signature message.
 fn slot_of(message: &SsvMessage) -> Option<Slot> {
     match message.msg_type {
         MsgType::Consensus => QbftMessage::from_ssz_bytes(&message.data).ok().map(|message| message.height),

@@ -1,19 +1,21 @@
-//! Whether the registry is recent enough to sign by.
+//! Checks that our copy of the registry is recent enough to sign attestations and blocks.
 //!
-//! A validator can move to other operators in any block of the execution chain. An operator that does not hear of it would go on signing
-//! for it beside the new ones, and two whole signatures for one duty are evidence for a slashing. The operators that a validator moves to in
-//! epoch `r` begin in `r + 2` (`vault::floor`), so a vote or a block is signed only if one of two things rules out a removal before the
-//! previous epoch:
+//! A validator can move to other operators in any execution block. An operator that misses the move would
+//! keep signing alongside the new ones, and two different full signatures for one duty are slashable.
+//! Operators that are assigned a validator in epoch `r` start in `r + 2` (`vault::floor`). So an attestation
+//! or block is signed only if one of these rules out a removal before the previous epoch:
 //!
-//! * *The cursor:* the slot begins at most a limit, an epoch, after the last block that was applied.
-//! * *The tip:* the later blocks that were read do not take the validator away, and the slot begins at most the limit after the last of them.
-//!   They may be replaced unnoticed, as far back as the follow distance in slots. So the slot must also be no later than the epoch after
-//!   that point.
+//! * *The cursor* (the last applied block): the slot starts at most the age limit, by default an epoch, after
+//!   it.
+//! * *The tip* (later blocks, read but not applied yet): they do not remove the validator, and the slot
+//!   starts at most the age limit after the last of them. A reorg may replace them unnoticed, as far back as
+//!   the follow distance in slots, so the slot must also be no later than the epoch after that point.
 //!
-//! Neither sees a removal on another branch, which is left to the new operators ([`crate::safety::handover`]).
+//! Neither detects a removal on another branch. The new operators guard against that
+//! ([`crate::safety::handover`]).
 //!
-//! Decision 0044 has the argument. What counts is the time of blocks and slots, never this machine's clock: a clock that is wrong shifts the
-//! slots that are signed for as it shifts the age.
+//! Decision 0044 has the argument. Only block timestamps and duty slots are compared, never this host's
+//! clock, so a wrong clock does not weaken the check.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,13 +28,14 @@ use types::{Address, PublicKeyBytes, Slot};
 use crate::clock::SlotClock;
 use crate::safety::handover::Handovers;
 
-/// Slots that the limit must leave beyond the follow distance: that of a block to be proposed, and two without a block before it.
+/// Minimum number of slots by which the registry's age limit must exceed the follow distance: the slot of a
+/// proposal, and two empty slots before it.
 const LEAST_ROOM: u64 = 3;
 
-/// Tells the slot of the newest block that a beacon node knows.
+/// Returns the slot of the newest block that a beacon node knows.
 type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
 
-/// Tells whether the registry is recent enough for a slot.
+/// Checks whether our copy of the registry is recent enough to sign attestations and blocks for a slot.
 #[derive(Clone)]
 pub struct Freshness {
     clock: Arc<SlotClock>,
@@ -42,7 +45,7 @@ pub struct Freshness {
 }
 
 impl Freshness {
-    /// Over this registry. The limit is an epoch when none is given.
+    /// Creates the check. `limit` is the registry's maximum age, and defaults to one epoch.
     #[must_use]
     pub fn new(
         clock: Arc<SlotClock>,
@@ -54,43 +57,49 @@ impl Freshness {
         Self { registry, limit: limit.unwrap_or(epoch), clock, newest_block: Arc::new(|| None) }
     }
 
-    /// With the slot of the beacon nodes' newest block, which tells a stalled client from a chain without blocks. Only messages use it.
+    /// Sets the source of the beacon nodes' newest block, which distinguishes a stalled execution client from
+    /// a chain without blocks. It affects only diagnostics.
     #[must_use]
     pub fn with_newest_block(self, newest_block: impl Fn() -> Option<Slot> + Send + Sync + 'static) -> Self {
         Self { newest_block: Arc::new(newest_block), ..self }
     }
 
-    /// Whether votes and blocks of this slot may be signed for every validator.
+    /// Returns `true` if the registry is recent enough to sign attestations and blocks of `slot` for all
+    /// validators.
     #[must_use]
     pub fn covers(&self, slot: Slot) -> bool {
         self.reach(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
     }
 
-    /// Whether a vote or block of this validator in this slot may be signed.
+    /// Returns `true` if the registry is recent enough to sign this validator's attestation or block of
+    /// `slot`.
     #[must_use]
     pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
         self.reach(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
-    /// The other side of a move, over the same registry. Who sets a limit above an epoch has accepted that two committees may overlap.
+    /// Creates the guard for validators that move to this operator. It is disabled if the registry's age
+    /// limit exceeds an epoch, since the operator then accepts that old and new committees may sign at the
+    /// same time.
     pub(crate) fn handovers(&self) -> Handovers {
         let epoch = self.seconds_of(self.clock.rules().network.slots_per_epoch());
         let registry = (self.limit.as_secs() <= epoch).then(|| self.registry.clone());
         Handovers::new(Arc::clone(&self.clock), registry)
     }
 
-    /// Whether this node has read every block that another operator can have applied by this slot: those lie the follow distance back.
+    /// Returns `true` if this node has read every execution block that another operator can have applied by
+    /// `slot`, that is, up to the follow distance before it.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(LEAST_ROOM);
         self.age_in(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
     }
 
-    /// The owners and fee recipients in the blocks that are read and not applied yet.
+    /// Returns the (owner, fee recipient) updates in execution blocks that are read but not applied yet.
     pub(crate) fn coming_recipients(&self) -> Vec<(Address, Address)> {
         self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
-    /// How old the registry is in the current slot.
+    /// Returns the registry's age at the current slot.
     #[must_use]
     pub fn age(&self) -> RegistryAge {
         self.age_in(self.clock.slot())
@@ -102,7 +111,8 @@ impl Freshness {
         RegistryAge { awaited: self.awaited(&status, reach.read), ..reach.age_at(slot) }
     }
 
-    /// By the cursor, and by the tip if that counts.
+    /// Returns the time span for which the registry allows signing: by the last applied block, extended by
+    /// later unapplied blocks if `counts` accepts them.
     fn reach(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Reach<'_> {
         let limit = self.limit.as_secs();
         let by_cursor = Reach { clock: &self.clock, read: status.block_time, limit };
@@ -114,21 +124,25 @@ impl Freshness {
         let until = cursor.saturating_add(limit).max(self.covered_by_tip(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => Reach { read: Some(read), limit, ..by_cursor },
-            // A follow distance of more than an epoch: the tip does not even cover its own slot.
+            // With a follow distance of more than an epoch, the unapplied blocks do not even cover their own
+            // slots.
             None => by_cursor,
         }
     }
 
-    /// The latest start of a slot that a tip of this time covers, in Unix seconds.
+    /// Returns the latest slot start, in Unix seconds, for which signing is allowed by an unapplied execution
+    /// block with the timestamp `time`.
     fn covered_by_tip(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_of(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());
-        // Who sets a limit above an epoch has accepted an overlap of that length.
+        // An age limit above one epoch means that the operator accepts the excess as overlap with a moved
+        // validator's new committee.
         let accepted = limit.saturating_sub(self.seconds_of(network.slots_per_epoch()));
         time.saturating_add(limit).min(start_of(&self.clock, last).saturating_add(accepted))
     }
 
+    /// Returns what the registry is waiting for, to explain to the operator why it is out of date.
     fn awaited(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
         let distance = self.clock.rules().network.follow_distance;
         match (&status.problem, read) {
@@ -161,27 +175,29 @@ impl Freshness {
         }
     }
 
-    /// The slot of a block of this time; the first one before genesis.
+    /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
     fn slot_of(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }
 
+    /// Converts a number of slots to seconds, rounding up.
     fn seconds_of(&self, slots: u64) -> u64 {
         slots.saturating_mul(self.clock.rules().network.slot_millis()).div_ceil(1_000)
     }
 }
 
-/// In Unix seconds, rounded up, so that a part of a second is not overlooked.
+/// Returns the start of `slot` in Unix seconds, rounded up so that the registry's age is never
+/// underestimated.
 fn start_of(clock: &SlotClock, slot: Slot) -> u64 {
     clock.start_of(slot).div_ceil(1_000)
 }
 
-/// How far what was read reaches.
+/// The time span for which the registry is recent enough to sign.
 struct Reach<'a> {
     clock: &'a SlotClock,
-    /// Unix seconds of the last block.
+    /// Timestamp of the last execution block that was read, in Unix seconds.
     read: Option<u64>,
-    /// Seconds after it.
+    /// Number of seconds after `read` within which a duty's slot must start.
     limit: u64,
 }
 
@@ -214,7 +230,7 @@ pub(crate) mod tests {
         (sender, Freshness::new(Arc::new(SlotClock::new(Arc::clone(rules))), registry, None))
     }
 
-    /// Whatever the slot of a removal that was not read, who signs last signs before the new operators' first epoch.
+    /// Whenever a missed removal happens, the last signature is made before the new operators' first epoch.
     #[test]
     fn nothing_is_signed_for_the_epochs_of_a_validators_next_operators() {
         let rules = crate::committee::tests::chain();

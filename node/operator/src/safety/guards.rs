@@ -1,6 +1,12 @@
-//! What is looked after beside the duties: validators under observation ([`crate::safety::doppelganger`]), our clock ([`crate::safety::clock_offset`]), the
-//! registry's age ([`crate::safety::freshness`]), operators that sign other registrations than we do ([`crate::safety::registration_mismatch`]), how our validators stand
-//! ([`crate::state::condition`]), and their committees ([`crate::safety::committee_watch`]). One task, a look at each slot.
+//! The monitors that run beside the duties, in one task, once per slot. They check:
+//!
+//! * validator liveness, for doppelganger protection ([`crate::safety::doppelganger`]);
+//! * our clock ([`crate::safety::clock_offset`]) and the registry's age ([`crate::safety::freshness`]);
+//! * the state of our validators ([`crate::state::condition`]) and committees
+//!   ([`crate::safety::committee_watch`]).
+//!
+//! [`Guards`] holds their results, and what duties report, such as operators that sign different builder
+//! registrations ([`crate::safety::registration_mismatch`]).
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -30,10 +36,11 @@ use crate::state::directory::{Directory, OwnValidator};
 use crate::state::recent_heads::RecentHeads;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// How far into the next slot a question about signs of life may be answered (`ssv doppelganger/doppelganger.go`).
+/// How long after the end of its slot a liveness query may still be answered
+/// (`ssv doppelganger/doppelganger.go`).
 const PATIENCE_MILLIS: u64 = 100;
 
-/// What the guards know.
+/// The shared state of the safety checks and health monitors.
 #[derive(Default)]
 pub(crate) struct Guards {
     pub watch: DoppelgangerWatch,
@@ -62,12 +69,13 @@ impl Guards {
         **self.lag.load()
     }
 
-    /// Returns the lag of before.
+    /// Stores the current CPU lag, and returns the previous value.
     pub(crate) fn set_lag(&self, lag: Lag) -> Lag {
         *self.lag.swap(Arc::new(lag))
     }
 
-    /// An operator's registration has another root than ours: finds out what differs, counts and tells it.
+    /// Handles an operator's builder registration whose signing root differs from ours: finds the differing
+    /// field, counts the mismatch and logs it.
     pub(crate) fn note_registration(
         &self,
         rules: &ChainRules,
@@ -87,7 +95,8 @@ impl Guards {
         );
     }
 
-    /// The same for a proposer's preferences.
+    /// Handles an operator's proposer preferences whose signing root differs from ours: finds the differing
+    /// field, counts the mismatch and logs it.
     pub(crate) fn note_preferences(
         &self,
         rules: &ChainRules,
@@ -107,7 +116,8 @@ impl Guards {
         );
     }
 
-    /// What another operator may have signed in the place of our registration or preferences.
+    /// Returns the candidate values for finding out how another operator's builder registration or proposer
+    /// preferences differ from ours.
     pub(crate) fn guess(
         &self,
         rules: &ChainRules,
@@ -125,7 +135,7 @@ impl Guards {
         }
     }
 
-    /// The own beacon node has built a block that pays somebody whom the owner has not named.
+    /// Counts and logs a block from our beacon node whose fee recipient is not the owner's.
     pub(crate) fn note_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
         self.strange_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
@@ -135,13 +145,13 @@ impl Guards {
         );
     }
 
-    /// Local blocks whose fees go elsewhere.
+    /// Returns the number of blocks that our beacon node built with a wrong fee recipient.
     pub(crate) fn wrong_recipient_blocks(&self) -> u64 {
         self.strange_blocks.load(Ordering::Relaxed)
     }
 }
 
-/// The task.
+/// The task that checks the clock, the registry, our validators and our committees once per slot.
 pub(crate) struct Monitors {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
@@ -150,12 +160,12 @@ pub(crate) struct Monitors {
     pub guards: Arc<Guards>,
     pub freshness: Freshness,
     pub ledger: Arc<Ledger>,
-    /// The shares that stopped because their record could not be written.
+    /// Returns the shares that were stopped by a failed write to the slashing protection database.
     pub stopped: Box<dyn Fn() -> HashSet<PublicKeyBytes> + Send + Sync>,
 }
 
 impl Monitors {
-    /// Runs for ever, slot by slot.
+    /// Runs all checks once per slot, in an endless loop.
     pub(crate) async fn run(self) {
         let mut was_too_old = false;
         loop {
@@ -176,6 +186,7 @@ impl Monitors {
         }
     }
 
+    /// Updates our clock's offset from the beacon nodes, and logs when the alarm is raised or cleared.
     fn look_at_clock(&self) {
         let offsets: Vec<_> = self.beacon.status().nodes.iter().filter_map(|node| node.clock).collect();
         let before = self.guards.clock();
@@ -190,7 +201,8 @@ impl Monitors {
         }
     }
 
-    /// Tells when signing stops because of the registry's age, and when it goes on.
+    /// Logs when signing stops because the registry is too old, and when it resumes. Returns `true` if it is
+    /// too old now.
     fn look_at_registry(&self, was_too_old: bool) -> bool {
         let age = self.freshness.age();
         match (was_too_old, age.is_too_old()) {
@@ -205,13 +217,14 @@ impl Monitors {
         age.is_too_old()
     }
 
-    /// Tells what has changed of our validators.
+    /// Updates the status of each of our validators, and logs the changes.
     fn look_at_conditions(&self) {
         let directory = self.directory.load();
         let now = condition::of_own_validators(&directory, &self.statuses, &(self.stopped)());
         self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
+    /// Updates the health of each of our committees.
     fn look_at_committees(&self) {
         let sources = Sources {
             rules: &self.clock.rules().network,
@@ -223,6 +236,7 @@ impl Monitors {
         self.guards.committees.look(sources, self.clock.slot());
     }
 
+    /// Advances doppelganger protection by one slot, and sends the liveness query if one is due.
     async fn look_at_validators(&self, slot: Slot) {
         let watch = &self.guards.watch;
         if !watch.is_on() {
@@ -237,7 +251,8 @@ impl Monitors {
         }
     }
 
-    /// Asks until shortly after the end of the slot; without an answer nothing changes.
+    /// Sends a liveness query, with a timeout shortly after the end of the slot. A failed query clears no
+    /// validator.
     async fn ask(&self, slot: Slot, Question { epoch, validators }: Question) {
         let end = self.clock.start_of(slot.next()).saturating_add(PATIENCE_MILLIS);
         let left = Duration::from_millis(end.saturating_sub(crate::clock::unix_millis()));

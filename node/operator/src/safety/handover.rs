@@ -1,14 +1,19 @@
-//! When a validator that came from other operators may begin to sign here.
+//! Decides when a validator that moved here from other operators may start signing.
 //!
-//! Its former operators stop when they read the removal ([`crate::safety::freshness`]). In a chain split they may follow a branch that never has
-//! it. They cannot notice: to them that branch is a chain with few blocks, on which they must go on. So it is for the new operators to wait
-//! until there is no sign of another branch:
+//! Its previous operators stop when they see the removal ([`crate::safety::freshness`]). In a chain split
+//! they may follow a branch that never includes it. They cannot notice that: to them it is a chain with few
+//! blocks, on which they must keep signing. So the new operators wait until there is no sign of another
+//! branch:
 //!
-//! * *Ours has nearly every block* since the removal. The proposers of another branch leave empty slots on this one.
-//! * *Ours justifies.* Two branches cannot both do so in one epoch. A recent source also keeps our attestation from surrounding one of theirs.
-//! * *Neither was lacking in this epoch or the last,* so that one lucky count does not end a wait that has begun. Up to four empty slots are no lack.
+//! * *Our branch has a block in nearly every slot* since the removal. Proposers on another branch would leave
+//!   empty slots on ours.
+//! * *Our branch justifies epochs.* Two branches cannot both justify the same epoch. A recent source also
+//!   keeps our attestation from surrounding one of theirs.
+//! * *Neither condition failed in this epoch or the previous one,* so that one lucky count does not end the
+//!   wait. Up to four empty slots do not count as a failure.
 //!
-//! The first recorded attestation ends the wait for good. Decision 0044 has the argument and its premises, and `node/models` checks it.
+//! The first recorded attestation ends the wait permanently. Decision 0044 has the argument and its premises,
+//! and `node/models` checks it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -21,18 +26,20 @@ use vault::Signer;
 
 use crate::clock::SlotClock;
 
-/// A chain that is whole has at most one empty slot in so many. Mainnet has one in a hundred.
+/// A chain without a split has at most one empty slot in this many. Mainnet has about one in a hundred.
 const ONE_IN: u64 = 16;
-/// So many empty slots do not prolong the wait, however short the stretch.
+/// Number of empty slots that never extends a moved validator's wait, however few slots were counted.
 const FEW_EMPTY: u64 = 4;
-/// Slots over which blocks are counted. Over fewer, a branch with four fifths of the stake would now and then look whole.
+/// Number of slots over which blocks are counted. In a shorter window, a branch with four fifths of the stake
+/// would sometimes look like the whole chain.
 const COUNTED_SLOTS: u64 = 128;
-/// Slots between two blocks from which a count may begin.
+/// Minimum distance, in slots, between the blocks that are kept as starts of the counting window.
 const STEP_SLOTS: u64 = 32;
-/// Epochs after the removal from which it need only be justified: on some test networks there are always more empty slots.
+/// Number of epochs after a validator's removal during which empty slots are counted. Later it is enough that
+/// an epoch after the removal is justified, since some testnets always have too many empty slots.
 const WATCHED_EPOCHS: u64 = 256;
 
-/// An execution block.
+/// The number and slot of an execution block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct BlockAt {
     /// Its number.
@@ -41,25 +48,28 @@ pub struct BlockAt {
     pub slot: Slot,
 }
 
-/// The wait of one validator. It is asked at each duty, and learns of the chain only then.
+/// Decides when one validator that moved here from other operators may sign. It is consulted at each duty,
+/// and observes the chain only then.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Handover {
     removed: Epoch,
-    /// Nothing is signed before this epoch.
+    /// The first epoch in which the validator may sign.
     from: Epoch,
-    /// Blocks of our branch, oldest first. The count begins at the first.
+    /// Execution blocks of our branch, oldest first. Empty slots are counted from the first one.
     starts: VecDeque<BlockAt>,
 }
 
 impl Handover {
-    /// For a validator that left other operators in the block `removed`, and came to us in the slot `registered`.
+    /// Starts the wait of a validator that was removed from its previous operators in the block `removed`,
+    /// and registered with us in the slot `registered`.
     #[must_use]
     pub fn new(network: &NetworkRules, removed: BlockAt, registered: Slot) -> Self {
         let from = network.epoch_of(registered).saturating_add(2);
         Self { removed: network.epoch_of(removed.slot), from, starts: VecDeque::from([removed]) }
     }
 
-    /// Whether a duty of this slot may be signed: an attestation with this `source`, or else a block. `newest` is the last block that was read.
+    /// Returns `true` if the moved validator may sign in `slot`: an attestation with this `source` epoch, or
+    /// a block if `source` is `None`. `newest` is the latest execution block that the registry has read.
     pub fn allows(
         &mut self,
         network: &NetworkRules,
@@ -71,7 +81,8 @@ impl Handover {
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
             let (slots, empty) = self.count(network, slot, newest);
             let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
-            // In epochs of a test network's length, the first count would forgive no empty slot at all.
+            // Skipped on testnets with short epochs, where the first count would not tolerate a single empty
+            // slot.
             let is_in_doubt = empty > slots / ONE_IN && network.slots_per_epoch() > ONE_IN;
             (empty <= FEW_EMPTY.max(slots / ONE_IN) && is_recent, is_in_doubt)
         } else {
@@ -85,7 +96,7 @@ impl Handover {
         is_only_branch && !is_in_doubt && epoch >= self.from
     }
 
-    /// The slots that are counted, and how many of them are empty.
+    /// Advances the counting window, and returns its number of slots and how many of them are empty.
     fn count(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
         let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
@@ -95,30 +106,34 @@ impl Handover {
             self.starts.pop_front();
         }
         let start = self.starts.front().unwrap_or(&newest);
-        // The slots after the newest block are empty too, but for those whose blocks may not be read yet.
+        // Slots after the newest block count as empty too, except those within the follow distance, whose
+        // blocks may not have been read yet.
         let end = newest.slot.max(slot.saturating_sub(network.follow_distance.saturating_add(1)));
         let slots = end.get().saturating_sub(start.slot.get());
         (slots, slots.saturating_sub(newest.number.saturating_sub(start.number)))
     }
 }
 
+/// Whether a validator that moved here from other operators still has to wait before it signs.
 enum Stage {
     Waiting { handover: Handover, is_held: bool },
     Over,
 }
 
-/// **Bound**: an entry for each of the registry's moves.
+/// The waiting state of each validator that moved here from other operators.
+///
+/// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
 struct Book {
-    /// Those that the entries were last compared with.
+    /// The registry's validator moves for which `stages` was last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     stages: BTreeMap<PublicKeyBytes, Stage>,
-    /// The log has told that validators wait.
+    /// Whether the warning about waiting validators has been logged.
     is_told: bool,
 }
 
 impl Book {
-    /// Forgets the validators that have left, or moved anew.
+    /// Drops the entries of validators that were removed, or have moved again, since the last call.
     fn follow(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
             let before = std::mem::replace(&mut self.moves, Arc::clone(moves));
@@ -126,10 +141,12 @@ impl Book {
         }
     }
 
+    /// Returns the entries of moved validators whose last duty was withheld.
     fn held(&self) -> impl Iterator<Item = &Stage> {
         self.stages.values().filter(|stage| matches!(stage, Stage::Waiting { is_held: true, .. }))
     }
 
+    /// Logs when the first moved validator starts to wait, and when the last one stops.
     fn tell(&mut self, validator: PublicKeyBytes, is_held: bool) {
         if is_held && !self.is_told {
             self.is_told = true;
@@ -141,11 +158,13 @@ impl Book {
     }
 }
 
-/// The waits of all validators. Clones share them.
+/// Decides for all validators that moved here from other operators when they may sign. Clones share the
+/// state.
 #[derive(Clone)]
 pub(crate) struct Handovers {
     clock: Arc<SlotClock>,
-    /// `None` where the operator has accepted an overlap with other committees.
+    /// `None` if `safety.registry_max_age_s` exceeds an epoch: the operator then accepts that a moved
+    /// validator's old and new committees may sign at the same time.
     registry: Option<watch::Receiver<RegistryStatus>>,
     book: Arc<Mutex<Book>>,
 }
@@ -155,7 +174,9 @@ impl Handovers {
         Self { clock, registry, book: Arc::default() }
     }
 
-    /// As [`Handover::allows`], for any validator. `last_target` tells the share's latest recorded attestation, which ends the wait.
+    /// Returns `true` if the validator may sign in `slot`: it did not move here from other operators, or its
+    /// wait is over. `last_target` returns the target epoch of the share's latest recorded attestation, which
+    /// ends the wait.
     pub(crate) fn allow(
         &self,
         signer: &Signer,
@@ -179,20 +200,21 @@ impl Handovers {
         });
         let Stage::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
-        // Only the history knows: another guard, or the vault, may have refused what was allowed here.
+        // Only the slashing protection database shows whether the validator has attested: another guard or
+        // the vault may have refused what was allowed here.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = Stage::Over;
             book.tell(signer.validator, false);
             return true;
         }
-        // Until `begins` every registered validator waits.
+        // Before the epoch `begins` every newly registered validator waits, so that is not reported.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
         book.tell(signer.validator, is_waiting);
         is_allowed
     }
 
-    /// How many validators were kept from their last duty.
+    /// Returns the number of moved validators whose last duty was withheld.
     pub(crate) fn held(&self) -> usize {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);
@@ -201,6 +223,7 @@ impl Handovers {
         book.held().count()
     }
 
+    /// Returns the newest execution block that the registry has read, applied or not.
     fn newest(&self, status: &RegistryStatus) -> Option<BlockAt> {
         let tip = status.tip_block.zip(status.tip.as_ref().map(|tip| tip.block_time));
         let (number, time) = tip.max(status.block.map(|block| block.number).zip(status.block_time))?;

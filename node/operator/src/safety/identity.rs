@@ -1,4 +1,4 @@
-//! Who this node is among the operators.
+//! This operator's id and RSA key, with which it signs its messages to other operators.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use crate::pool::{CryptoPool, PoolClosed, Priority};
 use crate::safety::duplicate_instance::DuplicateDetector;
 use crate::safety::lease::{Lease, OwnSlots};
 
-/// A remote signer that has the operator key.
+/// A remote signer that holds the operator's RSA key.
 pub trait MessageSigner: Send + Sync {
     /// Signs a message to the other operators. Blocks for a bounded time.
     ///
@@ -19,7 +19,7 @@ pub trait MessageSigner: Send + Sync {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError>;
 }
 
-/// Where the operator's RSA key is.
+/// The operator's RSA key, held locally or by a remote signer.
 #[derive(Clone)]
 pub enum OperatorKey {
     /// In this process.
@@ -29,7 +29,7 @@ pub enum OperatorKey {
 }
 
 impl OperatorKey {
-    /// The operator's signature of a message. Blocks.
+    /// Signs a message with the operator's RSA key. Blocks.
     ///
     /// # Errors
     /// [`SignError`].
@@ -49,10 +49,10 @@ impl From<Arc<OperatorPrivateKey>> for OperatorKey {
     }
 }
 
-/// The operator's number and its RSA key.
+/// This operator's id and RSA key. Every outgoing SSV message is signed through it.
 #[derive(Clone)]
 pub struct Identity {
-    /// The operator's number in the registry.
+    /// The operator's id in the SSV contract.
     pub id: OperatorId,
     key: OperatorKey,
     detector: DuplicateDetector,
@@ -62,49 +62,51 @@ pub struct Identity {
 /// Why a message was not signed.
 #[derive(Debug, thiserror::Error)]
 pub enum SignError {
-    /// The RSA library refused.
+    /// The RSA library returned an error.
     #[error("signing with the operator key failed: {0}")]
     Rsa(#[from] RsaError),
-    /// The remote signer is down, or refused.
+    /// The remote signer is unavailable, or refused the request.
     #[error(transparent)]
     Remote(Box<dyn std::error::Error + Send + Sync>),
-    /// A signature of another length than the network's.
+    /// The signature does not have the length that the SSV network requires.
     #[error("the operator key's signatures have the wrong length for the SSV network")]
     Length,
-    /// Another live copy of this operator was heard: this one says nothing more.
+    /// A duplicate instance of this operator was detected, so this node sends no more messages.
     #[error("duplicate instance of this operator detected: this node sends no more messages")]
     DuplicateInstance,
 }
 
 impl Identity {
-    /// This operator with its key.
+    /// Creates the identity of the operator `id`.
     #[must_use]
     pub fn new(id: OperatorId, key: impl Into<OperatorKey>) -> Self {
         Self { id, key: key.into(), detector: DuplicateDetector::default(), own_slots: None }
     }
 
-    /// With a lease, this is one machine of a standby group: it takes on only the slots that it can claim.
+    /// With a lease, this node is a member of a standby group, and performs duties only in the slots that it
+    /// claims.
     #[must_use]
     pub fn with_lease(self, lease: Option<Arc<dyn Lease>>) -> Self {
         Self { own_slots: lease.map(|lease| Arc::new(OwnSlots::new(lease))), ..self }
     }
 
-    /// `None` outside a standby group, where every slot is this machine's.
+    /// Returns the slots that this node has claimed in its standby group, or `None` if it is in no group.
     pub(crate) const fn own_slots(&self) -> Option<&Arc<OwnSlots>> {
         self.own_slots.as_ref()
     }
 
-    /// What this process has said under this identity.
+    /// Returns the detector of duplicate instances, which records the messages signed with this identity.
     pub(crate) const fn duplicate_detector(&self) -> &DuplicateDetector {
         &self.detector
     }
 
-    /// Whether signatures are made in this process.
+    /// Returns `true` if the operator key is in this process rather than at a remote signer.
     pub(crate) const fn is_local(&self) -> bool {
         matches!(self.key, OperatorKey::Local(_))
     }
 
-    /// Runs work that signs: on the crypto pool, unless it would only wait there for a remote signer and hold up the checking of gossip.
+    /// Runs a job that signs with the operator key. A local key uses the crypto pool. A remote signer uses a
+    /// blocking thread, so that waiting for it does not delay gossip verification.
     pub(crate) async fn run<T: Send + 'static>(
         &self,
         pool: &CryptoPool,
@@ -117,7 +119,8 @@ impl Identity {
         }
     }
 
-    /// Signs a message of ours, which blocks. It is remembered as ours before anybody has it.
+    /// Signs an outgoing message, and first records it so that its echo is not mistaken for a duplicate
+    /// instance. Blocks.
     ///
     /// # Errors
     /// [`SignError`].

@@ -1,7 +1,9 @@
-//! How long work waits for the processor. A starved node loses duties for reasons that look like the fault of others: their messages seem late.
+//! Measures how long tasks wait for the CPU. An overloaded node misses duties in ways that look like other
+//! operators' fault, as their messages seem to arrive late.
 //!
-//! Four times a slot a timer is set, and then an empty job is given to the crypto pool, behind all others. The lag is how much later than the
-//! timer that job has ended, as the mean of the last [`SAMPLES`].
+//! Four times per slot a timer is set, and when it fires an empty job is queued on the crypto pool at the
+//! lowest priority. The lag is the time from the timer's deadline to the end of that job, averaged over the
+//! last [`SAMPLES`] measurements.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -15,28 +17,31 @@ use crate::pool::{CryptoPool, Priority};
 use crate::safety::guards::Guards;
 
 const SAMPLES_A_SLOT: u64 = 4;
-/// Those of four slots.
+/// Number of lag measurements that are averaged: four slots' worth.
 const SAMPLES: usize = 16;
-/// The part of a slot that one sample counts for at most, so that a single pause is no starvation.
+/// One lag measurement is capped at the slot length divided by this, so that a single pause does not count as
+/// overload.
 const LONGEST: u64 = 3;
-/// The part of a slot beyond which the node is starved: 500 ms at 12 s. A vote takes some eight steps, and has a third of a slot for them.
+/// The node is overloaded if CPU lag exceeds the slot length divided by this: 500 ms for 12 s slots. An
+/// attestation takes about eight steps, and has a third of a slot for them.
 const STARVED: u64 = 24;
-/// The part of a slot beyond which late duties are the machine's fault: 125 ms at 12 s.
+/// Late duties are attributed to this host if CPU lag exceeds the slot length divided by this: 125 ms for 12
+/// s slots.
 const STRAINED: u64 = 96;
 
-/// How long work waits for the processor.
+/// How long tasks wait for the CPU.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Lag {
-    /// The mean of the last four slots, in milliseconds.
+    /// The mean wait over the last four slots, in milliseconds.
     pub millis: u64,
-    /// So long that it explains duties that are late.
+    /// Whether the wait is long enough to explain late duties.
     pub is_strained: bool,
-    /// So long that duties cannot be done in time.
+    /// Whether the wait is so long that duties cannot finish in time.
     pub is_starved: bool,
 }
 
 impl Lag {
-    /// Samples that are not taken yet count as no lag.
+    /// Averages the measurements, which are in milliseconds. Missing ones count as zero.
     fn of(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
         let sum =
             samples.iter().map(|millis| (slot_millis / LONGEST).min(*millis)).fold(0, u64::saturating_add);
@@ -48,21 +53,21 @@ impl Lag {
         }
     }
 
-    /// The reason, where the node is starved.
+    /// Returns the health reason to report if the CPU is overloaded.
     #[must_use]
     pub fn reason(&self) -> Option<Reason> {
         self.is_starved.then_some(Reason::Overloaded { millis: self.millis })
     }
 }
 
-/// Measures for ever. The journal is written less often while the machine is strained.
+/// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
 pub(crate) async fn measure(guards: Arc<Guards>, pool: CryptoPool, journal: JournalWriter, slot_millis: u64) {
     let (pause, longest) = (slot_millis / SAMPLES_A_SLOT, slot_millis / LONGEST);
     let mut samples = VecDeque::with_capacity(SAMPLES);
     loop {
         let start = Instant::now();
         sleep(Duration::from_millis(pause)).await;
-        // Whether it ended or was given up, the time tells.
+        // The elapsed time is the measurement, whether the job finished or timed out.
         let _ = timeout(Duration::from_millis(longest), pool.run_at(Priority::Later, || ())).await;
         samples.truncate(SAMPLES.saturating_sub(1));
         samples

@@ -1,6 +1,7 @@
-//! Which slots are this machine's, when several machines run one operator. The vault's fence does not depend on any of this.
+//! Tracks which slots this node has claimed in a standby group, where several nodes run one operator.
+//! Slashing protection does not depend on these claims: the vault has its own fencing.
 //!
-//! **Bound**: the last [`REMEMBERED`] slots that were claimed, and one slot for each operator of each committee.
+//! **Bound**: the last [`KEPT_CLAIMS`] claimed slots, and one slot for each operator of each committee.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -8,57 +9,65 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
-/// More slots than gossip accepts late messages for.
+/// Number of claimed slots to remember. Gossip accepts no messages that are this many slots late.
 const REMEMBERED: usize = 128;
 
-/// What the machine that takes on a slot tells the rest of its group.
+/// A standby group member's claim to perform the duties of a slot, with the state that its successor needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlotClaim {
     /// The slot.
     pub slot: Slot,
-    /// A search has found no copy of the operator outside the group, and the group has been at work since.
+    /// Whether a search found no duplicate instance outside the standby group, and the group has been active
+    /// ever since.
     pub is_alone: bool,
-    /// A digest of the validators, if doppelganger protection has cleared them all.
+    /// A hash of our validators' indices, if doppelganger protection has cleared them all.
     pub cleared: Option<Root>,
 }
 
-/// The lease of a standby group, as the conductor uses it.
+/// The lease that makes one node of a standby group the active one.
 pub trait Lease: Send + Sync {
-    /// Whether this machine holds it, as far as it knows.
+    /// Returns `true` if this node holds the lease, as far as it knows.
     fn is_held(&self) -> bool;
 
-    /// The latest claim of any machine.
+    /// Returns the latest slot claim of any member of the standby group.
     fn last_claim(&self) -> Option<SlotClaim>;
 
-    /// Claims a slot. True if its duties are this machine's.
+    /// Claims a slot. Resolves to `true` if this node is to perform its duties.
     fn claim(&self, claim: SlotClaim) -> Pin<Box<dyn Future<Output = bool> + Send + '_>>;
 
-    /// The schedule has come to another slot. A machine whose schedule is stuck must not keep the lease.
+    /// Reports that the duty scheduler has reached a new slot. A node whose scheduler is stuck must not keep
+    /// the lease.
     fn tick(&self);
 
-    /// An honest operator was heard in the vote of this slot. The machines compare that to find one that is cut off.
+    /// Reports that an honest operator's message was received for this slot's committee duty. The members of
+    /// the standby group compare these slots to find one that is cut off from the network.
     fn heard_committee(&self, slot: Slot);
 
-    /// A copy of this operator outside the group was heard: the next holder must search for it.
+    /// Reports a duplicate instance of this operator outside the standby group. The next lease holder must
+    /// search for it before it starts duties.
     fn heard_duplicate_instance(&self);
 }
 
-/// The slots that this process has claimed.
+/// The slots in which this process is the active member of its standby group.
 pub(crate) struct OwnSlots {
     pub lease: Arc<dyn Lease>,
     claimed: Mutex<Claimed>,
 }
 
+/// The slots that this standby group member has claimed, and the latest slots of relevant gossip messages.
 #[derive(Default)]
 struct Claimed {
     slots: VecDeque<Slot>,
-    /// Earlier holders have voted up to this slot, which may be in the future if one had a wrong clock.
+    /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
+    /// future if that node's clock was wrong.
     spoken: Option<Slot>,
-    /// The latest slot in which a newcomer has asked for this operator and this machine was not the one to answer.
+    /// The latest slot in which a starting instance of this operator probed for duplicates while this node
+    /// was not the one to answer.
     asked: Option<Slot>,
     /// The last slot that was passed to [`Lease::heard_committee`].
     heard: Option<Slot>,
-    /// The newest vote of each operator that has spoken in a later slot.
+    /// For each committee and operator, the latest committee duty slot for which a message was received.
+    /// Committees with nothing after `heard` are dropped.
     voters: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
@@ -67,7 +76,8 @@ impl OwnSlots {
         Self { lease, claimed: Mutex::default() }
     }
 
-    /// As [`Lease::claim`].
+    /// Claims a slot in the standby group and remembers it. Returns `true` if this node is to perform its
+    /// duties.
     pub(crate) async fn claim(&self, claim: SlotClaim) -> bool {
         let is_granted = self.lease.claim(claim).await;
         if is_granted {
@@ -82,17 +92,21 @@ impl OwnSlots {
         self.claimed().slots.contains(&slot)
     }
 
+    /// Sets the latest slot in which an earlier lease holder took part in a committee duty.
     pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
         self.claimed().spoken = slot;
     }
 
+    /// Records that a starting instance of this operator probed for duplicates in `slot`, and this node did
+    /// not answer.
     pub(crate) fn record_probe(&self, slot: Slot) {
         let mut claimed = self.claimed();
         claimed.asked = claimed.asked.max(Some(slot));
     }
 
-    /// Other operators have spoken in a vote. It counts from f + 1 of them on: a liar could speak to one machine alone, and so make
-    /// the others look cut off.
+    /// Records other operators' messages for a committee duty, and reports the slot to the lease once f + 1
+    /// operators have reached it. With fewer, a Byzantine operator could send to one member of the standby
+    /// group only, and make the others look cut off.
     pub(crate) fn record_committee_message(
         &self,
         committee: CommitteeId,
@@ -116,20 +130,23 @@ impl OwnSlots {
         }
     }
 
-    /// Whether the group is still alone after this claim. A newcomer that has asked since may have had no answer from a holder that failed.
+    /// Returns `true` if `claim` rules out a duplicate instance outside the standby group, and no instance
+    /// has probed for duplicates since. A failed lease holder may have left such a probe unanswered.
     pub(crate) fn is_alone_after(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed().asked < Some(claim.slot)
     }
 
-    /// Whether a duty on this machine may need a message about this slot. A slot that nobody has claimed may still become its own.
+    /// Returns `true` if this member of the standby group may need messages for `slot`: it holds the lease,
+    /// has claimed the slot, or could still claim it.
     pub(crate) fn needs(&self, slot: Slot) -> bool {
         self.lease.is_held()
             || self.contains(slot)
             || self.lease.last_claim().is_none_or(|claim| claim.slot < slot)
     }
 
-    /// Whether no other machine of the group sends such a message. Only votes count: a successor begins exits, registrations and preferences
-    /// again under their old slots.
+    /// Returns `true` if no other member of the standby group can have sent a message for this role and slot.
+    /// That holds only for committee duties: a successor restarts exits, registrations and proposer
+    /// preferences under their original slots.
     pub(crate) fn is_exclusive(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed();
         role == RunnerRole::Committee && Some(slot) > claimed.spoken && claimed.slots.contains(&slot)

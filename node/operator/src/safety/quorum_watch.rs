@@ -1,13 +1,16 @@
-//! What was heard and decided in each committee of ours: the evidence by which [`health::committee`] judges it.
+//! Records which operators sent messages and which duties were decided in each of our committees.
+//! [`health::committee`] derives the committee's health from this evidence.
 //!
-//! An operator is measured by the last [`DUTIES`] that are over. A committee is not judged when its last one is long ago, or when all its clusters
-//! are liquidated.
+//! An operator counts as offline if it sent nothing for the last [`SILENT_DUTIES`] finished committee duties.
+//! A committee is not evaluated if its last duty is long ago, or if all its clusters are liquidated.
 //!
-//! Whose rounds are skipped is measured by the votes that were decided instead: a node that is cut off hears nobody, and has learnt nothing.
+//! Skipping an offline leader's round is based on decided duties only: a node that is cut off receives
+//! nothing, which says nothing about the other operators.
 //!
-//! Messages about slots to come are ignored, so a node whose clock is behind hears nobody either. They are noted apart, to tell the two cases.
+//! Gossip validation ignores messages for future slots, so a node whose clock is behind also receives
+//! nothing. Such early messages are recorded separately, to distinguish the two cases.
 //!
-//! **Bound**: one entry for each committee of ours, with one for each of its operators.
+//! **Bound**: one entry for each of our committees, with one for each of its operators.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -18,20 +21,23 @@ use validation::{Candidate, Content};
 
 use crate::state::directory::{Committee, Directory};
 
-/// Duties about which an operator has to be silent: one may be missed by bad luck.
+/// Number of consecutive committee duties that an operator must miss to count as offline. One may be bad
+/// luck.
 const DUTIES: usize = 2;
-/// Slots after which everybody has spoken about a duty.
+/// Number of slots after which all messages for a duty should have arrived.
 const OVER: u64 = 2;
-/// Slots after the last duty in which a committee is judged by it. Whoever has an active validator votes in every epoch.
+/// A committee's health is evaluated for this many slots after its last duty. A committee with an active
+/// validator attests in every epoch.
 const JUDGED: u64 = 96;
-/// Slots with duties that are remembered: those that are not over yet, and [`DUTIES`] before them.
+/// Number of duty slots to remember: up to two unfinished ones, and [`SILENT_DUTIES`] before them.
 const REMEMBERED: usize = DUTIES + 2;
 
-/// The last few slots in which something happened, ascending.
+/// The last few slots in which a committee had or decided a duty, in ascending order.
 #[derive(Debug, Default)]
 struct LastSlots(VecDeque<Slot>);
 
 impl LastSlots {
+    /// Appends a slot, and drops the oldest ones beyond the capacity.
     fn add(&mut self, slot: Slot) {
         // The clock may have been set back.
         self.0.retain(|known| *known < slot);
@@ -40,34 +46,37 @@ impl LastSlots {
         self.0.drain(..surplus);
     }
 
-    /// The slot from which on a living operator was heard.
+    /// Returns the slot since which every online operator must have sent a message, or `None` if too few
+    /// duties have finished.
     fn since(&self, now: Slot) -> Option<Slot> {
         self.over(now).nth(DUTIES.saturating_sub(1))
     }
 
-    /// Those about which everybody has spoken, the latest first.
+    /// Returns the slots whose duties have finished, latest first.
     fn over(&self, now: Slot) -> impl Iterator<Item = Slot> {
         self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(OVER) <= now)
     }
 }
 
+/// The recent duties, decisions and messages of one committee.
 #[derive(Debug, Default)]
 struct Heard {
     evidence: Evidence,
-    /// It was found never to decide, and has been failing ever since.
+    /// Whether the committee was found to never reach consensus, and has been failing ever since.
     was_stuck: bool,
-    /// The newest slot that each operator spoke about in any role.
+    /// The latest slot for which each operator sent a message, in any role.
     spoke: BTreeMap<OperatorId, Slot>,
     duties: LastSlots,
-    /// Those that this node took part in.
+    /// The slots of the committee duties that this node saw decided.
     decisions: LastSlots,
-    /// The last slot in which this node skipped a vote's leader, if the others came along.
+    /// The slot in which this node last skipped an offline leader's round, if enough other operators skipped
+    /// it too.
     skipped_together: Option<Slot>,
-    /// The last slot in which somebody asked for copies of itself.
+    /// The last slot in which an operator probed for duplicate instances of itself.
     probed: Option<Slot>,
-    /// The newest slot whose decided vote each operator has signed.
+    /// The latest committee duty slot for which each operator sent post-consensus partial signatures.
     signed: BTreeMap<OperatorId, Slot>,
-    /// The slot of each operator's latest message that came too early.
+    /// The slot of each operator's latest message that arrived too early for our clock.
     early: BTreeMap<OperatorId, Slot>,
 }
 
@@ -76,11 +85,13 @@ impl Heard {
         Self { evidence: Evidence { first, ..Evidence::default() }, ..Self::default() }
     }
 
+    /// Returns `true` if the committee has had a duty within the last [`MAX_IDLE_SLOTS`] slots.
     fn is_recent(&self, now: Slot) -> bool {
         self.duties.0.back().is_some_and(|last| last.saturating_add(JUDGED) >= now)
     }
 
-    /// Draws what follows from the messages since the last look.
+    /// Updates the evidence from the messages received so far: the last decided slot, and each operator's
+    /// first missed duty.
     fn conclude(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
         // The clock may have been set back.
@@ -88,7 +99,7 @@ impl Heard {
         evidence.deaf_at = evidence.deaf_at.min(Some(now));
         evidence.undecided = evidence.undecided.filter(|(_, last)| *last <= now);
         self.signed.retain(|_, slot| *slot <= now.next());
-        // The signatures of more operators than may lie show a decision that this node had no part in.
+        // Post-consensus signatures from f + 1 operators prove a decision, even if this node did not see it.
         let mut signed: Vec<_> = self.signed.values().copied().collect();
         signed.sort_unstable();
         let liars = members.len().saturating_sub(Thresholds::of_size(members.len()).quorum_len());
@@ -106,12 +117,12 @@ impl Heard {
     }
 }
 
-/// Who was heard of our committees.
+/// Tracks which operators are online and which duties are decided in each of our committees.
 #[derive(Debug, Default)]
 pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Heard>>);
 
 impl QuorumWatch {
-    /// A committee of ours has a duty in this slot.
+    /// Records that one of our committees has a committee duty in `slot`.
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.lock();
         let heard = all.entry(committee).or_insert_with(|| Heard::new(slot));
@@ -120,7 +131,7 @@ impl QuorumWatch {
         heard.duties.add(slot);
     }
 
-    /// This node has seen the committee decide its vote of this slot.
+    /// Records that this node saw the committee decide its beacon vote for `slot`.
     pub(crate) fn record_decision(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.decisions.add(slot);
@@ -128,14 +139,15 @@ impl QuorumWatch {
         }
     }
 
-    /// The vote of this slot is late and not decided, for no cause of this node's.
+    /// Records that the committee duty of `slot` is late and undecided, through no fault of this node.
     pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.evidence.fail_to_decide(slot);
         }
     }
 
-    /// This node may not hear these committees now.
+    /// Records that this node may be missing these committees' messages, so that their operators are not
+    /// reported as offline.
     pub(crate) fn record_disconnected(&self, committees: &[CommitteeId], now: Slot) {
         let mut all = self.lock();
         for committee in committees {
@@ -145,27 +157,30 @@ impl QuorumWatch {
         }
     }
 
-    /// This node has skipped the leader of this slot's vote, alone or with enough others.
+    /// Records that this node skipped an offline leader's round in `slot`. `together` is `true` if enough
+    /// other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.skipped_together = together.then_some(slot);
         }
     }
 
-    /// An operator has asked for copies of itself. That is no work on a duty, but the other clients count it as a round change.
+    /// Records an operator's probe for duplicate instances of itself. A probe is no work on a duty, but other
+    /// SSV clients count it as a round change.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.probed = heard.probed.max(Some(slot));
         }
     }
 
-    /// Whether enough others have skipped a leader too, and needed no word of this one for it.
+    /// Returns `true` if the last leader skip succeeded without a message from the operator `silent`, which
+    /// shows that enough other operators skip offline leaders too.
     pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let spoke = |heard: &Heard| heard.spoke.get(&silent).copied().max(heard.probed);
         self.lock().get(&committee).is_some_and(|heard| heard.skipped_together > spoke(heard))
     }
 
-    /// The operators that were silent while the others decided votes.
+    /// Returns the operators that sent no message while the committee decided its latest duties.
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.lock();
         let Some(heard) = all.get(&committee.id) else { return Vec::new() };
@@ -178,16 +193,16 @@ impl QuorumWatch {
             .collect()
     }
 
-    /// These operators of a committee of ours spoke about its vote of this slot.
+    /// Records that these operators sent a message for the committee duty of `slot`.
     #[cfg(test)]
     pub(crate) fn hear(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         self.record_senders(RunnerRole::Committee, committee, operators, slot);
     }
 
-    /// These operators of a committee of ours spoke about a duty of this slot; their signatures hold.
+    /// Records that these operators sent a validly signed message for a duty of `slot`.
     fn record_senders(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
-        // Without a duty of ours there is nothing to measure by.
+        // Operators are only tracked once the committee has had a duty.
         let Some(heard) = all.get_mut(&committee) else { return };
         for operator in operators {
             let newest = heard.spoke.entry(*operator).or_insert(slot);
@@ -198,7 +213,7 @@ impl QuorumWatch {
         }
     }
 
-    /// As [`Self::record_senders`], for an accepted message that counts as one about `slot`.
+    /// Records the senders of a validated message as online in `slot`.
     pub(crate) fn record_message(&self, candidate: &Candidate, slot: Slot) {
         let (committee, operators) = (candidate.committee, &candidate.message.operator_ids);
         let role = candidate.message.ssv_message.msg_id.role();
@@ -211,7 +226,7 @@ impl QuorumWatch {
         }
     }
 
-    /// These operators have signed the decided vote of this slot.
+    /// Records that these operators sent post-consensus partial signatures for the committee duty of `slot`.
     fn record_signers(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
         let Some(heard) = all.get_mut(&committee) else { return };
@@ -221,7 +236,8 @@ impl QuorumWatch {
         }
     }
 
-    /// Whether a message about a slot that has not begun here would tell something. While an operator is heard in time, its early ones do not.
+    /// Returns `true` if this operator's message for a future slot is new evidence that our clock is behind.
+    /// It is not if the operator's messages also arrive on time.
     pub(crate) fn wants_early(
         &self,
         committee: CommitteeId,
@@ -235,16 +251,19 @@ impl QuorumWatch {
             && self.lock().get(&committee).is_some_and(|heard| is_unheard(heard) && is_new(heard))
     }
 
-    /// An operator of a committee of ours has signed such a message.
+    /// Records that an operator signed a message for a slot that is in the future by our clock.
     pub(crate) fn record_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
         if let Some(heard) = self.lock().get_mut(&committee) {
             heard.early.insert(operator, slot);
         }
     }
 
-    /// A slot, more than one ahead of `now`, that more operators of a committee have reached than may lie. Only those count who said nothing in
-    /// time about the last duty: what they once signed under a fast clock can be replayed. And only committees that are witnesses: a
-    /// stranger's operators may all lie.
+    /// Returns a slot, more than one after `now`, that f + 1 operators of a committee have reached: a sign
+    /// that our clock is behind.
+    ///
+    /// An operator counts only if it sent nothing on time for the last duty, since messages that it once
+    /// signed with a fast clock can be replayed. A committee counts only if `is_trusted` accepts it, since
+    /// all operators of an unknown committee may be Byzantine.
     pub(crate) fn slot_of_peers_ahead(
         &self,
         directory: &Directory,
@@ -261,7 +280,7 @@ impl QuorumWatch {
             slots.into_iter().nth_back(size.saturating_sub(Thresholds::of_size(size).quorum_len()))
         };
         let all = self.lock();
-        // A committee that has just decided with this node vouches for its clock.
+        // A recent decision in any committee shows that our clock is right.
         let has_decided =
             |heard: &Heard| heard.decisions.0.back().is_some_and(|slot| slot.saturating_add(OVER) >= now);
         all.iter()
@@ -271,7 +290,8 @@ impl QuorumWatch {
             .filter(|_| !all.values().any(has_decided))
     }
 
-    /// The committees that have had votes lately, each with the slot from which on a living operator was heard, once that can be told.
+    /// Returns the committees with recent duties. Each comes with the slot since which every online operator
+    /// must have sent a message, once enough duties have finished.
     pub(crate) fn due(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.lock();
         all.iter()
@@ -280,13 +300,14 @@ impl QuorumWatch {
             .collect()
     }
 
-    /// The first duty of the committee that is watched longest.
+    /// Returns the earliest duty slot among the tracked committees.
     pub(crate) fn first_duty_slot(&self) -> Option<Slot> {
         self.lock().values().map(|heard| heard.evidence.first).min()
     }
 
-    /// The health of those of our committees that are at work and have had votes lately; the others are forgotten. Due once in each slot.
-    /// `is_in_chain` tells whether a block holds a committee's vote of a slot.
+    /// Returns the health of each of our committees that is active and has had recent duties, and drops the
+    /// state of the others. Call it once per slot. `is_in_chain` returns whether a block includes the
+    /// committee's attestations of a slot.
     pub(crate) fn judge(
         &self,
         directory: &Directory,
@@ -306,9 +327,11 @@ impl QuorumWatch {
             let (evidence, due) = (&mut heard.evidence, heard.duties.since(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
-                // Those votes lacked operators. They must not count as disagreement when these are back, nor end one that was there before.
+                // These duties failed for lack of operators. They must not count as disagreement once the
+                // operators are back, but they do not clear an earlier disagreement either.
                 evidence.undecided = evidence.undecided.filter(|_| heard.was_stuck);
-                // A quorum has signed what is in the chain, so it is this node that did not hear it.
+                // An included attestation proves that a quorum signed, so it is this node that missed the
+                // messages.
                 if let Some(slot) = heard.duties.over(now).take(DUTIES).find(|slot| is_in_chain(*id, *slot)) {
                     evidence.deaf_at = evidence.deaf_at.max(Some(slot));
                     health = evidence.judge(members, directory.operator, due, now);

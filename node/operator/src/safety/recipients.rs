@@ -1,7 +1,7 @@
-//! The fee recipients that owners have set, as far as this run of the node has seen them. Operators learn of a change at different times,
-//! and beacon nodes and relays later still.
+//! The fee recipients that owners have set since this node started. Recent ones stay relevant, because
+//! operators see a change at different times, and beacon nodes and relays later still.
 //!
-//! **Bound**: the last [`KEPT`] of each owner of validators of ours; other owners leave.
+//! **Bound**: the last [`KEPT`] fee recipients of each owner of our validators; other owners are dropped.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,18 +10,20 @@ use types::{Address, Slot};
 
 use crate::state::directory::Directory;
 
-/// Recipients of an owner that are remembered.
+/// Number of fee recipients that are remembered per owner.
 const KEPT: usize = 4;
 
-/// By owner, the present one last; each with the last slot in which it was in force or about to be.
+/// Each owner's fee recipients, the current one last, with the last slot in which each was current or
+/// pending.
 type Seen = BTreeMap<Address, Vec<(Address, Slot)>>;
 
-/// The recipients of the owners of our validators.
+/// The current and recent fee recipients of our validators' owners.
 #[derive(Debug, Default)]
 pub(crate) struct Recipients(Mutex<Seen>);
 
 impl Recipients {
-    /// Takes note of what the registry says now, and of the owners and recipients in the blocks that it has not applied yet.
+    /// Records the registry's current fee recipients, and the (owner, fee recipient) updates in `coming`,
+    /// from blocks that are not applied yet.
     pub(crate) fn notice(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
@@ -39,7 +41,7 @@ impl Recipients {
         seen.retain(|owner, _| present.contains_key(owner));
     }
 
-    /// Those of an owner that were seen in this slot or later.
+    /// Returns the owner's fee recipients that were current or pending in the slot `first` or later.
     pub(crate) fn since(&self, owner: Address, first: Slot) -> Vec<Address> {
         let seen = self.lock();
         let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);

@@ -1,13 +1,15 @@
-//! Operators that sign other builder registrations or proposer preferences than we do: who, and what differs.
+//! Finds out which operators sign different builder registrations or proposer preferences than we do, and
+//! which field differs.
 //!
-//! A registration says where a validator's fees go and which gas limit it wishes. It needs a quorum over one and the same message, so
-//! operators that read the contract differently, or are configured differently, leave the validator without one, and nobody is told why.
-//! All that a peer shows is the root it signed. What a peer may have put in the place of ours is little, though: another of the usual
-//! gas limits, the owner's address instead of the recipient (or the other way round), another epoch's time. Each is tried, one change
-//! first and two then, and at last other round gas limits, until the root is met.
+//! A registration contains a validator's fee recipient and preferred gas limit. It needs a quorum of
+//! signatures over the same message, so operators with a different registry state or configuration silently
+//! leave the validator without one. A peer's message shows only the signing root, but there are few likely
+//! differences: another common gas limit, the owner's address or an earlier fee recipient, or another epoch's
+//! timestamp. The search tries these, fewest changes first, and then other round gas limits, until the root
+//! matches.
 //!
-//! **Bound**: [`KEPT`] entries of an operator and what differs; with more of them the oldest leaves. The search tries some hundred
-//! messages, once for each operator of a duty.
+//! **Bound**: [`MAX_DISAGREEMENTS`] entries, one per operator and kind of difference; beyond that the oldest
+//! is dropped. The search hashes a few hundred messages, once for each operator of a duty.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,37 +20,39 @@ use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;
 use types::{Address, BeaconDomain, OperatorId, PublicKeyBytes, Root, Slot, TreeHash};
 
-/// Gas limits that nodes register with, or have registered with.
+/// Gas limits that are or were common in builder registrations.
 pub(crate) const GAS_LIMITS: [u64; 7] =
     [30_000_000, 36_000_000, 45_000_000, 60_000_000, 100_000_000, 150_000_000, 200_000_000];
-/// Where nothing else differs, the multiples of half a million up to 200 million are tried too.
+/// The step and the number of steps of the round gas limits that are tried last, with all other fields equal:
+/// the multiples of 500,000 up to 200 million.
 const ROUND: (u64, u64) = (500_000, 400);
-/// Epochs before and after ours whose time is tried.
+/// Number of epochs before and after ours whose registration timestamps are tried.
 const EPOCHS: u64 = 3;
-/// Entries that are held.
+/// Maximum number of registration mismatches that are kept.
 const KEPT: usize = 256;
 
-/// What differs.
+/// The fields in which another operator's builder registration or proposer preferences differ from ours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Difference {
-    /// Their gas limit, where it is another one.
+    /// The other operator's gas limit, if it differs.
     pub gas_limit: Option<u64>,
-    /// Their fee recipient.
+    /// The other operator's fee recipient, if it differs.
     pub fee_recipient: Option<Address>,
-    /// Their time, in seconds since 1970.
+    /// The other operator's timestamp in Unix seconds, if it differs.
     pub timestamp: Option<u64>,
 }
 
 impl Difference {
-    /// Something that nobody thought of.
+    /// A difference that the search could not identify.
     const UNKNOWN: Self = Self { gas_limit: None, fee_recipient: None, timestamp: None };
 
+    /// Returns the number of fields that differ.
     fn parts(&self) -> usize {
         let changed = [self.gas_limit.is_some(), self.fee_recipient.is_some(), self.timestamp.is_some()];
         changed.into_iter().filter(|changed| *changed).count()
     }
 
-    /// A word for metrics.
+    /// Returns the kind of difference as a metric label.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match (self.fee_recipient.is_some(), self.gas_limit.is_some(), self.timestamp.is_some()) {
@@ -73,19 +77,20 @@ impl fmt::Display for Difference {
     }
 }
 
-/// What a registration could have said instead.
+/// Finds the fields in which another operator's builder registration or proposer preferences differ from
+/// ours, by hashing likely alternatives.
 #[derive(Debug, Clone)]
 pub(crate) struct MismatchSearch {
-    /// Addresses that fees could go to: the owner's, and recipients of before.
+    /// The fee recipients to try: earlier ones of the owner, the owner's address, and the zero address.
     pub recipients: Vec<Address>,
-    /// How long an epoch is, in seconds.
+    /// The length of an epoch in seconds.
     pub epoch_seconds: u64,
-    /// The domain of what is signed.
+    /// The signature domain of the message.
     pub domain: BeaconDomain,
 }
 
 impl MismatchSearch {
-    /// What differs between our registration and the one with the signing root `theirs`.
+    /// Returns how the builder registration with the signing root `theirs` differs from ours.
     pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
         let times: Vec<_> = alternatives(self.times(ours.timestamp), ours.timestamp).collect();
         self.search((ours.gas_limit, ours.fee_recipient), &times, |difference| {
@@ -93,7 +98,8 @@ impl MismatchSearch {
         })
     }
 
-    /// The same for preferences. Those that depend on another block differ in something unknown.
+    /// Returns how the proposer preferences with the signing root `theirs` differ from ours. A different
+    /// dependent root is reported as an unknown difference.
     pub(crate) fn difference_of_preferences(&self, ours: &ProposerPreferences, theirs: Root) -> Difference {
         self.search((ours.target_gas_limit, ours.fee_recipient), &[None], |difference| {
             let other = ProposerPreferences {
@@ -105,6 +111,8 @@ impl MismatchSearch {
         })
     }
 
+    /// Returns the first combination of gas limit, fee recipient and timestamp that `is_match` accepts,
+    /// trying those with the fewest changes first.
     fn search(
         &self,
         ours: (u64, Address),
@@ -127,6 +135,7 @@ impl MismatchSearch {
         signing_root(registration.tree_hash_root(), self.domain)
     }
 
+    /// Returns the registration timestamps of the epochs around ours.
     fn times(&self, ours: u64) -> impl Iterator<Item = u64> {
         let seconds = self.epoch_seconds;
         (1..=EPOCHS).flat_map(move |epochs| {
@@ -136,7 +145,7 @@ impl MismatchSearch {
     }
 }
 
-/// Nothing else, and then each value that is not ours.
+/// Yields `None` for "unchanged", and then each value that differs from `ours`.
 fn alternatives<T: PartialEq + Copy>(
     values: impl IntoIterator<Item = T>,
     ours: T,
@@ -144,6 +153,7 @@ fn alternatives<T: PartialEq + Copy>(
     std::iter::once(None).chain(values.into_iter().filter(move |value| *value != ours).map(Some))
 }
 
+/// Returns our builder registration with the fields of `difference` replaced.
 fn instead(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRegistration {
     ValidatorRegistration {
         fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
@@ -153,27 +163,28 @@ fn instead(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRe
     }
 }
 
-/// An operator's registrations differ from ours.
+/// A record of an operator that signed different builder registrations or proposer preferences than this
+/// node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Disagreement {
-    /// Who.
+    /// The operator.
     pub operator: OperatorId,
-    /// In what, the last time.
+    /// The differing fields in the latest mismatch.
     pub difference: Difference,
-    /// For which validator, the last time.
+    /// The validator of the latest mismatch.
     pub validator: PublicKeyBytes,
-    /// In which slot, the last time.
+    /// The slot of the latest mismatch.
     pub slot: Slot,
-    /// How often.
+    /// Number of mismatches of this kind.
     pub count: u64,
 }
 
-/// The disagreements of this run of the node.
+/// The mismatches of builder registrations and proposer preferences since this node started.
 #[derive(Debug, Default)]
 pub(crate) struct Disagreements(Mutex<BTreeMap<(OperatorId, &'static str), Disagreement>>);
 
 impl Disagreements {
-    /// Counts one.
+    /// Counts a mismatch with `operator`, and keeps its details as the latest of its kind.
     pub(crate) fn note(
         &self,
         operator: OperatorId,
@@ -192,7 +203,7 @@ impl Disagreements {
         }
     }
 
-    /// All that are held, by operator.
+    /// Returns all recorded mismatches, sorted by operator.
     pub(crate) fn all(&self) -> Vec<Disagreement> {
         self.lock().values().copied().collect()
     }

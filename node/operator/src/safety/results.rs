@@ -1,10 +1,12 @@
-//! How the latest votes went, whatever the cause: readiness must not depend on a list of the causes that somebody thought of.
+//! Tracks whether the latest committee duties succeeded. Readiness uses these outcomes, so that it also
+//! reflects failures whose cause no specific check detects.
 //!
-//! One vote is the attestations and sync committee messages of one committee in one slot. It has failed for this node if it is not submitted
-//! when the next slot's vote is due, or if this node took no part in it; the ledger would know only an epoch later. Blocks are too rare to
-//! tell the present by, and aggregates are the first thing that an overloaded node gives up.
+//! A committee duty is the attestations and sync committee messages of one committee in one slot. It counts
+//! as failed for this node if it is not submitted when the next slot's duty is due, or if this node took no
+//! part in it. The duty ledger would know that only an epoch later. Blocks are too rare to show the current
+//! state, and aggregates are the first duties that an overloaded node drops.
 //!
-//! **Bound**: the last [`SLOTS`] slots with votes, with one entry for each committee of ours.
+//! **Bound**: the last [`KEPT_SLOTS`] slots with committee duties, with one entry for each of our committees.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -15,58 +17,64 @@ use types::{CommitteeId, OperatorId, Slot};
 
 use crate::safety::slowness::SlowParty;
 
-/// Slots with votes that are remembered.
+/// Number of slots with committee duties whose outcomes are kept.
 const SLOTS: usize = 8;
-/// Failures count if they are in this many slots, and at least one in [`SHARE`] of the votes: one may be bad luck.
+/// Minimum number of slots with failed duties before failures are reported. One may be bad luck.
 const FAILED_SLOTS: usize = 2;
+/// Failures are reported only if at least one in this many recent duties failed.
 const SHARE: u64 = 4;
-/// Slots after a failure in which later votes that went well do not outweigh it.
+/// Number of slots after a failed duty during which it is still reported, even if later duties succeed.
 const RECENT: u64 = 4;
 
-/// Why a vote failed.
+/// Why a committee duty failed, and who is responsible.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub reason: FailureReason,
     /// Whether the cause lies with this node.
     pub is_own: bool,
-    /// The operators that it waited for.
+    /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
-    /// Where another operator led and our beacon nodes did not take its head: how many such leaders the committee tolerates. With more of them it
-    /// is our beacon nodes that are wrong.
+    /// Set if our beacon nodes rejected the head block that another operator proposed as leader: the number
+    /// of faulty leaders that the committee tolerates. If more leaders fail in this way, our beacon nodes are
+    /// at fault.
     pub tolerated_leaders: Option<usize>,
-    /// The party whose own time explains an own failure.
+    /// The slow dependency (beacon node, remote signer, disk, etcd or CPU) that explains a failure of this
+    /// node.
     pub slow: Option<SlowParty>,
 }
 
 impl Failure {
+    /// Returns a duty failure that this node caused.
     pub(crate) const fn own(reason: FailureReason) -> Self {
         Self { reason, is_own: true, missing: Vec::new(), tolerated_leaders: None, slow: None }
     }
 }
 
-/// How the latest votes of this node's committees went.
+/// A summary of the outcomes of this node's latest committee duties.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Results {
-    /// The votes of the last eight slots that had any.
+    /// Number of committee duties in the last eight slots that had any.
     pub judged: u64,
-    /// Of those, failed or late for a cause of this node's own.
+    /// Number of the `judged` duties that failed or were late because of this node.
     pub failed_here: u64,
-    /// Of those, failed or late because of other operators.
+    /// Number of the `judged` duties that failed or were late because of other operators.
     pub failed_elsewhere: u64,
-    /// The commonest reason of the own failures, if they are so many and so recent that the node is not ready.
+    /// The most common reason of this node's failures, if they are frequent and recent enough to make it not
+    /// ready.
     pub reason: Option<FailureReason>,
-    /// Beside `reason`: the party that was measured to be slow in at least half of the own failures, with its latest time.
+    /// If `reason` is set: the dependency that was slow in at least half of this node's failures, with its
+    /// latest measured time.
     pub slow: Option<SlowParty>,
-    /// The same of the others' failures.
+    /// The most common reason of the failures that other operators caused, if they are frequent and recent.
     pub reason_elsewhere: Option<FailureReason>,
-    /// The operators that those waited for.
+    /// The operators whose messages were missing in the failures that other operators caused.
     pub missing: Vec<OperatorId>,
-    /// The slot of the newest failure, whoever caused it.
+    /// The slot of the latest failed duty, regardless of who caused it.
     pub last_failed: Slot,
 }
 
 impl Results {
-    /// Whether duties fail for a cause of this node's own.
+    /// Returns `true` if duties are failing because of this node.
     #[must_use]
     pub const fn is_failing(&self) -> bool {
         self.reason.is_some()
@@ -75,12 +83,13 @@ impl Results {
 
 type Verdicts = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
 
-/// Collects the verdicts.
+/// Collects the outcomes of the latest committee duties.
 #[derive(Debug, Default)]
 pub(crate) struct ResultWatch(Mutex<Verdicts>);
 
 impl ResultWatch {
-    /// Notes how a vote went. A failure stays, also if the vote is submitted after all, and an own one outweighs another.
+    /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
+    /// submitted later, and a failure of this node replaces one of other operators.
     pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
         let mut all = self.lock();
         let verdict = all.entry(slot).or_default().entry(committee).or_default();
@@ -93,15 +102,17 @@ impl ResultWatch {
         }
     }
 
-    /// Forgets what is not recent, on a machine that stands by: no good vote will come to outweigh it, and the active machine may be worse off.
+    /// Drops older duty outcomes while this node is on standby. It performs no duties that could outweigh old
+    /// failures, and it must become eligible again in case the active node is worse off.
     pub(crate) fn stand_by(&self, now: Slot) {
         self.lock().retain(|slot, _| slot.saturating_add(RECENT) >= now);
     }
 
-    /// The results in slot `now`. Whoever has an active validator votes within two epochs, so older ones say nothing.
+    /// Summarises the duty outcomes at slot `now`. Outcomes older than two epochs are dropped, as an active
+    /// validator would have attested since.
     pub(crate) fn at(&self, now: Slot, slots_per_epoch: u64) -> Results {
         let mut all = self.lock();
-        // A later slot was judged by a clock that has been set back since.
+        // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
         let judged = count(all.values().flat_map(BTreeMap::values));
         let failures = |are_own: bool| {
@@ -141,13 +152,15 @@ impl ResultWatch {
     }
 }
 
-/// Whether a failure of a committee's vote is this node's, in the light of the others.
+/// Returns `true` if this node is responsible for a failed committee duty, taking the other recent outcomes
+/// into account.
 fn is_own(all: &Verdicts, committee: &CommitteeId, failure: &Failure) -> bool {
     let Some(tolerated) = failure.tolerated_leaders else { return failure.is_own };
     let others = all.values().filter_map(|votes| votes.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
-    // With few validators, or many committees, no committee shows enough leaders. Then only a vote that went well speaks for our beacon nodes.
+    // With few validators or many committees, no committee has enough different leaders in the window. Our
+    // beacon nodes are then blamed unless some duty succeeded.
     leaders.len() > tolerated
         || (all.len() >= FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
@@ -156,6 +169,7 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
     u64::try_from(all.count()).unwrap_or(u64::MAX)
 }
 
+/// Returns the latest measurement of the dependency that was slow in at least half of these failed duties.
 fn slowest(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)

@@ -1,4 +1,5 @@
-//! Who is slow, by that party's own time (`decisions/0154-blame-is-measured.md`).
+//! Attributes a failed duty to a slow dependency (beacon node, remote signer, disk, etcd or CPU), by that
+//! dependency's measured time (`decisions/0154-blame-is-measured.md`).
 
 use std::time::Duration;
 
@@ -9,23 +10,25 @@ use vault::{Awaited, Stopwatch};
 use crate::safety::lag::Lag;
 use crate::safety::waits::CallTimer;
 
-/// The part of a slot beyond which a party is slow: 1 s at 12 s.
+/// A call to a dependency is slow if it takes longer than the slot length divided by this: 1 s for 12 s
+/// slots.
 pub(crate) const SLOW: u64 = 12;
 
-/// A party that was measured to be so slow that it explains failed duties.
+/// A dependency (beacon node, remote signer, disk, etcd or CPU) that was slow enough to explain failed
+/// duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlowParty {
-    /// Who.
+    /// The dependency.
     pub party: Party,
-    /// Its longest call; for the processor, how long tasks wait for it.
+    /// The duration of its longest call in milliseconds; for the CPU, how long tasks wait to run.
     pub millis: u64,
 }
 
 impl SlowParty {
-    /// The party whose time explains a vote that failed for this reason, if there is one.
+    /// Returns the slow dependency that explains a committee duty's failure with `reason`, if there is one.
     pub(crate) fn of(reason: FailureReason, waited: Waited, lag: Lag, slot_millis: u64) -> Option<Self> {
         let is_slow = |wait: &Wait| match wait.party {
-            // A beacon node that is gone must not be excused by a machine that is merely busy.
+            // Moderate CPU lag must not hide a more specific cause, such as an unreachable beacon node.
             Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
             Party::Cpu => lag.is_strained,
             Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {
@@ -37,7 +40,7 @@ impl SlowParty {
     }
 }
 
-/// Whether a party can make a vote fail in this way by being slow.
+/// Returns `true` if slowness of this dependency can make a committee duty fail with `reason`.
 const fn may_cause(party: Party, reason: FailureReason) -> bool {
     use FailureReason as Why;
     match reason {
@@ -66,7 +69,8 @@ const fn may_cause(party: Party, reason: FailureReason) -> bool {
     }
 }
 
-/// The calls that signatures wait for, by party. Shared by its clones.
+/// The durations of the calls that signing waits for: database writes, etcd and the remote signer. Clones
+/// share the data.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct SigningTimes {
     history: CallTimer,
@@ -75,13 +79,15 @@ pub(crate) struct SigningTimes {
 }
 
 impl SigningTimes {
-    /// The longest call of each party that is under way or has ended within this time, and the processor's lag.
+    /// Returns each dependency's longest call that is running or ended within the last `time`, and the CPU
+    /// lag.
     pub(crate) fn within(&self, time: Duration, lag: Lag) -> Waited {
         let longest = |waits: &CallTimer| waits.longest(time).map(micros);
         Waited {
             beacon_node: None,
             remote_signer: longest(&self.remote_signer),
-            // A transaction stays open while etcd is written, and the next ones wait for it.
+            // Time spent in etcd is subtracted: a database transaction stays open during the etcd write, and
+            // later ones queue behind it.
             disk: self.history.longest_without(&self.etcd, time).map(micros),
             etcd: longest(&self.etcd),
             cpu: Some(lag.millis.saturating_mul(1_000)),
@@ -99,7 +105,7 @@ impl Stopwatch for SigningTimes {
     }
 }
 
-/// A length of time as records have it.
+/// Converts a duration to microseconds, saturating.
 pub(crate) fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }

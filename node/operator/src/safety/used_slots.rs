@@ -1,7 +1,9 @@
-//! The slots in which this operator may have sent messages that its duties know nothing of: those of an earlier run, and the questions of a search.
+//! Tracks the slots in which this operator may already have sent messages that the running duties do not know
+//! about: those of an earlier process, and probes for a duplicate instance.
 //!
-//! Only a wrong clock brings a node to such a slot again. It neither works nor searches there: it could contradict itself, and would take a
-//! replay of its own message for a duplicate instance. See `decisions/0081-used-slots.md`.
+//! Only a wrong clock takes a node back to such a slot. It then neither performs duties nor probes: it could
+//! contradict its earlier messages, and would mistake a replay of them for a duplicate instance. See
+//! `decisions/0081-used-slots.md`.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -9,7 +11,8 @@ use types::{ChainRules, Slot};
 
 use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, dated_slot};
 
-/// Shared by its clones. By default it has no slots, for a standby group, whose claims do this job.
+/// The slots in which this operator may already have sent messages, and must not send again. Clones share the
+/// state. The default is empty, for a standby group, whose slot claims serve the same purpose.
 #[derive(Clone, Default)]
 pub(crate) struct UsedSlots {
     last: Arc<Mutex<Option<Slot>>>,
@@ -18,7 +21,9 @@ pub(crate) struct UsedSlots {
 }
 
 impl UsedSlots {
-    /// All slots up to the present and to the one `recorded` on disk. `now` is our clock in Unix milliseconds; the beacon nodes may know a later time.
+    /// Treats all slots as used up to the current one or the one `recorded` on disk, whichever is later.
+    /// `now` is our clock in Unix milliseconds; a later slot from the beacon nodes takes precedence. Slots
+    /// more than [`REACH_EPOCHS`] ahead of our clock are ignored.
     pub(crate) fn at_start(
         rules: &ChainRules,
         now: u64,
@@ -41,23 +46,24 @@ impl UsedSlots {
         Self { last: Arc::new(Mutex::new(last)), reach }
     }
 
-    /// The last used slot, when the clock shows `now`.
+    /// Returns the last slot in which messages may have been sent. `now` is the current slot.
     pub(crate) fn last(&self, now: Slot) -> Option<Slot> {
         *self.within_reach(now)
     }
 
-    /// Whether the slot that the clock shows is used.
+    /// Returns `true` if messages may already have been sent in the current slot `now` or later.
     pub(crate) fn contains(&self, now: Slot) -> bool {
         self.last(now) >= Some(now)
     }
 
-    /// The slot that the clock shows is used from now on.
+    /// Records that messages are sent in the current slot `now`.
     pub(crate) fn add(&self, now: Slot) {
         let mut last = self.within_reach(now);
         *last = (*last).max(Some(now));
     }
 
-    /// A slot beyond reach is forgotten for good, or the node would fall silent when it comes near.
+    /// Locks the last used slot. If it is more than [`REACH_EPOCHS`] after `now` it is dropped permanently,
+    /// or the node would pause its duties when that slot comes within range.
     fn within_reach(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         last.take_if(|last| *last > now.saturating_add(self.reach));

@@ -1,6 +1,6 @@
-//! How long calls take that may hang without an error, as a write to a disk.
+//! Measures calls that can hang without returning an error, such as disk writes.
 //!
-//! **Bound**: the calls that are under way, which their callers bound, and the last [`KEPT`] that have ended.
+//! **Bound**: the running calls, whose number their callers limit, and the last [`KEPT`] finished ones.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,26 +8,28 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// More than a slot has with one batch of votes.
+/// Number of finished calls to keep: more than occur in a slot with one batch of attestations.
 const KEPT: usize = 64;
 
-/// Shared by its clones.
+/// Measures the durations of running and recently finished calls. Clones share the data.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct CallTimer(Arc<Mutex<Calls>>);
 
+/// The start and end times of running and recently finished calls.
 #[derive(Debug, Default)]
 struct Calls {
-    /// By the order in which they began.
+    /// The start times of the running calls, keyed by sequence number.
     running: BTreeMap<u64, Instant>,
     begun: u64,
-    /// When each began and ended, the latest first.
+    /// The start and end times of finished calls, latest first.
     ended: VecDeque<(Instant, Instant)>,
 }
 
-/// A call that is under way until this is dropped.
+/// A guard that counts as a running call until it is dropped.
 pub(crate) struct Wait(CallTimer, u64);
 
 impl CallTimer {
+    /// Starts to time a call, which ends when the returned guard is dropped.
     pub(crate) fn begin(&self) -> Wait {
         let mut calls = self.lock();
         let number = calls.begun.wrapping_add(1);
@@ -36,18 +38,20 @@ impl CallTimer {
         Wait(self.clone(), number)
     }
 
-    /// For how long the oldest call has been under way.
+    /// Returns how long the oldest running call has taken so far.
     pub(crate) fn oldest(&self) -> Duration {
         self.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
     }
 
-    /// As [`Self::oldest`], less the time in which a call of `inner` ran.
+    /// Returns how long the oldest running call has taken so far, minus the time during which a call of
+    /// `inner` was running.
     pub(crate) fn oldest_without(&self, inner: &Self) -> Duration {
         let (since, now) = (self.lock().running.values().next().copied(), Instant::now());
         since.map(|since| without((since, now), &inner.spans(now))).unwrap_or_default()
     }
 
-    /// As [`Self::longest`], each less the time in which a call of `inner` ran: its own, or one that it queued behind. Those run one at a time.
+    /// Like [`Self::longest`], but subtracts from each call the time during which a call of `inner` was
+    /// running, whether nested in it or ahead of it in a queue. Calls of `inner` must not overlap.
     pub(crate) fn longest_without(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
         let inner = inner.spans(now);
@@ -56,13 +60,14 @@ impl CallTimer {
         recent.map(|span| without(span, &inner)).max()
     }
 
-    /// When each known call began and ended; one that is under way ends `now`.
+    /// Returns the start and end time of every known call. Running calls end at `now`.
     fn spans(&self, now: Instant) -> Vec<(Instant, Instant)> {
         let calls = self.lock();
         calls.ended.iter().copied().chain(calls.running.values().map(|since| (*since, now))).collect()
     }
 
-    /// The longest of the calls that are under way or have ended within this time; `None` if there is none.
+    /// Returns the longest duration among the calls that are running or ended within the last `within`, if
+    /// there are any.
     pub(crate) fn longest(&self, within: Duration) -> Option<Duration> {
         let (calls, now) = (self.lock(), Instant::now());
         let ended = calls.ended.iter().take_while(|(_, at)| now.saturating_duration_since(*at) <= within);
@@ -76,7 +81,7 @@ impl CallTimer {
     }
 }
 
-/// The length of a span, less what it shares with the others.
+/// Returns the length of a time span, minus its overlap with `others`.
 fn without((begin, end): (Instant, Instant), others: &[(Instant, Instant)]) -> Duration {
     let shared = others.iter().map(|(from, to)| end.min(*to).saturating_duration_since(begin.max(*from)));
     shared.fold(end.saturating_duration_since(begin), Duration::saturating_sub)
