@@ -26,9 +26,9 @@ pub struct SignatureId {
 /// The answer to [`Collector::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Insert {
-    /// StoredSignature; the quorum is not complete, or was complete before.
-    StoredSignature,
-    /// StoredSignature, and it completes the quorum, or comes to one that made no signature ([`Collector::wait_for_more`]).
+    /// Held; the quorum is not complete, or was complete before.
+    Held,
+    /// Held, and it completes the quorum, or comes to one that made no signature ([`Collector::wait_for_more`]).
     NewlyQuorate,
     /// This operator's signature for this slot is the one already held.
     Same,
@@ -75,11 +75,7 @@ impl Collector {
         let signatures = self.held.entry(id).or_default();
         signatures.insert(signer, signature);
         let is_more = signatures.len() > self.quorum && self.awaiting_more.remove(&id);
-        if signatures.len() == self.quorum || is_more {
-            Insert::NewlyQuorate
-        } else {
-            Insert::StoredSignature
-        }
+        if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
     /// This quorum made no signature, and nobody is to blame: the next part that comes to it is worth another try.
@@ -149,12 +145,12 @@ mod tests {
     #[test]
     fn the_quorum_is_reported_once() {
         let mut collector = Collector::with_limits(3, 8);
-        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::StoredSignature);
-        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(1), id(5), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Held);
         assert_eq!(collector.insert(OperatorId(2), id(5), signature(2)), Insert::Same);
         assert!(!collector.has_quorum(id(5)));
         assert_eq!(collector.insert(OperatorId(3), id(5), signature(3)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::Held);
         assert!(collector.has_quorum(id(5)));
         assert_eq!(collector.count(id(6)), 0);
     }
@@ -162,8 +158,8 @@ mod tests {
     #[test]
     fn a_removed_signature_lets_the_quorum_come_again() {
         let mut collector = Collector::with_limits(3, 8);
-        for id in 1..=3 {
-            collector.insert(OperatorId(id), id(5), signature(1));
+        for operator in 1..=3 {
+            collector.insert(OperatorId(operator), id(5), signature(1));
         }
         collector.remove(id(5), OperatorId(2));
         assert!(!collector.has_quorum(id(5)));
@@ -173,13 +169,13 @@ mod tests {
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_with_the_next_part() {
         let mut collector = Collector::with_limits(3, 8);
-        let answers = [1, 2, 3].map(|id| collector.insert(OperatorId(id), id(5), signature(1)));
+        let answers = [1, 2, 3].map(|operator| collector.insert(OperatorId(operator), id(5), signature(1)));
         assert_eq!(answers[2], Insert::NewlyQuorate);
         collector.wait_for_more(id(5));
         collector.wait_for_more(id(6));
         assert_eq!(collector.insert(OperatorId(4), id(5), signature(4)), Insert::NewlyQuorate);
-        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::StoredSignature);
-        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(5), id(5), signature(5)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(5), id(6), signature(5)), Insert::Held);
     }
 
     #[test]
@@ -193,11 +189,11 @@ mod tests {
     #[test]
     fn one_operator_cannot_fill_it() {
         let mut collector = Collector::with_limits(3, 2);
-        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::StoredSignature);
-        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(1), id(1), signature(1)), Insert::Held);
+        assert_eq!(collector.insert(OperatorId(1), id(2), signature(1)), Insert::Held);
         assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Full);
-        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(2), id(3), signature(1)), Insert::Held);
         collector.remove(id(1), OperatorId(1));
-        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::StoredSignature);
+        assert_eq!(collector.insert(OperatorId(1), id(3), signature(1)), Insert::Held);
     }
 }
