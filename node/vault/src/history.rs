@@ -232,12 +232,12 @@ impl Tables<'_, '_> {
         committee: &CommitteeId,
         role: RunnerRole,
         slot: Slot,
-        reach: Slot,
+        max_slot: Slot,
     ) -> Result<Option<Slot>, HistoryError> {
         let key = started_key(committee, role);
         if let Some(last) = self.slot(HistoryTable::Started, &key)?
             && slot <= last
-            && last <= reach
+            && last <= max_slot
         {
             return Ok(Some(last));
         }
@@ -250,7 +250,7 @@ impl Tables<'_, '_> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
             Some(bytes) if bytes == chain.as_slice() => Ok(()),
-            Some(bytes) => Err(HistoryError::OtherChain { found: chain_of(&bytes)?, expected: chain }),
+            Some(bytes) => Err(HistoryError::OtherChain { found: decode_chain(&bytes)?, expected: chain }),
         }
     }
 
@@ -334,13 +334,13 @@ pub(crate) struct AttestationRecord {
     pub root: Root,
 }
 
-fn chain_of(bytes: &[u8]) -> Result<Root, HistoryError> {
+fn decode_chain(bytes: &[u8]) -> Result<Root, HistoryError> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }
 
 /// Returns the genesis validators root that the database stores, if any.
 pub(crate) fn bound_chain(db: &HistoryDb) -> Result<Option<Root>, HistoryError> {
-    db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| chain_of(&bytes)).transpose()
+    db.get(HistoryTable::Binding, CHAIN_KEY)?.map(|bytes| decode_chain(&bytes)).transpose()
 }
 
 /// Returns the recorded attestations of a share, in ascending order of target epoch.
@@ -351,7 +351,7 @@ pub(crate) fn attestations(
     let table = "attestations";
     let mut votes = Vec::new();
     db.visit(HistoryTable::Attestations, &share.0, |key, value| {
-        let (target, root) = record_of(key, table)?;
+        let (target, root) = decode_record_key(key, table)?;
         votes.push(AttestationRecord { source: Epoch(read_u64(value, table)?), target: Epoch(target), root });
         Ok::<(), HistoryError>(())
     })?;
@@ -359,7 +359,7 @@ pub(crate) fn attestations(
 }
 
 /// Decodes a record's key into its target epoch or slot, and its signing root.
-fn record_of(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryError> {
+fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryError> {
     let layout = || HistoryError::Layout { table };
     let (_, rest) = key.split_first_chunk::<48>().ok_or_else(layout)?;
     let (number, root) = rest.split_first_chunk::<8>().ok_or_else(layout)?;
@@ -412,6 +412,6 @@ mod tests {
         bytes[0] = 2;
         assert!(WatermarksRow::decode(&bytes).is_err());
         assert!(read_u64(&[0; 7], "started").is_err());
-        assert!(record_of(&[0; 87], "attestations").is_err());
+        assert!(decode_record_key(&[0; 87], "attestations").is_err());
     }
 }

@@ -268,10 +268,10 @@ pub struct ShareReport {
 /// # Errors
 /// The database failed.
 pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
-    history::shares(db)?.into_iter().map(|(share, row)| account(db, share, &row)).collect()
+    history::shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
 }
 
-fn account(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
+fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
     let votes = history::attestations(db, &share)?;
     let pair = |vote: &history::AttestationRecord| (vote.source, vote.target);
     let later = |index: usize| votes.iter().skip(index.saturating_add(1));

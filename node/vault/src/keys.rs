@@ -31,7 +31,7 @@ impl ArmShare {
 
 /// A loaded key share. The contract lets several validators register the same share key, so it lists all of
 /// them.
-struct Held {
+struct LoadedShare {
     /// The secret key; `None` if a remote signer holds it.
     secret: Option<Arc<SecretKey>>,
     validators: BTreeSet<PublicKeyBytes>,
@@ -42,7 +42,7 @@ struct Held {
 /// All key shares that this process has loaded for signing, by share public key.
 #[derive(Default)]
 pub(crate) struct KeyRing {
-    held: RwLock<HashMap<PublicKeyBytes, Held>>,
+    held: RwLock<HashMap<PublicKeyBytes, LoadedShare>>,
     pub floors: OpenFloors,
 }
 
@@ -50,7 +50,7 @@ impl KeyRing {
     /// Loads a share for a validator. A share that a database failure has stopped stays stopped.
     pub(crate) fn hold(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
-        let entry = held.entry(signer.share).or_insert_with(|| Held {
+        let entry = held.entry(signer.share).or_insert_with(|| LoadedShare {
             secret: secret.map(Arc::new),
             validators: BTreeSet::new(),
             stopped: false,
@@ -133,11 +133,11 @@ impl KeyRing {
     }
 
     // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
-    fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, Held>> {
+    fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
         self.held.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self) -> RwLockWriteGuard<'_, HashMap<PublicKeyBytes, Held>> {
+    fn write(&self) -> RwLockWriteGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
         self.held.write().unwrap_or_else(PoisonError::into_inner)
     }
 }

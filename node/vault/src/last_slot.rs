@@ -26,8 +26,8 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn record_slot(&self, slot: Slot, reach: u64) -> Result<(), HistoryError> {
-        self.record_slot_and_starts(slot, reach, &[], slot).map(drop)
+    pub fn record_slot(&self, slot: Slot, max_slots_ahead: u64) -> Result<(), HistoryError> {
+        self.record_slot_and_starts(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
     /// Does [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, which saves a
@@ -38,17 +38,17 @@ impl Vault {
     pub fn record_slot_and_starts(
         &self,
         slot: Slot,
-        reach: u64,
+        max_slots_ahead: u64,
         committees: &[(CommitteeId, RunnerRole)],
-        starts_reach: Slot,
+        max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
-            if !last.is_some_and(|last| (slot..=slot.saturating_add(reach)).contains(&last)) {
+            if !last.is_some_and(|last| (slot..=slot.saturating_add(max_slots_ahead)).contains(&last)) {
                 transaction.put(HistoryTable::Binding, LAST_SLOT, &slot.get().to_le_bytes())?;
             }
-            self.record_consensus_starts(&mut Tables(transaction), committees, slot, starts_reach)
+            self.record_consensus_starts(&mut Tables(transaction), committees, slot, max_slot)
         })
     }
 }

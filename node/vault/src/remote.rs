@@ -97,7 +97,7 @@ impl Vault {
                 let permits = record();
                 let allowed = requests.into_iter().zip(&permits);
                 let _timing = self.timing(Awaited::Remote);
-                let signatures = ask(
+                let signatures = request_signatures(
                     remote,
                     allowed.map(|(request, permit)| permit.as_ref().map(|_| request).map_err(|why| *why)),
                 );
@@ -127,7 +127,7 @@ impl Vault {
         // signer's latency.
         let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
         let timing = (!requests.iter().any(is_bulk)).then(|| self.timing(Awaited::Remote));
-        let signatures = ask(remote, requests.iter().map(allowed));
+        let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {
             signature.map(|signature| Signed {
@@ -142,15 +142,15 @@ impl Vault {
 
 /// Sends the `Ok` requests to the remote signer. Returns one result per input, in order, with earlier
 /// refusals unchanged.
-fn ask(
+fn request_signatures(
     remote: &dyn Remote,
     requests: impl Iterator<Item = Result<Request, Refused>>,
 ) -> Vec<Result<SignatureBytes, Refused>> {
     let mut allowed = Vec::new();
-    let places: Vec<_> = requests.map(|request| request.map(|request| allowed.push(request))).collect();
+    let checks: Vec<_> = requests.map(|request| request.map(|request| allowed.push(request))).collect();
     let mut answers = remote.sign(&allowed)().into_iter();
-    places
+    checks
         .into_iter()
-        .map(|place| place.and_then(|()| answers.next().unwrap_or(Err(Refused::SignerDown))))
+        .map(|check| check.and_then(|()| answers.next().unwrap_or(Err(Refused::SignerDown))))
         .collect()
 }

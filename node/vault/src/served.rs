@@ -35,7 +35,7 @@ pub struct ServedVault {
 /// Tracks which shares the remote signer has loaded, and how many new ones it still accepts.
 struct Loads {
     /// Number of further shares that the database accepts.
-    room: usize,
+    capacity: usize,
     /// The shares loaded since the signer started, including unloaded ones. Each has a row in the database,
     /// which bounds this set.
     shares: HashSet<PublicKeyBytes>,
@@ -57,8 +57,8 @@ impl ServedVault {
         if group::position(&history)?.is_some() {
             return Err(HistoryError::InGroup);
         }
-        let room = limit.saturating_sub(history::shares(&history)?.len());
-        let loads = Arc::new(Mutex::new(Loads { room, shares: HashSet::new() }));
+        let capacity = limit.saturating_sub(history::shares(&history)?.len());
+        let loads = Arc::new(Mutex::new(Loads { capacity, shares: HashSet::new() }));
         Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, fast: None })
     }
 
@@ -148,13 +148,13 @@ impl Session {
         let network = &self.chain().network;
         let epoch = network.epoch_of(now);
         let mut loads = self.loads.lock().unwrap_or_else(PoisonError::into_inner);
-        let (mut taken, mut room) = (Vec::new(), loads.room);
+        let (mut taken, mut capacity) = (Vec::new(), loads.capacity);
         for (share, claimed) in shares {
             let claimed = if loads.shares.contains(&share.share) { Watermarks::default() } else { claimed };
             let row = self.vault.watermarks_row(&share.share)?;
             if row.is_none() {
-                let Some(left) = room.checked_sub(1) else { continue };
-                room = left;
+                let Some(left) = capacity.checked_sub(1) else { continue };
+                capacity = left;
             }
             // An honest node reports no higher watermarks, and one far in the future would block the share
             // permanently.
@@ -170,7 +170,7 @@ impl Session {
         }
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
-        loads.room = room;
+        loads.capacity = capacity;
         // The validator named in the latest load replaces earlier ones. The signer cannot verify it, and
         // watermarks are kept per share, so slashing protection does not depend on it.
         for signer in &loaded {

@@ -28,7 +28,7 @@ use crate::stopwatch::{Awaited, Stopwatch};
 
 /// From this many shares on, one scan of all watermarks is faster than one read per share. The attesters of a
 /// single slot are usually fewer.
-pub(crate) const MANY_SHARES: usize = 256;
+pub(crate) const FULL_SCAN_MIN_SHARES: usize = 256;
 
 /// Whether this node may take part in a consensus instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,13 +135,13 @@ impl Vault {
             let (source, target) = (data.source.epoch, data.target.epoch);
             self.keys.floors.check_source(&request.signer.share, source)?;
             let root = roots.of(&Message::Attestation(*data));
-            Ok(Checked { signer: request.signer, what: AttestationRecord { source, target, root } })
+            Ok(Checked { signer: request.signer, message: AttestationRecord { source, target, root } })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
             self.permit(&checked, |tables, asked| {
-                let verdict = tables.check_and_record_attestation(&asked.signer.share, asked.what)?;
-                Ok((verdict, asked.what.root))
+                let verdict = tables.check_and_record_attestation(&asked.signer.share, asked.message)?;
+                Ok((verdict, asked.message.root))
             })
         };
         let typed = requests
@@ -158,13 +158,14 @@ impl Vault {
             if slot > now {
                 return Err(Refused::Future { slot, now });
             }
-            Ok(Checked { signer: request.signer, what: request.header })
+            Ok(Checked { signer: request.signer, message: request.header })
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
             self.permit(&checked, |tables, asked| {
-                let root = Message::Block(asked.what).signing_root(&self.chain);
-                let verdict = tables.check_and_record_block(&asked.signer.share, asked.what.slot, &root)?;
+                let root = Message::Block(asked.message).signing_root(&self.chain);
+                let verdict =
+                    tables.check_and_record_block(&asked.signer.share, asked.message.slot, &root)?;
                 Ok((verdict, root))
             })
         };
@@ -253,11 +254,11 @@ impl Vault {
         &self,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
-        reach: Slot,
+        max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.timing(Awaited::History);
         self.history.transact(|transaction| {
-            self.record_consensus_starts(&mut Tables(transaction), committees, slot, reach)
+            self.record_consensus_starts(&mut Tables(transaction), committees, slot, max_slot)
         })
     }
 
@@ -268,10 +269,10 @@ impl Vault {
         tables: &mut Tables<'_, '_>,
         committees: &[(CommitteeId, RunnerRole)],
         slot: Slot,
-        reach: Slot,
+        max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let mut begin = |(committee, role): &(CommitteeId, RunnerRole)| {
-            let last = tables.record_consensus_start(committee, *role, slot, reach)?;
+            let last = tables.record_consensus_start(committee, *role, slot, max_slot)?;
             Ok(last.map_or(ConsensusStart::Started, |last| ConsensusStart::AlreadyStarted { last }))
         };
         let answers = committees.iter().map(&mut begin).collect::<Result<Vec<_>, HistoryError>>()?;
@@ -299,10 +300,10 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_consensus_within(&self, reach: Slot) -> Result<Option<Slot>, HistoryError> {
+    pub fn last_consensus_within(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
         let mut last = None;
         self.history.visit(HistoryTable::Started, &[], |_, value| {
-            last = last.max(Some(started_slot(value)?).filter(|slot| *slot <= reach));
+            last = last.max(Some(started_slot(value)?).filter(|slot| *slot <= max_slot));
             Ok::<(), HistoryError>(())
         })?;
         Ok(last)
@@ -327,7 +328,7 @@ impl Vault {
     /// The database failed.
     pub fn watermarks(&self, shares: &[PublicKeyBytes]) -> Result<Vec<Option<Watermarks>>, HistoryError> {
         let with_floors = |share, row: WatermarksRow| self.keys.floors.apply_to(share, row.watermarks);
-        if shares.len() < MANY_SHARES {
+        if shares.len() < FULL_SCAN_MIN_SHARES {
             return shares
                 .iter()
                 .map(|share| Ok(self.watermarks_row(share)?.map(|row| with_floors(share, row))))
@@ -453,5 +454,5 @@ fn refuse<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Resul
 /// A signing request that has passed the checks that need no database access.
 struct Checked<W> {
     signer: Signer,
-    what: W,
+    message: W,
 }

@@ -150,7 +150,7 @@ fn many_watermarks_are_read_as_each_one_is() {
     let sources: Vec<_> =
         each.iter().map(|watermarks| watermarks.map(|watermarks| watermarks.source)).collect();
     assert_eq!(sources, [Some(Epoch(119)), None, Some(Epoch(9))]);
-    let many = crate::vault::MANY_SHARES;
+    let many = crate::vault::FULL_SCAN_MIN_SHARES;
     assert_eq!(vault.watermarks(&shares.repeat(many)).unwrap(), each.repeat(many));
 }
 
