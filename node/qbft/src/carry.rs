@@ -27,7 +27,7 @@ pub(crate) fn check_prepare(prepare: &ProcessingMessage) -> Result<(), Refusal> 
 /// Can a proposal carry this round change, and the prepares that prove its value beside it?
 pub(crate) fn check_round_change(round_change: &ProcessingMessage) -> Result<(), Refusal> {
     check_embedded_len(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
-    round_change.prepared_justification()?.iter().try_for_each(check_prepare)
+    round_change.prepared_value_proof()?.iter().try_for_each(check_prepare)
 }
 
 /// The message as it is worth keeping: a round change that has prepared nothing has no use for full data, and could bring megabytes.

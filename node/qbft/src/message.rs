@@ -112,7 +112,7 @@ impl ProcessingMessage {
     }
 
     /// The prepares that prove what a round change has prepared; none if it has prepared nothing, whatever it carries.
-    pub(crate) fn prepared_justification(&self) -> Result<Vec<Self>, Refusal> {
+    pub(crate) fn prepared_value_proof(&self) -> Result<Vec<Self>, Refusal> {
         self.prepared_round().map_or_else(|| Ok(Vec::new()), |_| self.round_change_justification())
     }
 

@@ -168,7 +168,7 @@ impl Instance {
             None if self.waits_for_value() => return None,
             None => self.start_value.clone().unwrap_or_default(),
         };
-        let prepares = message.prepared_justification().ok()?;
+        let prepares = message.prepared_value_proof().ok()?;
         self.check_justified(&round_changes, &prepares, message.round(), &value).ok()?;
         Some(ProposalCandidate { value, round_changes, prepares })
     }
