@@ -467,7 +467,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "far-record-honoured",
         rule: "clock",
         file: "vault/src/history.rs",
-        sound: "last <= reach",
+        sound: " reach=last <= max_slot= reach",
         broken: "true",
         // No such record is made any more.
         is_masked: true,
