@@ -56,7 +56,7 @@ pub struct ShareArmer {
     vault: Arc<Vault>,
     clock: SlotClock,
     justified: JustifiedEpoch,
-    witness: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
+    evidence: Box<dyn Fn() -> TimeEvidence + Send + Sync>,
     /// Number of slots without a block after which our clock is suspected to be ahead. At least one epoch is
     /// always allowed.
     gap: u64,
@@ -70,9 +70,9 @@ impl ShareArmer {
         vault: Arc<Vault>,
         clock: SlotClock,
         justified: JustifiedEpoch,
-        witness: impl Fn() -> TimeEvidence + Send + Sync + 'static,
+        evidence: impl Fn() -> TimeEvidence + Send + Sync + 'static,
     ) -> Self {
-        Self { vault, clock, justified, witness: Box::new(witness), gap: 0 }
+        Self { vault, clock, justified, evidence: Box::new(evidence), gap: 0 }
     }
 
     /// Applies `safety.registry_max_age_s`. If it allows attesting for longer than an epoch without a new
@@ -88,18 +88,18 @@ impl ShareArmer {
     pub async fn follow(self: Arc<Self>, beacon: BeaconNodes) -> HistoryError {
         let slot = Duration::from_millis(self.clock.rules().network.slot_millis());
         let asking = async {
-            let mut is_told = false;
+            let mut is_logged = false;
             loop {
                 let failure = self.justified.refresh(&beacon).await;
                 let shares = self.vault.open_floors(Certainty::OpenSource);
                 let failure = failure.filter(|_| shares > 0);
-                if let Some(error) = failure.as_ref().filter(|_| !is_told) {
+                if let Some(error) = failure.as_ref().filter(|_| !is_logged) {
                     tracing::warn!(
                         shares,
                         "justified epoch not known, so newly activated shares cannot attest if the chain stops justifying epochs: {error}"
                     );
                 }
-                is_told = failure.is_some();
+                is_logged = failure.is_some();
                 tokio::time::sleep(slot).await;
             }
         };
@@ -108,7 +108,7 @@ impl ShareArmer {
             loop {
                 let armer = Arc::clone(&self);
                 let looked = tokio::task::spawn_blocking(move || armer.retry_pending()).await;
-                if let Some(error) = looked.ok().and_then(Result::err).and_then(lasting) {
+                if let Some(error) = looked.ok().and_then(Result::err).and_then(permanent_failure) {
                     return error;
                 }
                 tokio::time::sleep(slot).await;
@@ -128,7 +128,7 @@ impl ShareArmer {
     pub fn retry_pending(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
         let is_waiting = self.vault.open_floors(Certainty::OpenTime) > 0;
-        let now = is_waiting.then(|| self.present(None).ok()).flatten();
+        let now = is_waiting.then(|| self.checked_slot(None).ok()).flatten();
         let floor = now.map(|now| self.floor_without_history(now, None));
         self.vault.settle(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
@@ -143,13 +143,13 @@ impl ShareArmer {
         if self.vault.ready() == 0 && self.vault.stopped().is_empty() {
             return Ok(());
         }
-        let now = self.present(None)?;
-        Ok(self.for_writing().raise_all(self.floor_without_history(now, self.justified.get()))?)
+        let now = self.checked_slot(None)?;
+        Ok(self.recovered_vault().raise_all(self.floor_without_history(now, self.justified.get()))?)
     }
 
     /// Returns the vault after trying to recover it from a failed write. A caller that retries a write thus
     /// need not wait for the next [`Self::retry_pending`].
-    fn for_writing(&self) -> &Vault {
+    fn recovered_vault(&self) -> &Vault {
         // If the database still fails, the caller's write reports the error.
         let _ = self.vault.recover();
         &self.vault
@@ -165,8 +165,8 @@ impl ShareArmer {
 
     /// Returns the current slot, if the beacon nodes confirm our clock. `last_block` is the timestamp of the
     /// newest execution block that assigns us a share.
-    fn present(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
-        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.witness)(), self.gap)
+    fn checked_slot(&self, last_block: Option<u64>) -> Result<Slot, ClockDoubt> {
+        current_slot(self.clock.rules(), unix_millis(), last_block, &(self.evidence)(), self.gap)
     }
 
     /// Returns the provisional watermark floor of a share that must wait until the clock is confirmed.
@@ -178,7 +178,7 @@ impl ShareArmer {
             Arming::Resume => None,
             Arming::Anew => {
                 let time =
-                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.witness)()))?;
+                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.evidence)()))?;
                 rules.epoch_at(time.saturating_mul(1_000))
             }
         };
@@ -205,7 +205,7 @@ impl ShareArmer {
 }
 
 /// Returns the database error if it is permanent. A transient one is only logged.
-fn lasting(error: HistoryError) -> Option<HistoryError> {
+fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
     if !error.may_pass() {
         return Some(error);
     }
@@ -220,16 +220,16 @@ const fn signer(place: &SharePlace) -> Signer {
 impl Armer for ShareArmer {
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(signer).collect();
-        let foreign = self.for_writing().claim(&signers)?;
+        let foreign = self.recovered_vault().claim(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
     fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
-        Ok(self.for_writing().rebind(&firsts.iter().map(signer).collect::<Vec<_>>())?)
+        Ok(self.recovered_vault().rebind(&firsts.iter().map(signer).collect::<Vec<_>>())?)
     }
 
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
-        let now = self.present(shares.iter().filter_map(|share| share.since).max());
+        let now = self.checked_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
         for ShareToArm { place, secret, since } in shares {
             let SharePlace { validator, share } = place;
@@ -249,10 +249,10 @@ impl Armer for ShareArmer {
             Arming::Anew => vault::Arming::Anew,
         };
         if !plain.is_empty() {
-            self.for_writing().arm_each(plain, how)?;
+            self.recovered_vault().arm_each(plain, how)?;
         }
         if !encrypted.is_empty() {
-            self.for_writing().arm_encrypted(encrypted, how)?;
+            self.recovered_vault().arm_encrypted(encrypted, how)?;
         }
         if let (Err(doubt), shares @ 1..) = (now, self.vault.open_floors(Certainty::OpenTime)) {
             tracing::warn!(shares, "shares are waiting to be activated: {doubt}");
@@ -261,12 +261,12 @@ impl Armer for ShareArmer {
     }
 
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        self.for_writing().disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
+        self.recovered_vault().disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
         Ok(())
     }
 
     fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), ArmFailed> {
-        Ok(self.for_writing().remove_exits(validators)?)
+        Ok(self.recovered_vault().remove_exits(validators)?)
     }
 
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {
@@ -274,7 +274,7 @@ impl Armer for ShareArmer {
             return Ok(());
         }
         let exits: Vec<_> = requests.iter().map(|request| exits::pending(&self.clock, request)).collect();
-        for (exit, answer) in exits.iter().zip(self.for_writing().put_exits(&exits)?) {
+        for (exit, answer) in exits.iter().zip(self.recovered_vault().put_exits(&exits)?) {
             match answer {
                 Ok(is_new) if is_new => {
                     tracing::info!(validator = %exit.validator, slot = %exit.slot, "the owner requested a voluntary exit");

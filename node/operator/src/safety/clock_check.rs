@@ -33,27 +33,27 @@ pub(crate) enum ClockDoubt {
     #[error(
         "cannot check this machine's clock: no beacon node has reported its head block yet; check that a beacon node is reachable"
     )]
-    NoWitness,
+    NoHeadBlock,
     #[error(
         "this machine's clock is at slot {now}, but the beacon nodes' newest block is at slot {block}: either the clock is ahead (check \
          that time synchronisation runs: chrony, systemd-timesyncd) or the beacon nodes are not in sync yet"
     )]
     Ahead { now: Slot, block: Slot },
     #[error(
-        "this machine's clock is at slot {now}, but the chain is reported at slot {said}, more than {TOLERATED_EPOCHS} epochs later: set \
+        "this machine's clock is at slot {now}, but the chain is reported at slot {reported}, more than {TOLERATED_EPOCHS} epochs later: set \
          the clock (chrony, systemd-timesyncd), or find the beacon node that reports a future block"
     )]
-    Behind { now: Slot, said: Slot },
+    Behind { now: Slot, reported: Slot },
     #[error(
         "this machine's clock is {millis} ms ahead of the beacon nodes (more than a slot): check that time synchronisation (chrony, \
          systemd-timesyncd) runs on this machine and on the beacon nodes"
     )]
-    AheadOfDates { millis: u64 },
+    AheadOfBeaconClocks { millis: u64 },
     #[error(
-        "this machine's clock is at slot {now}, and only some beacon nodes have a block at slot {said}: set the clock (chrony, \
+        "this machine's clock is at slot {now}, and only some beacon nodes have a block at slot {reported}: set the clock (chrony, \
          systemd-timesyncd), or remove the faulty beacon node from beacon.urls (see `capstan status`)"
     )]
-    Disputed { now: Slot, said: Slot },
+    Disputed { now: Slot, reported: Slot },
 }
 
 /// The beacon nodes' head slots and clock offsets, against which our clock is checked.
@@ -109,8 +109,8 @@ impl TimeEvidence {
 
 /// Returns the current slot by our clock (`now`, in Unix milliseconds). If our clock is certainly behind the
 /// beacon nodes' clocks, returns the latest slot that theirs may show.
-pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
-    let dates = ClockState::default().after(&witness.clocks);
+pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
+    let dates = ClockState::default().after(&evidence.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
     let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
@@ -118,15 +118,15 @@ pub(crate) fn dated_slot(rules: &ChainRules, now: u64, witness: &TimeEvidence) -
 
 /// Returns the highest recorded slot that is not treated as the result of a wrong clock: [`REACH_EPOCHS`]
 /// after the latest slot that our clock or a beacon node reports.
-pub(crate) fn reach(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Slot {
-    let told = dated_slot(rules, now, witness).max(witness.newest_block.unwrap_or_default());
+pub(crate) fn reach(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
+    let told = slot_by_clocks(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
 /// Returns `true` if `block_time` (Unix seconds) is at most one slot after our clock or the beacon nodes'
 /// newest block, whichever is later.
-pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, witness: &TimeEvidence) -> bool {
-    let known = rules.slot_at(now).max(witness.newest_block).unwrap_or_default();
+pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
+    let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }
 
@@ -141,13 +141,13 @@ impl SigningHorizon {
     /// Both limits are normally the slot of our clock (`now`, in Unix milliseconds). If our clock is
     /// certainly ahead of the beacon nodes', attestations are limited to the chain's current epoch and blocks
     /// to its next slot. The watermark floor after a restore from backup covers no more than that.
-    pub(crate) fn at(rules: &ChainRules, now: u64, witness: &TimeEvidence) -> Self {
+    pub(crate) fn at(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-        let dates = ClockState::default().after(&witness.clocks);
+        let dates = ClockState::default().after(&evidence.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
         // The newest block is a lower bound of the time, in case the beacon nodes' clocks are the wrong ones.
-        let chain = slot_at(now.saturating_sub(ahead)).max(witness.newest_block.unwrap_or_default());
+        let chain = slot_at(now.saturating_sub(ahead)).max(evidence.newest_block.unwrap_or_default());
         let (own, end_of_epoch) = (slot_at(now), rules.network.last_slot(rules.network.epoch_of(chain)));
         Self { attestations: own.min(end_of_epoch), blocks: own.min(chain.next()) }
     }
@@ -173,25 +173,25 @@ pub(crate) fn current_slot(
     rules: &ChainRules,
     now: u64,
     last_block: Option<u64>,
-    witness: &TimeEvidence,
+    evidence: &TimeEvidence,
     gap: u64,
 ) -> Result<Slot, ClockDoubt> {
-    let head = witness.newest_block.ok_or(ClockDoubt::NoWitness)?;
+    let head = evidence.newest_block.ok_or(ClockDoubt::NoHeadBlock)?;
     let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-    let dates = ClockState::default().after(&witness.clocks);
+    let dates = ClockState::default().after(&evidence.clocks);
     let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
     // A block in this or the previous slot confirms our clock, whatever `Date` header a proxy sends.
     if ahead_millis > 0 && head.next() < slot_at(now) {
-        return Err(ClockDoubt::AheadOfDates { millis: ahead_millis.unsigned_abs() });
+        return Err(ClockDoubt::AheadOfBeaconClocks { millis: ahead_millis.unsigned_abs() });
     }
     let given = last_block.map_or(Slot(0), |time| slot_at(time.saturating_mul(1_000)));
-    let dated = dated_slot(rules, now, witness);
+    let dated = slot_by_clocks(rules, now, evidence);
     let (ours, latest) = (slot_at(now), dated.max(head).max(given));
     // We cannot tell a slow clock, shared by one beacon node, from a false head at the other. Trusting the
     // wrong one would store a wrong watermark.
-    if witness.undisputed_block(dated).is_none() {
-        return Err(ClockDoubt::Disputed { now: ours, said: head });
+    if evidence.undisputed_block(dated).is_none() {
+        return Err(ClockDoubt::Disputed { now: ours, reported: head });
     }
     let tolerated = TOLERATED_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
     if latest > head.saturating_add(gap.max(rules.network.slots_per_epoch()).min(tolerated)) {
@@ -199,7 +199,7 @@ pub(crate) fn current_slot(
     }
     // A single faulty beacon node must not raise a share's watermarks far into the future.
     if latest > ours.saturating_add(tolerated) {
-        return Err(ClockDoubt::Behind { now: ours, said: latest });
+        return Err(ClockDoubt::Behind { now: ours, reported: latest });
     }
     if latest > ours.next() {
         tracing::error!(

@@ -18,9 +18,9 @@ use beacon::ClockOffset;
 use health::Reason;
 
 /// Clock offset above which the alarm is raised.
-const ALARM: Duration = Duration::from_millis(100);
+const ALARM_OFFSET: Duration = Duration::from_millis(100);
 /// Clock difference that beacon nodes tolerate in gossip (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
-const UNFIT: Duration = Duration::from_millis(500);
+const MAX_GOSSIP_DISPARITY: Duration = Duration::from_millis(500);
 
 /// The offset of our clock from the beacon nodes' clocks, and whether the alarm is raised.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -36,19 +36,19 @@ pub struct ClockState {
 
 /// A change of the clock alarm between two measurements.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Turn {
+pub(crate) enum AlarmChange {
     /// The alarm was raised.
-    Off,
+    Raised,
     /// The alarm was cleared.
-    Right,
+    Cleared,
 }
 
 impl ClockState {
     /// Returns the next state, given each beacon node's latest clock offset.
     #[must_use]
     pub fn after(self, nodes: &[ClockOffset]) -> Self {
-        let Some(offset) = middle(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
-        let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), micros(ALARM));
+        let Some(offset) = median(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
+        let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), micros(ALARM_OFFSET));
         let certain = ahead.saturating_sub(offset.error_micros);
         Self {
             ahead_millis: Some(offset.ahead_micros / 1_000),
@@ -58,10 +58,10 @@ impl ClockState {
     }
 
     /// Returns how the clock alarm changes from this state to `next`, if it does.
-    pub(crate) const fn turn(self, next: Self) -> Option<Turn> {
+    pub(crate) const fn alarm_change(self, next: Self) -> Option<AlarmChange> {
         match (self.is_off, next.is_off) {
-            (false, true) => Some(Turn::Off),
-            (true, false) => Some(Turn::Right),
+            (false, true) => Some(AlarmChange::Raised),
+            (true, false) => Some(AlarmChange::Cleared),
             (true, true) | (false, false) => None,
         }
     }
@@ -69,7 +69,7 @@ impl ClockState {
     /// Returns how far our clock is ahead in milliseconds (negative if behind), clamped to
     /// [`MAX_GOSSIP_DISPARITY`]. Returns 0 if the offset is within its measurement error.
     pub(crate) fn known_ahead_millis(self) -> i64 {
-        let most = i64::try_from(UNFIT.as_millis()).unwrap_or(i64::MAX);
+        let most = i64::try_from(MAX_GOSSIP_DISPARITY.as_millis()).unwrap_or(i64::MAX);
         let known = self.ahead_millis.filter(|ahead| ahead.unsigned_abs() > self.error_millis);
         known.unwrap_or(0).clamp(most.saturating_neg(), most)
     }
@@ -91,7 +91,9 @@ impl ClockState {
     #[must_use]
     pub fn exceeds_gossip_disparity(&self) -> bool {
         self.is_off
-            && self.ahead_millis.is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > UNFIT)
+            && self
+                .ahead_millis
+                .is_some_and(|ahead| Duration::from_millis(ahead.unsigned_abs()) > MAX_GOSSIP_DISPARITY)
     }
 
     /// Returns the measured clock offset if the alarm is raised.
@@ -114,7 +116,7 @@ impl ClockState {
 }
 
 /// Returns the median clock offset. Of two middle values, returns the one closer to zero.
-fn middle(nodes: &[ClockOffset]) -> Option<ClockOffset> {
+fn median(nodes: &[ClockOffset]) -> Option<ClockOffset> {
     let mut sorted = nodes.to_vec();
     sorted.sort_by_key(|offset| offset.ahead_micros);
     let (low, high) = (sorted.len().checked_sub(1)? / 2, sorted.len() / 2);
@@ -196,8 +198,13 @@ mod tests {
     fn turns_are_told_once() {
         let (right, off) = (ClockState::default(), ClockState { is_off: true, ..ClockState::default() });
         assert_eq!(
-            [right.turn(off), off.turn(off), off.turn(right), right.turn(right)],
-            [Some(Turn::Off), None, Some(Turn::Right), None]
+            [
+                right.alarm_change(off),
+                off.alarm_change(off),
+                off.alarm_change(right),
+                right.alarm_change(right)
+            ],
+            [Some(AlarmChange::Raised), None, Some(AlarmChange::Cleared), None]
         );
     }
 

@@ -22,9 +22,9 @@ use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 
 use crate::clock::SlotClock;
 use crate::ledger::Ledger;
-use crate::safety::clock_offset::{ClockState, Turn};
+use crate::safety::clock_offset::{AlarmChange, ClockState};
 use crate::safety::committee_watch::{CommitteeWatch, Sources};
-use crate::safety::doppelganger::{DoppelgangerWatch, Question, Tick};
+use crate::safety::doppelganger::{DoppelgangerWatch, LivenessQuery, Tick};
 use crate::safety::freshness::Freshness;
 use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
@@ -38,7 +38,7 @@ use crate::state::validator_statuses::ValidatorStatuses;
 
 /// How long after the end of its slot a liveness query may still be answered
 /// (`ssv doppelganger/doppelganger.go`).
-const PATIENCE_MILLIS: u64 = 100;
+const LIVENESS_GRACE_MS: u64 = 100;
 
 /// The shared state of the safety checks and health monitors.
 #[derive(Default)]
@@ -53,7 +53,7 @@ pub(crate) struct Guards {
     pub results: ResultWatch,
     clock: ArcSwap<ClockState>,
     lag: ArcSwap<Lag>,
-    strange_blocks: AtomicU64,
+    wrong_recipient_blocks: AtomicU64,
 }
 
 impl Guards {
@@ -137,7 +137,7 @@ impl Guards {
 
     /// Counts and logs a block from our beacon node whose fee recipient is not the owner's.
     pub(crate) fn note_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
-        self.strange_blocks.fetch_add(1, Ordering::Relaxed);
+        self.wrong_recipient_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             %slot, validator = %own.public_key, wanted = %own.fee_recipient, %paid,
             "wrong fee recipient in the beacon node's block: the beacon node did not receive the fee recipients \
@@ -147,7 +147,7 @@ impl Guards {
 
     /// Returns the number of blocks that our beacon node built with a wrong fee recipient.
     pub(crate) fn wrong_recipient_blocks(&self) -> u64 {
-        self.strange_blocks.load(Ordering::Relaxed)
+        self.wrong_recipient_blocks.load(Ordering::Relaxed)
     }
 }
 
@@ -169,17 +169,17 @@ impl Monitors {
     pub(crate) async fn run(self) {
         let mut was_too_old = false;
         loop {
-            self.look_at_clock();
-            was_too_old = self.look_at_registry(was_too_old);
+            self.check_clock();
+            was_too_old = self.check_registry(was_too_old);
             self.guards.recipients.notice(
                 &self.directory.load(),
                 &self.freshness.coming_recipients(),
                 self.clock.slot(),
             );
-            self.look_at_conditions();
-            self.look_at_committees();
+            self.check_conditions();
+            self.check_committees();
             if let Some(slot) = self.clock.now() {
-                self.look_at_validators(slot).await;
+                self.check_liveness(slot).await;
             }
             let next = self.clock.start_of(self.clock.next_slot());
             self.clock.try_sleep_until(next).await;
@@ -187,14 +187,16 @@ impl Monitors {
     }
 
     /// Updates our clock's offset from the beacon nodes, and logs when the alarm is raised or cleared.
-    fn look_at_clock(&self) {
+    fn check_clock(&self) {
         let offsets: Vec<_> = self.beacon.status().nodes.iter().filter_map(|node| node.clock).collect();
         let before = self.guards.clock();
         let state = before.after(&offsets);
         self.guards.clock.store(Arc::new(state));
-        match before.turn(state) {
-            Some(Turn::Off) => state.problem().iter().for_each(|offset| tracing::error!("{offset}")),
-            Some(Turn::Right) => {
+        match before.alarm_change(state) {
+            Some(AlarmChange::Raised) => {
+                state.problem().iter().for_each(|offset| tracing::error!("{offset}"))
+            }
+            Some(AlarmChange::Cleared) => {
                 tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is correct again");
             }
             None => {}
@@ -203,7 +205,7 @@ impl Monitors {
 
     /// Logs when signing stops because the registry is too old, and when it resumes. Returns `true` if it is
     /// too old now.
-    fn look_at_registry(&self, was_too_old: bool) -> bool {
+    fn check_registry(&self, was_too_old: bool) -> bool {
         let age = self.freshness.age();
         match (was_too_old, age.is_too_old()) {
             (false, true) => tracing::error!("{age}"),
@@ -218,14 +220,14 @@ impl Monitors {
     }
 
     /// Updates the status of each of our validators, and logs the changes.
-    fn look_at_conditions(&self) {
+    fn check_conditions(&self) {
         let directory = self.directory.load();
         let now = condition::of_own_validators(&directory, &self.statuses, &(self.stopped)());
         self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
     /// Updates the health of each of our committees.
-    fn look_at_committees(&self) {
+    fn check_committees(&self) {
         let sources = Sources {
             rules: &self.clock.rules().network,
             directory: &self.directory.load(),
@@ -237,7 +239,7 @@ impl Monitors {
     }
 
     /// Advances doppelganger protection by one slot, and sends the liveness query if one is due.
-    async fn look_at_validators(&self, slot: Slot) {
+    async fn check_liveness(&self, slot: Slot) {
         let watch = &self.guards.watch;
         if !watch.is_on() {
             return;
@@ -246,15 +248,15 @@ impl Monitors {
         let epoch = network.epoch_of(slot);
         let own = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
         let tick = Tick { epoch, is_last_slot: network.epoch_of(slot.next()) != epoch };
-        if let Some(question) = watch.tick(tick, &own) {
-            self.ask(slot, question).await;
+        if let Some(query) = watch.tick(tick, &own) {
+            self.query_liveness(slot, query).await;
         }
     }
 
     /// Sends a liveness query, with a timeout shortly after the end of the slot. A failed query clears no
     /// validator.
-    async fn ask(&self, slot: Slot, Question { epoch, validators }: Question) {
-        let end = self.clock.start_of(slot.next()).saturating_add(PATIENCE_MILLIS);
+    async fn query_liveness(&self, slot: Slot, LivenessQuery { epoch, validators }: LivenessQuery) {
+        let end = self.clock.start_of(slot.next()).saturating_add(LIVENESS_GRACE_MS);
         let left = Duration::from_millis(end.saturating_sub(crate::clock::unix_millis()));
         let watch = &self.guards.watch;
         match tokio::time::timeout(left, self.beacon.liveness(epoch, &validators)).await {

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{ChainRules, Slot};
 
-use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, dated_slot};
+use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
 
 /// The slots in which this operator may already have sent messages, and must not send again. Clones share the
 /// state. The default is empty, for a standby group, whose slot claims serve the same purpose.
@@ -27,13 +27,13 @@ impl UsedSlots {
     pub(crate) fn at_start(
         rules: &ChainRules,
         now: u64,
-        witness: &TimeEvidence,
+        evidence: &TimeEvidence,
         recorded: Option<Slot>,
     ) -> Self {
         let reach = REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch());
         let last = rules.slot_at(now).map(|own| {
-            let dated = dated_slot(rules, now, witness);
-            let others = [Some(dated), witness.undisputed_block(dated).or(witness.common_block), recorded];
+            let dated = slot_by_clocks(rules, now, evidence);
+            let others = [Some(dated), evidence.undisputed_block(dated).or(evidence.common_block), recorded];
             let last = others.into_iter().flatten().filter(|slot| *slot <= own.saturating_add(reach)).fold(own, Slot::max);
             if last > own {
                 tracing::warn!(
@@ -83,9 +83,9 @@ mod tests {
     /// A start in the middle of [`NOW`].
     fn start(head: u64, ahead_seconds: i64, recorded: u64) -> UsedSlots {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
-        let (rules, witness) =
+        let (rules, evidence) =
             (chain(), TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None });
-        UsedSlots::at_start(&rules, rules.slot_start_millis(NOW) + 6_000, &witness, Some(Slot(recorded)))
+        UsedSlots::at_start(&rules, rules.slot_start_millis(NOW) + 6_000, &evidence, Some(Slot(recorded)))
     }
 
     #[test]
@@ -112,9 +112,9 @@ mod tests {
     fn one_fast_clock_among_three_beacon_nodes_costs_no_slot() {
         let (rules, fast) = (chain(), ClockOffset { ahead_micros: -600_000_000, error_micros: 5_000 });
         let last = |nodes| {
-            let witness = TimeEvidence { newest_block: None, clocks: vec![fast], common_block: None };
-            let witness = witness.without_minority_clocks(nodes);
-            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW)
+            let evidence = TimeEvidence { newest_block: None, clocks: vec![fast], common_block: None };
+            let evidence = evidence.without_minority_clocks(nodes);
+            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &evidence, None).last(NOW)
         };
         assert_eq!((last(3), last(1)), (Some(NOW), Some(Slot(1_050))));
     }
@@ -122,16 +122,16 @@ mod tests {
     #[test]
     fn a_block_of_the_future_at_one_of_two_beacon_nodes_costs_no_slot() {
         let (rules, newest_block) = (chain(), Some(Slot(1_040)));
-        let witness = TimeEvidence { newest_block, common_block: Some(NOW), clocks: Vec::new() };
+        let evidence = TimeEvidence { newest_block, common_block: Some(NOW), clocks: Vec::new() };
         assert_eq!(
-            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &witness, None).last(NOW),
+            UsedSlots::at_start(&rules, rules.slot_start_millis(NOW), &evidence, None).last(NOW),
             Some(NOW)
         );
     }
 
     #[test]
     fn nothing_is_used_before_genesis() {
-        let witness = TimeEvidence { newest_block: Some(Slot(0)), ..TimeEvidence::default() };
-        assert!(!UsedSlots::at_start(&chain(), 0, &witness, None).contains(Slot(0)));
+        let evidence = TimeEvidence { newest_block: Some(Slot(0)), ..TimeEvidence::default() };
+        assert!(!UsedSlots::at_start(&chain(), 0, &evidence, None).contains(Slot(0)));
     }
 }

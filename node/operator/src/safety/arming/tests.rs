@@ -32,11 +32,11 @@ impl World {
         let justified = JustifiedEpoch::default();
         justified.0.store(clock.epoch().get().saturating_sub(1), Ordering::Relaxed);
         let seen = Arc::clone(&head);
-        let witness = move || {
+        let evidence = move || {
             let newest_block = Some(Slot(seen.load(Ordering::Relaxed)));
             TimeEvidence { newest_block, ..TimeEvidence::default() }
         };
-        let armer = ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, witness);
+        let armer = ShareArmer::new(Arc::clone(&vault), clock.clone(), justified, evidence);
         Self { clock, vault, head, armer, is_disk_broken }
     }
 
@@ -290,5 +290,5 @@ async fn the_armory_outlasts_a_failing_disk() {
 
 #[test]
 fn a_row_that_cannot_be_read_ends_the_armory() {
-    assert!(lasting(HistoryError::Layout { table: "marks" }).is_some());
+    assert!(permanent_failure(HistoryError::Layout { table: "marks" }).is_some());
 }

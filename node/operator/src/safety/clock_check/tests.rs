@@ -7,13 +7,13 @@ const GENESIS: u64 = 1_000;
 fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockDoubt> {
     let rules = crate::schedule::plan::tests::chain();
     let offset = |ahead: i64| ClockOffset { ahead_micros: ahead * 1_000, error_micros: 5_000 };
-    let witness = TimeEvidence {
+    let evidence = TimeEvidence {
         newest_block: head.map(Slot),
         clocks: ahead.map(offset).into_iter().collect(),
         common_block: None,
     };
     let time_of = |slot: u64| GENESIS + slot * 12;
-    current_slot(&rules, time_of(now) * 1_000, given.map(time_of), &witness, 0).map(Slot::get)
+    current_slot(&rules, time_of(now) * 1_000, given.map(time_of), &evidence, 0).map(Slot::get)
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn a_clock_that_may_be_far_ahead_is_not_relied_on() {
     assert!(ahead.to_string().contains("not in sync") && ahead.to_string().contains("chrony"));
     assert_eq!(
         slot(1_002, None, Some(1_000), Some(30_000)),
-        Err(ClockDoubt::AheadOfDates { millis: 30_000 })
+        Err(ClockDoubt::AheadOfBeaconClocks { millis: 30_000 })
     );
     assert_eq!(slot(1_002, None, Some(1_000), Some(11_000)), Ok(1_002), "by less than a slot");
 }
@@ -55,7 +55,7 @@ fn a_clock_that_may_be_far_ahead_is_not_relied_on() {
 #[test]
 fn a_beacon_node_of_the_future_is_not_believed() {
     let far = 1_000 + 9 * 32;
-    let behind = ClockDoubt::Behind { now: Slot(1_000), said: Slot(far) };
+    let behind = ClockDoubt::Behind { now: Slot(1_000), reported: Slot(far) };
     assert_eq!(slot(1_000, None, Some(far), None), Err(behind));
     assert!(behind.to_string().contains("chrony") && behind.to_string().contains("beacon node"));
     assert_eq!(slot(1_000, None, Some(1_000 + 8 * 32), None), Ok(1_000 + 8 * 32));
@@ -63,10 +63,10 @@ fn a_beacon_node_of_the_future_is_not_believed() {
 
 #[test]
 fn without_a_witness_nothing_is_relied_on() {
-    assert_eq!(slot(1_000, None, None, None), Err(ClockDoubt::NoWitness));
+    assert_eq!(slot(1_000, None, None, None), Err(ClockDoubt::NoHeadBlock));
     assert_eq!(
         slot(1_000, None, None, Some(0)),
-        Err(ClockDoubt::NoWitness),
+        Err(ClockDoubt::NoHeadBlock),
         "a date is not the chain's time"
     );
 }
@@ -77,8 +77,8 @@ fn a_clock_that_is_ahead_signs_no_further_than_a_floor_would_cover() {
     // One second into the first slot of an epoch.
     let horizon = |head, ahead_seconds: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_seconds * 1_000_000, error_micros: 5_000 }];
-        let witness = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
-        let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &witness);
+        let evidence = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
+        let horizon = SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)) + 1_000, &evidence);
         (horizon.attestations.get(), horizon.blocks.get())
     };
     assert_eq!(horizon(900, 0), (1_024, 1_024), "a right clock needs no blocks");
@@ -94,12 +94,12 @@ fn an_epoch_without_a_block_puts_the_clock_in_doubt_unless_the_operator_allows_m
         slot(1_033, None, Some(1_000), Some(0)),
         Err(ClockDoubt::Ahead { now: Slot(1_033), block: Slot(1_000) })
     );
-    let (rules, witness) = (
+    let (rules, evidence) = (
         crate::schedule::plan::tests::chain(),
         TimeEvidence { newest_block: Some(Slot(1_000)), ..TimeEvidence::default() },
     );
     let is_sure =
-        |now| current_slot(&rules, rules.slot_start_millis(Slot(now)), None, &witness, u64::MAX).is_ok();
+        |now| current_slot(&rules, rules.slot_start_millis(Slot(now)), None, &evidence, u64::MAX).is_ok();
     assert!(is_sure(1_000 + 8 * 32) && !is_sure(1_001 + 8 * 32));
 }
 
@@ -114,8 +114,8 @@ fn nothing_is_said_in_a_slot_that_is_certainly_far_ahead() {
     let rules = crate::schedule::plan::tests::chain();
     let speaks = |head, ahead_millis: i64| {
         let clocks = vec![ClockOffset { ahead_micros: ahead_millis * 1_000, error_micros: 5_000 }];
-        let witness = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
-        SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)), &witness).includes(Slot(1_024))
+        let evidence = TimeEvidence { newest_block: Some(Slot(head)), clocks, common_block: None };
+        SigningHorizon::at(&rules, rules.slot_start_millis(Slot(1_024)), &evidence).includes(Slot(1_024))
     };
     assert!(speaks(1_000, 300), "a little ahead, as an epoch begins");
     assert!(!speaks(724, 3_600_000));
@@ -126,10 +126,10 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
     let rules = crate::schedule::plan::tests::chain();
     let (synced, syncing, lost) = (Some(false), Some(true), None);
     let slot = |heads: [(u64, Option<bool>); 2]| {
-        let witness = TimeEvidence::of_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
-        current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &witness, 0).map(Slot::get)
+        let evidence = TimeEvidence::of_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
+        current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &evidence, 0).map(Slot::get)
     };
-    let disputed = Err(ClockDoubt::Disputed { now: Slot(1_000), said: Slot(1_200) });
+    let disputed = Err(ClockDoubt::Disputed { now: Slot(1_000), reported: Slot(1_200) });
     for other in [(1_000, synced), (990, synced), (1_003, synced), (900, syncing), (1_000, lost)] {
         assert_eq!(slot([other, (1_200, synced)]), disputed, "{other:?}");
     }

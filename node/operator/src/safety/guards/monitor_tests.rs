@@ -61,8 +61,8 @@ async fn monitors(behind: u8) -> (Monitors, FakeNode, watch::Sender<RegistryStat
 #[tokio::test]
 async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let (monitors, _node, _registry) = monitors(3).await;
-    let witness = TimeEvidence::of(&monitors.beacon.status());
-    assert_eq!((witness.newest_block, witness.clocks.len()), (Some(Slot(97)), 1));
+    let evidence = TimeEvidence::of(&monitors.beacon.status());
+    assert_eq!((evidence.newest_block, evidence.clocks.len()), (Some(Slot(97)), 1));
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);
     assert!(guards.clock().exceeds_gossip_disparity());
@@ -75,7 +75,7 @@ async fn a_registry_that_is_too_old_is_told_once_and_so_is_its_return() {
     let mut was_too_old = false;
     let told = [None, None, Some(unix_millis() / 1_000), Some(unix_millis() / 1_000)].map(|read| {
         registry.send_modify(|status| status.block_time = read);
-        was_too_old = monitors.look_at_registry(was_too_old);
+        was_too_old = monitors.check_registry(was_too_old);
         (log.count("no attestations or blocks are signed"), log.count("up to date again"))
     });
     assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);
@@ -91,7 +91,7 @@ async fn validators_are_gone_with_their_operator_only_if_the_node_had_one_and_ha
     ] {
         for directory in [directory(), Directory { operator, is_observer, ..Directory::default() }] {
             monitors.directory.store(Arc::new(directory));
-            monitors.look_at_conditions();
+            monitors.check_conditions();
         }
         assert_eq!(monitors.guards.conditions.removed()[0].cause, cause);
     }
@@ -104,7 +104,7 @@ async fn a_lost_quorum_is_told_once_and_so_is_its_return() {
     (80..100).for_each(|slot| quorums.record_duty(COMMITTEE, Slot(slot)));
     let told = [&[][..], &[2], &[3], &[]].map(|heard| {
         quorums.hear(COMMITTEE, &heard.iter().copied().map(OperatorId).collect::<Vec<_>>(), Slot(99));
-        monitors.look_at_committees();
+        monitors.check_committees();
         (log.count("has no quorum"), log.count("has a quorum again"))
     });
     assert_eq!(told, [(1, 0), (1, 0), (1, 1), (1, 1)]);
@@ -116,7 +116,7 @@ async fn signs_of_life_are_asked_for_at_the_start_and_then_in_the_last_slot_of_a
     let watch = &monitors.guards.watch;
     for (slot, is_live, observed) in [(100, true, true), (158, false, true), (159, false, false)] {
         node.on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
-        monitors.look_at_validators(Slot(slot)).await;
+        monitors.check_liveness(Slot(slot)).await;
         assert_eq!(watch.observed(OWN), Some(observed), "slot {slot}");
     }
 }

@@ -43,9 +43,9 @@ fn an_offset_that_is_no_longer_known_has_no_error() {
 
 #[test]
 fn a_clock_that_is_behind_may_sign_for_its_own_slot() {
-    let witness = TimeEvidence { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
+    let evidence = TimeEvidence { clocks: offset(-30_000, 5).to_vec(), ..head(900) };
     assert_eq!(
-        SigningHorizon::at(&chain(), now(), &witness),
+        SigningHorizon::at(&chain(), now(), &evidence),
         SigningHorizon { attestations: NOW, blocks: NOW }
     );
 }
