@@ -33,7 +33,7 @@ use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
 
 /// Number of epochs without liveness after which a validator passes the doppelganger check.
-const EPOCHS: u8 = 2;
+const QUIET_EPOCHS: u8 = 2;
 
 /// The current slot's position in its epoch, for scheduling liveness queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(crate) struct Tick {
 
 /// A validator liveness query to send to the beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Question {
+pub(crate) struct LivenessQuery {
     /// The epoch to query.
     pub epoch: Epoch,
     /// The validators to query.
@@ -55,22 +55,22 @@ pub(crate) struct Question {
 
 /// One validator's progress through the doppelganger check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Watched {
+struct ValidatorCheck {
     remaining: u8,
     saw_quorum: bool,
     /// Whether the validator was live in the last queried epoch.
     alive: bool,
 }
 
-impl Watched {
-    const NEW: Self = Self { remaining: EPOCHS, saw_quorum: false, alive: false };
+impl ValidatorCheck {
+    const NEW: Self = Self { remaining: QUIET_EPOCHS, saw_quorum: false, alive: false };
 
     const fn is_safe(self) -> bool {
         self.remaining == 0 || self.saw_quorum
     }
 
     /// Counts an epoch in which the validator was not live.
-    fn silent(&mut self) {
+    fn record_quiet_epoch(&mut self) {
         self.remaining = self.remaining.saturating_sub(1);
         self.alive = false;
     }
@@ -111,7 +111,7 @@ pub struct DoppelgangerStatus {
 /// signature quorums.
 #[derive(Debug, Default)]
 pub(crate) struct Doppelganger {
-    validators: BTreeMap<ValidatorIndex, Watched>,
+    validators: BTreeMap<ValidatorIndex, ValidatorCheck>,
     start: Option<Epoch>,
     last_round: Option<Epoch>,
     /// The epoch of the liveness query that is awaiting its response.
@@ -122,10 +122,10 @@ pub(crate) struct Doppelganger {
 impl Doppelganger {
     /// Advances by one slot, and returns a liveness query if one is due. `own` are our validators that are
     /// active in this epoch.
-    pub(crate) fn tick(&mut self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<Question> {
+    pub(crate) fn tick(&mut self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
         self.validators.retain(|index, _| own.contains(index));
         for index in own {
-            self.validators.entry(*index).or_insert(Watched::NEW);
+            self.validators.entry(*index).or_insert(ValidatorCheck::NEW);
         }
         let is_due = match self.start {
             // The first query waits until the beacon nodes have reported our active validators.
@@ -137,26 +137,26 @@ impl Doppelganger {
         }
         self.start.get_or_insert(tick.epoch);
         if self.last_round.is_some_and(|last| tick.epoch != last.saturating_add(1)) {
-            self.validators.values_mut().for_each(|watched| watched.remaining = EPOCHS);
+            self.validators.values_mut().for_each(|watched| watched.remaining = QUIET_EPOCHS);
         }
         self.last_round = Some(tick.epoch);
-        self.ask(tick.epoch)
+        self.build_query(tick.epoch)
     }
 
     /// Returns the liveness query for the epoch before `now`, unless all validators are cleared or `now` is
     /// the genesis epoch.
-    fn ask(&mut self, now: Epoch) -> Option<Question> {
+    fn build_query(&mut self, now: Epoch) -> Option<LivenessQuery> {
         let open: Vec<_> = self.validators.iter().filter(|(_, watched)| !watched.is_safe()).collect();
         let validators: Vec<_> = open.into_iter().map(|(index, _)| *index).collect();
         let Some(epoch) = (now != Epoch(0)).then(|| now.saturating_sub(1)) else {
-            self.validators.values_mut().for_each(Watched::silent);
+            self.validators.values_mut().for_each(ValidatorCheck::record_quiet_epoch);
             return None;
         };
         if validators.is_empty() {
             return None;
         }
         self.asked = Some(epoch);
-        Some(Question { epoch, validators })
+        Some(LivenessQuery { epoch, validators })
     }
 
     /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live. A
@@ -166,18 +166,18 @@ impl Doppelganger {
             return Vec::new();
         }
         self.is_unanswered = false;
-        let mut doubles = Vec::new();
+        let mut live = Vec::new();
         for (index, alive) in alive {
             match self.validators.get_mut(index).filter(|watched| !watched.is_safe()) {
                 Some(watched) if *alive => {
-                    *watched = Watched { remaining: EPOCHS, alive: true, ..*watched };
-                    doubles.push(*index);
+                    *watched = ValidatorCheck { remaining: QUIET_EPOCHS, alive: true, ..*watched };
+                    live.push(*index);
                 }
-                Some(watched) => watched.silent(),
+                Some(watched) => watched.record_quiet_epoch(),
                 None => {}
             }
         }
-        doubles
+        live
     }
 
     /// Clears a validator because a quorum of its committee signed an attestation or block for it. Returns
@@ -191,7 +191,7 @@ impl Doppelganger {
 
     /// Returns `true` if the validator has passed the doppelganger check. An unknown validator has not.
     pub(crate) fn is_safe(&self, index: ValidatorIndex) -> bool {
-        self.validators.get(&index).copied().is_some_and(Watched::is_safe)
+        self.validators.get(&index).copied().is_some_and(ValidatorCheck::is_safe)
     }
 
     /// Returns a hash of the indices of all tracked validators.
@@ -261,7 +261,7 @@ impl DoppelgangerWatch {
     }
 
     /// Advances doppelganger protection by one slot, and returns a liveness query if one is due.
-    pub(crate) fn tick(&self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<Question> {
+    pub(crate) fn tick(&self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
         self.rules()?.tick(tick, own)
     }
 
@@ -317,8 +317,8 @@ mod tests {
         Tick { epoch: Epoch(epoch), is_last_slot: true }
     }
 
-    fn question(epoch: u64, validators: &[ValidatorIndex]) -> Option<Question> {
-        Some(Question { epoch: Epoch(epoch), validators: validators.to_vec() })
+    fn question(epoch: u64, validators: &[ValidatorIndex]) -> Option<LivenessQuery> {
+        Some(LivenessQuery { epoch: Epoch(epoch), validators: validators.to_vec() })
     }
 
     fn own(validators: &[ValidatorIndex]) -> BTreeSet<ValidatorIndex> {
