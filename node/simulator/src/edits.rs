@@ -282,7 +282,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "move-ignores-empty-slots",
         rule: "slashing",
         file: "operator/src/safety/handover.rs",
-        sound: "empty <= FEW_EMPTY.max(slots / ONE_IN)",
+        sound: "empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY)",
         broken: "true",
         is_masked: false,
     },

@@ -30,7 +30,7 @@ use crate::safety::handover::Handovers;
 
 /// Minimum number of slots by which the registry's age limit must exceed the follow distance: the slot of a
 /// proposal, and two empty slots before it.
-const LEAST_ROOM: u64 = 3;
+const MIN_MARGIN_SLOTS: u64 = 3;
 
 /// Returns the slot of the newest block that a beacon node knows.
 type NewestBlock = Arc<dyn Fn() -> Option<Slot> + Send + Sync>;
@@ -68,14 +68,14 @@ impl Freshness {
     /// validators.
     #[must_use]
     pub fn covers(&self, slot: Slot) -> bool {
-        self.reach(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
+        self.coverage(&self.registry.borrow(), |tip| tip.leaving.is_empty()).covers(slot)
     }
 
     /// Returns `true` if the registry is recent enough to sign this validator's attestation or block of
     /// `slot`.
     #[must_use]
     pub fn covers_validator(&self, slot: Slot, validator: &PublicKeyBytes) -> bool {
-        self.reach(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
+        self.coverage(&self.registry.borrow(), |tip| !tip.leaving.contains(validator)).covers(slot)
     }
 
     /// Creates the guard for validators that move to this operator. It is disabled if the registry's age
@@ -90,7 +90,7 @@ impl Freshness {
     /// Returns `true` if this node has read every execution block that another operator can have applied by
     /// `slot`, that is, up to the follow distance before it.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
-        let distance = self.clock.rules().network.follow_distance.max(LEAST_ROOM);
+        let distance = self.clock.rules().network.follow_distance.max(MIN_MARGIN_SLOTS);
         self.age_in(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
     }
 
@@ -107,15 +107,15 @@ impl Freshness {
 
     fn age_in(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
-        let reach = self.reach(&status, |_| true);
-        RegistryAge { awaited: self.awaited(&status, reach.read), ..reach.age_at(slot) }
+        let coverage = self.coverage(&status, |_| true);
+        RegistryAge { awaited: self.awaited(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
     /// Returns the time span for which the registry allows signing: by the last applied block, extended by
     /// later unapplied blocks if `counts` accepts them.
-    fn reach(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Reach<'_> {
+    fn coverage(&self, status: &RegistryStatus, counts: impl FnOnce(&Tip) -> bool) -> Coverage<'_> {
         let limit = self.limit.as_secs();
-        let by_cursor = Reach { clock: &self.clock, read: status.block_time, limit };
+        let by_cursor = Coverage { clock: &self.clock, read: status.block_time, limit };
         let (Some(cursor), Some(tip)) = (status.block_time, status.tip.as_deref().filter(|tip| counts(tip)))
         else {
             return by_cursor;
@@ -123,7 +123,7 @@ impl Freshness {
         let read = cursor.max(tip.block_time);
         let until = cursor.saturating_add(limit).max(self.covered_by_tip(tip.block_time));
         match until.checked_sub(read) {
-            Some(limit) => Reach { read: Some(read), limit, ..by_cursor },
+            Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
             // With a follow distance of more than an epoch, the unapplied blocks do not even cover their own
             // slots.
             None => by_cursor,
@@ -161,7 +161,7 @@ impl Freshness {
             (Some(Problem::Starting | Problem::Syncing | Problem::FromSnapshot), _) | (_, None) => {
                 Awaited::History
             }
-            _ if self.seconds_of(distance.saturating_add(LEAST_ROOM)) > self.limit.as_secs() => {
+            _ if self.seconds_of(distance.saturating_add(MIN_MARGIN_SLOTS)) > self.limit.as_secs() => {
                 Awaited::Settings
             }
             _ if status.tip_block.or(status.block.map(|block| block.number)) < status.head_block => {
@@ -193,7 +193,7 @@ fn start_of(clock: &SlotClock, slot: Slot) -> u64 {
 }
 
 /// The time span for which the registry is recent enough to sign.
-struct Reach<'a> {
+struct Coverage<'a> {
     clock: &'a SlotClock,
     /// Timestamp of the last execution block that was read, in Unix seconds.
     read: Option<u64>,
@@ -201,7 +201,7 @@ struct Reach<'a> {
     limit: u64,
 }
 
-impl Reach<'_> {
+impl Coverage<'_> {
     fn covers(&self, slot: Slot) -> bool {
         !self.age_at(slot).is_too_old()
     }

@@ -27,9 +27,9 @@ use vault::Signer;
 use crate::clock::SlotClock;
 
 /// A chain without a split has at most one empty slot in this many. Mainnet has about one in a hundred.
-const ONE_IN: u64 = 16;
+const SLOTS_PER_EMPTY: u64 = 16;
 /// Number of empty slots that never extends a moved validator's wait, however few slots were counted.
-const FEW_EMPTY: u64 = 4;
+const FREE_EMPTY_SLOTS: u64 = 4;
 /// Number of slots over which blocks are counted. In a shorter window, a branch with four fifths of the stake
 /// would sometimes look like the whole chain.
 const COUNTED_SLOTS: u64 = 128;
@@ -79,12 +79,12 @@ impl Handover {
     ) -> bool {
         let epoch = network.epoch_of(slot);
         let (is_only_branch, is_in_doubt) = if epoch < self.removed.saturating_add(WATCHED_EPOCHS) {
-            let (slots, empty) = self.count(network, slot, newest);
+            let (slots, empty) = self.count_empty_slots(network, slot, newest);
             let is_recent = source.is_none_or(|source| source.saturating_add(2) >= epoch);
             // Skipped on testnets with short epochs, where the first count would not tolerate a single empty
             // slot.
-            let is_in_doubt = empty > slots / ONE_IN && network.slots_per_epoch() > ONE_IN;
-            (empty <= FEW_EMPTY.max(slots / ONE_IN) && is_recent, is_in_doubt)
+            let is_in_doubt = empty > slots / SLOTS_PER_EMPTY && network.slots_per_epoch() > SLOTS_PER_EMPTY;
+            (empty <= FREE_EMPTY_SLOTS.max(slots / SLOTS_PER_EMPTY) && is_recent, is_in_doubt)
         } else {
             (source.is_none_or(|source| source > self.removed), false)
         };
@@ -97,7 +97,7 @@ impl Handover {
     }
 
     /// Advances the counting window, and returns its number of slots and how many of them are empty.
-    fn count(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
+    fn count_empty_slots(&mut self, network: &NetworkRules, slot: Slot, newest: BlockAt) -> (u64, u64) {
         let lies_back = |block: &BlockAt, slots| block.slot.saturating_add(slots) <= newest.slot;
         if self.starts.back().is_none_or(|last| lies_back(last, STEP_SLOTS)) {
             self.starts.push_back(newest);
@@ -124,17 +124,17 @@ enum Stage {
 ///
 /// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
-struct Book {
+struct MoveTable {
     /// The registry's validator moves for which `stages` was last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     stages: BTreeMap<PublicKeyBytes, Stage>,
     /// Whether the warning about waiting validators has been logged.
-    is_told: bool,
+    is_logged: bool,
 }
 
-impl Book {
+impl MoveTable {
     /// Drops the entries of validators that were removed, or have moved again, since the last call.
-    fn follow(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
+    fn drop_outdated(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
             let before = std::mem::replace(&mut self.moves, Arc::clone(moves));
             self.stages.retain(|validator, _| before.get(validator) == moves.get(validator));
@@ -147,12 +147,12 @@ impl Book {
     }
 
     /// Logs when the first moved validator starts to wait, and when the last one stops.
-    fn tell(&mut self, validator: PublicKeyBytes, is_held: bool) {
-        if is_held && !self.is_told {
-            self.is_told = true;
+    fn log_change(&mut self, validator: PublicKeyBytes, is_held: bool) {
+        if is_held && !self.is_logged {
+            self.is_logged = true;
             tracing::warn!(%validator, "{}", health::MOVED_WAIT);
-        } else if !is_held && self.is_told && self.held().next().is_none() {
-            self.is_told = false;
+        } else if !is_held && self.is_logged && self.held().next().is_none() {
+            self.is_logged = false;
             tracing::info!("moved validators no longer wait for the chain");
         }
     }
@@ -166,12 +166,12 @@ pub(crate) struct Handovers {
     /// `None` if `safety.registry_max_age_s` exceeds an epoch: the operator then accepts that a moved
     /// validator's old and new committees may sign at the same time.
     registry: Option<watch::Receiver<RegistryStatus>>,
-    book: Arc<Mutex<Book>>,
+    table: Arc<Mutex<MoveTable>>,
 }
 
 impl Handovers {
     pub(crate) fn new(clock: Arc<SlotClock>, registry: Option<watch::Receiver<RegistryStatus>>) -> Self {
-        Self { clock, registry, book: Arc::default() }
+        Self { clock, registry, table: Arc::default() }
     }
 
     /// Returns `true` if the validator may sign in `slot`: it did not move here from other operators, or its
@@ -192,9 +192,9 @@ impl Handovers {
         let Some(newest) = newest else { return false };
         let (network, registered) = (&self.clock.rules().network, self.slot_of(moved.registered_time));
         let begins = network.epoch_of(registered).saturating_add(2);
-        let mut book = self.lock();
-        book.follow(&moves);
-        let stage = book.stages.entry(signer.validator).or_insert_with(|| {
+        let mut table = self.lock();
+        table.drop_outdated(&moves);
+        let stage = table.stages.entry(signer.validator).or_insert_with(|| {
             let removed = BlockAt { number: moved.removed_block, slot: self.slot_of(moved.removed_time) };
             Stage::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
@@ -204,13 +204,13 @@ impl Handovers {
         // the vault may have refused what was allowed here.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
             *stage = Stage::Over;
-            book.tell(signer.validator, false);
+            table.log_change(signer.validator, false);
             return true;
         }
         // Before the epoch `begins` every newly registered validator waits, so that is not reported.
         let is_waiting = !is_allowed && network.epoch_of(slot) >= begins;
         *is_held = is_waiting;
-        book.tell(signer.validator, is_waiting);
+        table.log_change(signer.validator, is_waiting);
         is_allowed
     }
 
@@ -218,9 +218,9 @@ impl Handovers {
     pub(crate) fn held(&self) -> usize {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);
-        let mut book = self.lock();
-        book.follow(&moves);
-        book.held().count()
+        let mut table = self.lock();
+        table.drop_outdated(&moves);
+        table.held().count()
     }
 
     /// Returns the newest execution block that the registry has read, applied or not.
@@ -235,8 +235,8 @@ impl Handovers {
     }
 
     // Nothing under the lock panics half-way.
-    fn lock(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, MoveTable> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -16,18 +16,18 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
 use crate::safety::guards::Guards;
 
-const SAMPLES_A_SLOT: u64 = 4;
+const SAMPLES_PER_SLOT: u64 = 4;
 /// Number of lag measurements that are averaged: four slots' worth.
 const SAMPLES: usize = 16;
 /// One lag measurement is capped at the slot length divided by this, so that a single pause does not count as
 /// overload.
-const LONGEST: u64 = 3;
+const SAMPLE_CAP_DIVISOR: u64 = 3;
 /// The node is overloaded if CPU lag exceeds the slot length divided by this: 500 ms for 12 s slots. An
 /// attestation takes about eight steps, and has a third of a slot for them.
-const STARVED: u64 = 24;
+const STARVED_SLOT_DIVISOR: u64 = 24;
 /// Late duties are attributed to this host if CPU lag exceeds the slot length divided by this: 125 ms for 12
 /// s slots.
-const STRAINED: u64 = 96;
+const STRAINED_SLOT_DIVISOR: u64 = 96;
 
 /// How long tasks wait for the CPU.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -43,13 +43,15 @@ pub struct Lag {
 impl Lag {
     /// Averages the measurements, which are in milliseconds. Missing ones count as zero.
     fn of(samples: &VecDeque<u64>, slot_millis: u64) -> Self {
-        let sum =
-            samples.iter().map(|millis| (slot_millis / LONGEST).min(*millis)).fold(0, u64::saturating_add);
+        let sum = samples
+            .iter()
+            .map(|millis| (slot_millis / SAMPLE_CAP_DIVISOR).min(*millis))
+            .fold(0, u64::saturating_add);
         let millis = u64::try_from(SAMPLES).ok().and_then(|count| sum.checked_div(count)).unwrap_or_default();
         Self {
             millis,
-            is_strained: millis > slot_millis / STRAINED,
-            is_starved: millis > slot_millis / STARVED,
+            is_strained: millis > slot_millis / STRAINED_SLOT_DIVISOR,
+            is_starved: millis > slot_millis / STARVED_SLOT_DIVISOR,
         }
     }
 
@@ -62,7 +64,7 @@ impl Lag {
 
 /// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
 pub(crate) async fn measure(guards: Arc<Guards>, pool: CryptoPool, journal: JournalWriter, slot_millis: u64) {
-    let (pause, longest) = (slot_millis / SAMPLES_A_SLOT, slot_millis / LONGEST);
+    let (pause, longest) = (slot_millis / SAMPLES_PER_SLOT, slot_millis / SAMPLE_CAP_DIVISOR);
     let mut samples = VecDeque::with_capacity(SAMPLES);
     loop {
         let start = Instant::now();

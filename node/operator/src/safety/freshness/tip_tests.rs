@@ -203,7 +203,7 @@ fn epochs_as_short_as_the_follow_distance_need_a_longer_limit_and_are_told_so() 
     assert!(problem.contains("lower follow_distance"), "{problem}");
 
     let thin: Vec<u64> = (0..800).step_by(3).collect();
-    for node in [Node::new("minimal", 5, None), Node::new("minimal", 8, Some(8 + LEAST_ROOM))] {
+    for node in [Node::new("minimal", 5, None), Node::new("minimal", 8, Some(8 + MIN_MARGIN_SLOTS))] {
         assert_eq!([&full, &thin].map(|blocks| covered_per_mille(&node, blocks)), [1_000; 2]);
     }
 }
@@ -241,7 +241,7 @@ fn a_registry_that_is_recent_enough_has_no_problem() {
 
 #[test]
 fn a_limit_that_leaves_just_the_least_room_is_not_blamed() {
-    let blames_settings = [8 + LEAST_ROOM - 1, 8 + LEAST_ROOM].map(|limit| {
+    let blames_settings = [8 + MIN_MARGIN_SLOTS - 1, 8 + MIN_MARGIN_SLOTS].map(|limit| {
         let node = Node::new("mainnet", 8, Some(limit));
         node.read(332, 340);
         node.freshness.age_in(Slot(380)).awaited == Awaited::Settings
