@@ -12,7 +12,7 @@ use crate::safety::waits::CallTimer;
 
 /// A call to a dependency is slow if it takes longer than the slot length divided by this: 1 s for 12 s
 /// slots.
-pub(crate) const SLOW: u64 = 12;
+pub(crate) const SLOW_SLOT_DIVISOR: u64 = 12;
 
 /// A dependency (beacon node, remote signer, disk, etcd or CPU) that was slow enough to explain failed
 /// duties.
@@ -32,7 +32,7 @@ impl SlowParty {
             Party::Cpu if reason.is_own() && reason != FailureReason::NeverStarted => lag.is_starved,
             Party::Cpu => lag.is_strained,
             Party::BeaconNode | Party::RemoteSigner | Party::Disk | Party::Etcd => {
-                wait.micros / 1_000 > slot_millis / SLOW
+                wait.micros / 1_000 > slot_millis / SLOW_SLOT_DIVISOR
             }
         };
         let Wait { party, micros } = waited.longest(|wait| may_cause(wait.party, reason) && is_slow(wait))?;
