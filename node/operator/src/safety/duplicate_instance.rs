@@ -41,7 +41,7 @@ use crate::clock::unix_millis;
 
 /// Maximum number of sent messages to remember: 16 slots' worth, with 500 committees and 16 messages per
 /// committee and slot.
-const REMEMBERED: usize = 1 << 17;
+const MAX_SENT_MESSAGES: usize = 1 << 17;
 
 type Digest = [u8; 32];
 
@@ -74,8 +74,8 @@ impl fmt::Display for DuplicateInstance {
 /// Digests of the messages that this process has sent, and the slot after which an unknown message proves a
 /// duplicate instance.
 #[derive(Debug)]
-struct Memory {
-    said: BTreeMap<Slot, HashSet<Digest>>,
+struct SentMessages {
+    by_slot: BTreeMap<Slot, HashSet<Digest>>,
     count: usize,
     bound: usize,
     /// Messages sent up to this slot may come from an earlier process of this operator.
@@ -86,11 +86,11 @@ struct Memory {
     forgotten: Slot,
 }
 
-impl Memory {
+impl SentMessages {
     /// Creates an empty record for at most `bound` messages. It detects nothing until `start` is set.
     const fn with_bound(bound: usize) -> Self {
         Self {
-            said: BTreeMap::new(),
+            by_slot: BTreeMap::new(),
             count: 0,
             bound,
             start: Slot(u64::MAX),
@@ -101,11 +101,11 @@ impl Memory {
 
     /// Adds a message's digest, and drops the oldest slots while there are more than `bound`.
     fn record_sent(&mut self, slot: Slot, digest: Digest) {
-        if self.said.entry(slot).or_default().insert(digest) {
+        if self.by_slot.entry(slot).or_default().insert(digest) {
             self.count = self.count.saturating_add(1);
         }
         while self.count > self.bound
-            && let Some((oldest, digests)) = self.said.pop_first()
+            && let Some((oldest, digests)) = self.by_slot.pop_first()
         {
             self.count = self.count.saturating_sub(digests.len());
             self.forgotten = self.forgotten.max(oldest);
@@ -116,7 +116,7 @@ impl Memory {
     /// earliest slot in which it can have been sent.
     fn is_foreign(&self, slot: Slot, from: Slot, digest: &Digest) -> bool {
         from > self.start.max(self.forgotten)
-            && !self.said.get(&slot).is_some_and(|said| said.contains(digest))
+            && !self.by_slot.get(&slot).is_some_and(|digests| digests.contains(digest))
     }
 }
 
@@ -146,19 +146,19 @@ pub(crate) enum Presence {
 /// operator key, and reports any others signed with it.
 #[derive(Clone)]
 pub(crate) struct DuplicateDetector {
-    memory: Arc<Mutex<Memory>>,
-    heard: Arc<watch::Sender<Option<DuplicateInstance>>>,
+    sent: Arc<Mutex<SentMessages>>,
+    detected: Arc<watch::Sender<Option<DuplicateInstance>>>,
     presence: Arc<watch::Sender<Presence>>,
-    in_vain: Arc<AtomicBool>,
+    is_overdue: Arc<AtomicBool>,
     has_worked: Arc<AtomicBool>,
 }
 
 impl Default for DuplicateDetector {
     fn default() -> Self {
-        let memory = Arc::new(Mutex::new(Memory::with_bound(REMEMBERED)));
-        let (heard, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::Active));
-        let (in_vain, has_worked) = Default::default();
-        Self { memory, heard: Arc::new(heard), presence: Arc::new(presence), in_vain, has_worked }
+        let sent = Arc::new(Mutex::new(SentMessages::with_bound(MAX_SENT_MESSAGES)));
+        let (detected, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::Active));
+        let (is_overdue, has_worked) = Default::default();
+        Self { sent, detected: Arc::new(detected), presence: Arc::new(presence), is_overdue, has_worked }
     }
 }
 
@@ -167,15 +167,15 @@ impl DuplicateDetector {
     /// Call it again with each search, or a start with a fast clock would disable detection until that future
     /// slot.
     pub(crate) fn detect_after(&self, start: Slot) {
-        let mut memory = self.memory();
-        (memory.start, memory.begun) = (start, Some((Instant::now(), unix_millis())));
+        let mut sent = self.sent();
+        (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
     }
 
     /// Returns the number of slots by which the wall clock has jumped forward since [`Self::detect_after`],
     /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
     /// earlier process may be for that many more slots.
     pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
-        let Some((steady, wall)) = self.memory().begun else { return 0 };
+        let Some((steady, wall)) = self.sent().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
         if slots > rules.network.slots_per_epoch() { slots } else { 0 }
@@ -200,14 +200,14 @@ impl DuplicateDetector {
     /// Records a message as sent by this process. Must be called before the message is published.
     pub(crate) fn record_sent(&self, message: &SsvMessage) {
         if let Some(slot) = slot_of(message) {
-            self.memory().record_sent(slot, message.signed_digest());
+            self.sent().record_sent(slot, message.signed_digest());
         }
     }
 
     /// Returns `true` if a duplicate instance sent the message. Unlike [`Self::check_received`], it does not
     /// report the duplicate.
     pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
-        self.memory().is_foreign(slot, from, &message.signed_digest())
+        self.sent().is_foreign(slot, from, &message.signed_digest())
     }
 
     /// Checks a received message for `slot` that is validly signed by this operator alone. `from` is the
@@ -217,16 +217,16 @@ impl DuplicateDetector {
         &self,
         message: &SsvMessage,
         (slot, from): (Slot, Slot),
-        told: impl FnOnce() -> (OperatorId, String),
+        origin: impl FnOnce() -> (OperatorId, String),
     ) -> bool {
         if !self.is_foreign(message, (slot, from)) {
             return false;
         }
-        self.heard.send_if_modified(|heard| {
-            let is_first = heard.is_none();
+        self.detected.send_if_modified(|detected| {
+            let is_first = detected.is_none();
             if is_first {
-                let (operator, from) = told();
-                *heard = Some(DuplicateInstance { operator, slot, role: message.msg_id.role(), from });
+                let (operator, from) = origin();
+                *detected = Some(DuplicateInstance { operator, slot, role: message.msg_id.role(), from });
             }
             is_first
         });
@@ -235,28 +235,28 @@ impl DuplicateDetector {
 
     /// Sets whether the search for a duplicate instance is taking longer than expected, so that duties are
     /// being missed.
-    pub(crate) fn set_search_overdue(&self, is_in_vain: bool) {
-        self.in_vain.store(is_in_vain, Ordering::Relaxed);
+    pub(crate) fn set_search_overdue(&self, is_overdue: bool) {
+        self.is_overdue.store(is_overdue, Ordering::Relaxed);
     }
 
     /// Returns `true` if the search for a duplicate instance is taking longer than expected.
     pub(crate) fn is_search_overdue(&self) -> bool {
-        self.in_vain.load(Ordering::Relaxed)
+        self.is_overdue.load(Ordering::Relaxed)
     }
 
     /// Returns `true` if a duplicate instance of this operator was detected.
     pub(crate) fn has_detected(&self) -> bool {
-        self.heard.borrow().is_some()
+        self.detected.borrow().is_some()
     }
 
     /// Returns a receiver that changes once, when a duplicate instance is detected.
     pub(crate) fn subscribe(&self) -> watch::Receiver<Option<DuplicateInstance>> {
-        self.heard.subscribe()
+        self.detected.subscribe()
     }
 
     // The lock is held for plain map operations that do not panic half-way.
-    fn memory(&self) -> MutexGuard<'_, Memory> {
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    fn sent(&self) -> MutexGuard<'_, SentMessages> {
+        self.sent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -332,7 +332,7 @@ mod tests {
         let (detector, rules) = (begun(10), crate::committee::tests::chain());
         let slot = rules.network.slot_millis();
         let gained = |millis| {
-            detector.memory().begun = Some((Instant::now(), unix_millis() - millis));
+            detector.sent().begun = Some((Instant::now(), unix_millis() - millis));
             detector.slots_gained(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
@@ -389,37 +389,37 @@ mod tests {
         assert_eq!(detector.subscribe().borrow().as_ref().map(|copy| copy.slot), Some(Slot(20)));
     }
 
-    fn is_foreign(memory: &Memory, slot: u64, digest: &Digest) -> bool {
-        memory.is_foreign(Slot(slot), Slot(slot), digest)
+    fn is_foreign(sent: &SentMessages, slot: u64, digest: &Digest) -> bool {
+        sent.is_foreign(Slot(slot), Slot(slot), digest)
     }
 
     #[test]
     fn what_was_forgotten_is_not_judged() {
-        let mut memory = Memory::with_bound(3);
-        memory.start = Slot(10);
+        let mut sent = SentMessages::with_bound(3);
+        sent.start = Slot(10);
         for (slot, digest) in [(12, 1), (13, 1), (13, 1), (13, 2), (14, 1)] {
-            memory.record_sent(Slot(slot), [digest; 32]);
+            sent.record_sent(Slot(slot), [digest; 32]);
         }
-        assert_eq!((memory.count, memory.forgotten), (3, Slot(12)), "the same message twice is one");
-        assert!(!is_foreign(&memory, 12, &[1; 32]), "a replay of what was forgotten");
-        assert!(is_foreign(&memory, 13, &[9; 32]));
-        memory.record_sent(Slot(11), [1; 32]);
-        assert_eq!(memory.forgotten, Slot(12), "an older slot than what was forgotten changes nothing");
+        assert_eq!((sent.count, sent.forgotten), (3, Slot(12)), "the same message twice is one");
+        assert!(!is_foreign(&sent, 12, &[1; 32]), "a replay of what was forgotten");
+        assert!(is_foreign(&sent, 13, &[9; 32]));
+        sent.record_sent(Slot(11), [1; 32]);
+        assert_eq!(sent.forgotten, Slot(12), "an older slot than what was forgotten changes nothing");
         // One slot with more messages than there is place for is not judged either.
-        (0..9).for_each(|digest| memory.record_sent(Slot(15), [digest; 32]));
-        assert!((0..9).all(|digest| !is_foreign(&memory, 15, &[digest; 32])));
-        assert!(memory.count <= 3);
+        (0..9).for_each(|digest| sent.record_sent(Slot(15), [digest; 32]));
+        assert!((0..9).all(|digest| !is_foreign(&sent, 15, &[digest; 32])));
+        assert!(sent.count <= 3);
     }
 
     #[test]
     fn who_begins_again_does_not_judge_what_was_forgotten() {
-        let mut memory = Memory::with_bound(1);
-        memory.start = Slot(30);
-        memory.record_sent(Slot(20), [1; 32]);
-        memory.record_sent(Slot(21), [1; 32]);
-        assert!(!is_foreign(&memory, 22, &[1; 32]));
-        memory.start = Slot(5);
-        assert!(!is_foreign(&memory, 20, &[1; 32]));
-        assert!(is_foreign(&memory, 22, &[1; 32]), "the clock was set back");
+        let mut sent = SentMessages::with_bound(1);
+        sent.start = Slot(30);
+        sent.record_sent(Slot(20), [1; 32]);
+        sent.record_sent(Slot(21), [1; 32]);
+        assert!(!is_foreign(&sent, 22, &[1; 32]));
+        sent.start = Slot(5);
+        assert!(!is_foreign(&sent, 20, &[1; 32]));
+        assert!(is_foreign(&sent, 22, &[1; 32]), "the clock was set back");
     }
 }
