@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
 /// Number of claimed slots to remember. Gossip accepts no messages that are this many slots late.
-const REMEMBERED: usize = 128;
+const KEPT_CLAIMS: usize = 128;
 
 /// A standby group member's claim to perform the duties of a slot, with the state that its successor needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,15 +60,15 @@ struct Claimed {
     slots: VecDeque<Slot>,
     /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
     /// future if that node's clock was wrong.
-    spoken: Option<Slot>,
+    last_consensus: Option<Slot>,
     /// The latest slot in which a starting instance of this operator probed for duplicates while this node
     /// was not the one to answer.
-    asked: Option<Slot>,
+    last_probe: Option<Slot>,
     /// The last slot that was passed to [`Lease::heard_committee`].
-    heard: Option<Slot>,
+    last_reported: Option<Slot>,
     /// For each committee and operator, the latest committee duty slot for which a message was received.
-    /// Committees with nothing after `heard` are dropped.
-    voters: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
+    /// Committees with nothing after `last_reported` are dropped.
+    senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
 impl OwnSlots {
@@ -83,7 +83,7 @@ impl OwnSlots {
         if is_granted {
             let slots = &mut self.claimed().slots;
             slots.push_front(claim.slot);
-            slots.truncate(REMEMBERED);
+            slots.truncate(KEPT_CLAIMS);
         }
         is_granted
     }
@@ -94,14 +94,14 @@ impl OwnSlots {
 
     /// Sets the latest slot in which an earlier lease holder took part in a committee duty.
     pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
-        self.claimed().spoken = slot;
+        self.claimed().last_consensus = slot;
     }
 
     /// Records that a starting instance of this operator probed for duplicates in `slot`, and this node did
     /// not answer.
     pub(crate) fn record_probe(&self, slot: Slot) {
         let mut claimed = self.claimed();
-        claimed.asked = claimed.asked.max(Some(slot));
+        claimed.last_probe = claimed.last_probe.max(Some(slot));
     }
 
     /// Records other operators' messages for a committee duty, and reports the slot to the lease once f + 1
@@ -115,16 +115,16 @@ impl OwnSlots {
         slot: Slot,
     ) {
         let mut claimed = self.claimed();
-        if claimed.heard >= Some(slot) {
+        if claimed.last_reported >= Some(slot) {
             return;
         }
-        let voters = claimed.voters.entry(committee).or_default();
+        let senders = claimed.senders.entry(committee).or_default();
         for signer in signers {
-            voters.entry(signer).and_modify(|newest| *newest = slot.max(*newest)).or_insert(slot);
+            senders.entry(signer).and_modify(|newest| *newest = slot.max(*newest)).or_insert(slot);
         }
-        if thresholds.has_partial_quorum(voters.values().filter(|newest| **newest >= slot).count()) {
-            claimed.heard = Some(slot);
-            claimed.voters.retain(|_, voters| voters.values().any(|newest| *newest > slot));
+        if thresholds.has_partial_quorum(senders.values().filter(|newest| **newest >= slot).count()) {
+            claimed.last_reported = Some(slot);
+            claimed.senders.retain(|_, senders| senders.values().any(|newest| *newest > slot));
             drop(claimed);
             self.lease.heard_committee(slot);
         }
@@ -133,7 +133,7 @@ impl OwnSlots {
     /// Returns `true` if `claim` rules out a duplicate instance outside the standby group, and no instance
     /// has probed for duplicates since. A failed lease holder may have left such a probe unanswered.
     pub(crate) fn is_alone_after(&self, claim: SlotClaim) -> bool {
-        claim.is_alone && self.claimed().asked < Some(claim.slot)
+        claim.is_alone && self.claimed().last_probe < Some(claim.slot)
     }
 
     /// Returns `true` if this member of the standby group may need messages for `slot`: it holds the lease,
@@ -149,7 +149,7 @@ impl OwnSlots {
     /// preferences under their original slots.
     pub(crate) fn is_exclusive(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed();
-        role == RunnerRole::Committee && Some(slot) > claimed.spoken && claimed.slots.contains(&slot)
+        role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)
     }
 
     // The lock is held for plain operations that do not panic half-way.
