@@ -23,14 +23,14 @@ use crate::state::directory::{Committee, Directory};
 
 /// Number of consecutive committee duties that an operator must miss to count as offline. One may be bad
 /// luck.
-const DUTIES: usize = 2;
+const SILENT_DUTIES: usize = 2;
 /// Number of slots after which all messages for a duty should have arrived.
-const OVER: u64 = 2;
+const DUTY_OVER_SLOTS: u64 = 2;
 /// A committee's health is evaluated for this many slots after its last duty. A committee with an active
 /// validator attests in every epoch.
-const JUDGED: u64 = 96;
+const MAX_IDLE_SLOTS: u64 = 96;
 /// Number of duty slots to remember: up to two unfinished ones, and [`SILENT_DUTIES`] before them.
-const REMEMBERED: usize = DUTIES + 2;
+const KEPT_SLOTS: usize = SILENT_DUTIES + 2;
 
 /// The last few slots in which a committee had or decided a duty, in ascending order.
 #[derive(Debug, Default)]
@@ -42,30 +42,30 @@ impl LastSlots {
         // The clock may have been set back.
         self.0.retain(|known| *known < slot);
         self.0.push_back(slot);
-        let surplus = self.0.len().saturating_sub(REMEMBERED);
+        let surplus = self.0.len().saturating_sub(KEPT_SLOTS);
         self.0.drain(..surplus);
     }
 
     /// Returns the slot since which every online operator must have sent a message, or `None` if too few
     /// duties have finished.
     fn since(&self, now: Slot) -> Option<Slot> {
-        self.over(now).nth(DUTIES.saturating_sub(1))
+        self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
 
     /// Returns the slots whose duties have finished, latest first.
-    fn over(&self, now: Slot) -> impl Iterator<Item = Slot> {
-        self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(OVER) <= now)
+    fn finished(&self, now: Slot) -> impl Iterator<Item = Slot> {
+        self.0.iter().rev().copied().filter(move |slot| slot.saturating_add(DUTY_OVER_SLOTS) <= now)
     }
 }
 
 /// The recent duties, decisions and messages of one committee.
 #[derive(Debug, Default)]
-struct Heard {
+struct Activity {
     evidence: Evidence,
     /// Whether the committee was found to never reach consensus, and has been failing ever since.
     was_stuck: bool,
     /// The latest slot for which each operator sent a message, in any role.
-    spoke: BTreeMap<OperatorId, Slot>,
+    last_sent: BTreeMap<OperatorId, Slot>,
     duties: LastSlots,
     /// The slots of the committee duties that this node saw decided.
     decisions: LastSlots,
@@ -80,19 +80,19 @@ struct Heard {
     early: BTreeMap<OperatorId, Slot>,
 }
 
-impl Heard {
+impl Activity {
     fn new(first: Slot) -> Self {
         Self { evidence: Evidence { first, ..Evidence::default() }, ..Self::default() }
     }
 
     /// Returns `true` if the committee has had a duty within the last [`MAX_IDLE_SLOTS`] slots.
     fn is_recent(&self, now: Slot) -> bool {
-        self.duties.0.back().is_some_and(|last| last.saturating_add(JUDGED) >= now)
+        self.duties.0.back().is_some_and(|last| last.saturating_add(MAX_IDLE_SLOTS) >= now)
     }
 
     /// Updates the evidence from the messages received so far: the last decided slot, and each operator's
     /// first missed duty.
-    fn conclude(&mut self, members: &[OperatorId], now: Slot) {
+    fn update_evidence(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
         // The clock may have been set back.
         evidence.decided = evidence.decided.min(Some(now));
@@ -119,30 +119,30 @@ impl Heard {
 
 /// Tracks which operators are online and which duties are decided in each of our committees.
 #[derive(Debug, Default)]
-pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Heard>>);
+pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Activity>>);
 
 impl QuorumWatch {
     /// Records that one of our committees has a committee duty in `slot`.
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.lock();
-        let heard = all.entry(committee).or_insert_with(|| Heard::new(slot));
+        let activity = all.entry(committee).or_insert_with(|| Activity::new(slot));
         // The clock may have been set back.
-        heard.evidence.first = heard.evidence.first.min(slot);
-        heard.duties.add(slot);
+        activity.evidence.first = activity.evidence.first.min(slot);
+        activity.duties.add(slot);
     }
 
     /// Records that this node saw the committee decide its beacon vote for `slot`.
     pub(crate) fn record_decision(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(heard) = self.lock().get_mut(&committee) {
-            heard.decisions.add(slot);
-            heard.evidence.decide(slot);
+        if let Some(activity) = self.lock().get_mut(&committee) {
+            activity.decisions.add(slot);
+            activity.evidence.decide(slot);
         }
     }
 
     /// Records that the committee duty of `slot` is late and undecided, through no fault of this node.
     pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(heard) = self.lock().get_mut(&committee) {
-            heard.evidence.fail_to_decide(slot);
+        if let Some(activity) = self.lock().get_mut(&committee) {
+            activity.evidence.fail_to_decide(slot);
         }
     }
 
@@ -151,8 +151,8 @@ impl QuorumWatch {
     pub(crate) fn record_disconnected(&self, committees: &[CommitteeId], now: Slot) {
         let mut all = self.lock();
         for committee in committees {
-            if let Some(heard) = all.get_mut(committee) {
-                heard.evidence.deaf_at = Some(now);
+            if let Some(activity) = all.get_mut(committee) {
+                activity.evidence.deaf_at = Some(now);
             }
         }
     }
@@ -160,36 +160,36 @@ impl QuorumWatch {
     /// Records that this node skipped an offline leader's round in `slot`. `together` is `true` if enough
     /// other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
-        if let Some(heard) = self.lock().get_mut(&committee) {
-            heard.skipped_together = together.then_some(slot);
+        if let Some(activity) = self.lock().get_mut(&committee) {
+            activity.skipped_together = together.then_some(slot);
         }
     }
 
     /// Records an operator's probe for duplicate instances of itself. A probe is no work on a duty, but other
     /// SSV clients count it as a round change.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(heard) = self.lock().get_mut(&committee) {
-            heard.probed = heard.probed.max(Some(slot));
+        if let Some(activity) = self.lock().get_mut(&committee) {
+            activity.probed = activity.probed.max(Some(slot));
         }
     }
 
     /// Returns `true` if the last leader skip succeeded without a message from the operator `silent`, which
     /// shows that enough other operators skip offline leaders too.
     pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
-        let spoke = |heard: &Heard| heard.spoke.get(&silent).copied().max(heard.probed);
-        self.lock().get(&committee).is_some_and(|heard| heard.skipped_together > spoke(heard))
+        let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
+        self.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
 
     /// Returns the operators that sent no message while the committee decided its latest duties.
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.lock();
-        let Some(heard) = all.get(&committee.id) else { return Vec::new() };
-        let Some(since) = heard.decisions.since(now) else { return Vec::new() };
+        let Some(activity) = all.get(&committee.id) else { return Vec::new() };
+        let Some(since) = activity.decisions.since(now) else { return Vec::new() };
         committee
             .members
             .iter()
             .copied()
-            .filter(|member| heard.evidence.is_silent(heard.spoke.get(member), since, now))
+            .filter(|member| activity.evidence.is_silent(activity.last_sent.get(member), since, now))
             .collect()
     }
 
@@ -203,12 +203,12 @@ impl QuorumWatch {
     fn record_senders(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
         // Operators are only tracked once the committee has had a duty.
-        let Some(heard) = all.get_mut(&committee) else { return };
+        let Some(activity) = all.get_mut(&committee) else { return };
         for operator in operators {
-            let newest = heard.spoke.entry(*operator).or_insert(slot);
+            let newest = activity.last_sent.entry(*operator).or_insert(slot);
             *newest = slot.max(*newest);
             if role == RunnerRole::Committee {
-                heard.evidence.hear(*operator, slot);
+                activity.evidence.hear(*operator, slot);
             }
         }
     }
@@ -229,9 +229,9 @@ impl QuorumWatch {
     /// Records that these operators sent post-consensus partial signatures for the committee duty of `slot`.
     fn record_signers(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
         let mut all = self.lock();
-        let Some(heard) = all.get_mut(&committee) else { return };
+        let Some(activity) = all.get_mut(&committee) else { return };
         for operator in operators {
-            let newest = heard.signed.entry(*operator).or_insert(slot);
+            let newest = activity.signed.entry(*operator).or_insert(slot);
             *newest = slot.max(*newest);
         }
     }
@@ -245,16 +245,16 @@ impl QuorumWatch {
         slot: Slot,
         now: Slot,
     ) -> bool {
-        let is_unheard = |heard: &Heard| heard.spoke.get(&operator) < heard.duties.0.back();
-        let is_new = |heard: &Heard| heard.early.get(&operator) != Some(&slot);
+        let is_unheard = |activity: &Activity| activity.last_sent.get(&operator) < activity.duties.0.back();
+        let is_new = |activity: &Activity| activity.early.get(&operator) != Some(&slot);
         slot > now.next()
-            && self.lock().get(&committee).is_some_and(|heard| is_unheard(heard) && is_new(heard))
+            && self.lock().get(&committee).is_some_and(|activity| is_unheard(activity) && is_new(activity))
     }
 
     /// Records that an operator signed a message for a slot that is in the future by our clock.
     pub(crate) fn record_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
-        if let Some(heard) = self.lock().get_mut(&committee) {
-            heard.early.insert(operator, slot);
+        if let Some(activity) = self.lock().get_mut(&committee) {
+            activity.early.insert(operator, slot);
         }
     }
 
@@ -268,23 +268,25 @@ impl QuorumWatch {
         &self,
         directory: &Directory,
         now: Slot,
-        is_witness: impl Fn(CommitteeId) -> bool,
+        is_trusted: impl Fn(CommitteeId) -> bool,
     ) -> Option<Slot> {
-        let reached = |(id, heard): (&CommitteeId, &Heard)| {
-            let (size, last_duty) = (directory.committee(*id)?.members.len(), heard.duties.over(now).next()?);
-            let is_silent = |operator| heard.spoke.get(operator).is_none_or(|slot| *slot < last_duty);
+        let reached = |(id, activity): (&CommitteeId, &Activity)| {
+            let (size, last_duty) =
+                (directory.committee(*id)?.members.len(), activity.duties.finished(now).next()?);
+            let is_silent = |operator| activity.last_sent.get(operator).is_none_or(|slot| *slot < last_duty);
             let early =
-                heard.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
+                activity.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
             let mut slots: Vec<Slot> = early.map(|(_, slot)| *slot).collect();
             slots.sort_unstable();
             slots.into_iter().nth_back(size.saturating_sub(Thresholds::of_size(size).quorum_len()))
         };
         let all = self.lock();
         // A recent decision in any committee shows that our clock is right.
-        let has_decided =
-            |heard: &Heard| heard.decisions.0.back().is_some_and(|slot| slot.saturating_add(OVER) >= now);
+        let has_decided = |activity: &Activity| {
+            activity.decisions.0.back().is_some_and(|slot| slot.saturating_add(DUTY_OVER_SLOTS) >= now)
+        };
         all.iter()
-            .filter(|(id, _)| is_witness(**id))
+            .filter(|(id, _)| is_trusted(**id))
             .filter_map(reached)
             .max()
             .filter(|_| !all.values().any(has_decided))
@@ -295,14 +297,14 @@ impl QuorumWatch {
     pub(crate) fn due(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.lock();
         all.iter()
-            .filter(|(_, heard)| heard.is_recent(now))
-            .map(|(id, heard)| (*id, heard.duties.since(now)))
+            .filter(|(_, activity)| activity.is_recent(now))
+            .map(|(id, activity)| (*id, activity.duties.since(now)))
             .collect()
     }
 
     /// Returns the earliest duty slot among the tracked committees.
     pub(crate) fn first_duty_slot(&self) -> Option<Slot> {
-        self.lock().values().map(|heard| heard.evidence.first).min()
+        self.lock().values().map(|activity| activity.evidence.first).min()
     }
 
     /// Returns the health of each of our committees that is active and has had recent duties, and drops the
@@ -316,29 +318,31 @@ impl QuorumWatch {
         is_in_chain: impl Fn(CommitteeId, Slot) -> bool,
     ) -> HashMap<CommitteeId, Health> {
         let mut verdicts = HashMap::new();
-        self.lock().retain(|id, heard| {
-            let is_watched = |one: &&Committee| one.ours && heard.is_recent(now) && is_at_work(*id);
+        self.lock().retain(|id, activity| {
+            let is_watched = |one: &&Committee| one.ours && activity.is_recent(now) && is_at_work(*id);
             let Some(Committee { members, .. }) =
                 directory.committee(*id).map(|one| &**one).filter(is_watched)
             else {
                 return false;
             };
-            heard.conclude(members, now);
-            let (evidence, due) = (&mut heard.evidence, heard.duties.since(now));
+            activity.update_evidence(members, now);
+            let (evidence, due) = (&mut activity.evidence, activity.duties.since(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
                 // These duties failed for lack of operators. They must not count as disagreement once the
                 // operators are back, but they do not clear an earlier disagreement either.
-                evidence.undecided = evidence.undecided.filter(|_| heard.was_stuck);
+                evidence.undecided = evidence.undecided.filter(|_| activity.was_stuck);
                 // An included attestation proves that a quorum signed, so it is this node that missed the
                 // messages.
-                if let Some(slot) = heard.duties.over(now).take(DUTIES).find(|slot| is_in_chain(*id, *slot)) {
+                if let Some(slot) =
+                    activity.duties.finished(now).take(SILENT_DUTIES).find(|slot| is_in_chain(*id, *slot))
+                {
                     evidence.deaf_at = evidence.deaf_at.max(Some(slot));
                     health = evidence.judge(members, directory.operator, due, now);
                 }
             }
-            heard.was_stuck =
-                health.state == State::NeverDecides || (heard.was_stuck && health.state.is_failing());
+            activity.was_stuck =
+                health.state == State::NeverDecides || (activity.was_stuck && health.state.is_failing());
             verdicts.insert(*id, health);
             true
         });
@@ -346,7 +350,7 @@ impl QuorumWatch {
     }
 
     // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, HashMap<CommitteeId, Heard>> {
+    fn lock(&self) -> MutexGuard<'_, HashMap<CommitteeId, Activity>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
