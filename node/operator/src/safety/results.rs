@@ -18,13 +18,13 @@ use types::{CommitteeId, OperatorId, Slot};
 use crate::safety::slowness::SlowParty;
 
 /// Number of slots with committee duties whose outcomes are kept.
-const SLOTS: usize = 8;
+const KEPT_SLOTS: usize = 8;
 /// Minimum number of slots with failed duties before failures are reported. One may be bad luck.
-const FAILED_SLOTS: usize = 2;
+const MIN_FAILED_SLOTS: usize = 2;
 /// Failures are reported only if at least one in this many recent duties failed.
-const SHARE: u64 = 4;
+const FAILURE_RATE_DIVISOR: u64 = 4;
 /// Number of slots after a failed duty during which it is still reported, even if later duties succeed.
-const RECENT: u64 = 4;
+const RECENT_SLOTS: u64 = 4;
 
 /// Why a committee duty failed, and who is responsible.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,23 +81,23 @@ impl Results {
     }
 }
 
-type Verdicts = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
+type Outcomes = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
 
 /// Collects the outcomes of the latest committee duties.
 #[derive(Debug, Default)]
-pub(crate) struct ResultWatch(Mutex<Verdicts>);
+pub(crate) struct ResultWatch(Mutex<Outcomes>);
 
 impl ResultWatch {
     /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
     /// submitted later, and a failure of this node replaces one of other operators.
     pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
         let mut all = self.lock();
-        let verdict = all.entry(slot).or_default().entry(committee).or_default();
+        let outcome = all.entry(slot).or_default().entry(committee).or_default();
         let weight = |failure: &Option<Failure>| failure.as_ref().map(|failure| failure.is_own);
-        if weight(&failure) > weight(verdict) {
-            *verdict = failure;
+        if weight(&failure) > weight(outcome) {
+            *outcome = failure;
         }
-        while all.len() > SLOTS {
+        while all.len() > KEPT_SLOTS {
             all.pop_first();
         }
     }
@@ -105,7 +105,7 @@ impl ResultWatch {
     /// Drops older duty outcomes while this node is on standby. It performs no duties that could outweigh old
     /// failures, and it must become eligible again in case the active node is worse off.
     pub(crate) fn stand_by(&self, now: Slot) {
-        self.lock().retain(|slot, _| slot.saturating_add(RECENT) >= now);
+        self.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
     /// Summarises the duty outcomes at slot `now`. Outcomes older than two epochs are dropped, as an active
@@ -116,9 +116,9 @@ impl ResultWatch {
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
         let judged = count(all.values().flat_map(BTreeMap::values));
         let failures = |are_own: bool| {
-            let votes = all.iter().flat_map(|(slot, votes)| votes.iter().map(move |vote| (*slot, vote)));
+            let duties = all.iter().flat_map(|(slot, duties)| duties.iter().map(move |duty| (*slot, duty)));
             let failures =
-                votes.filter_map(|(slot, (committee, failure))| Some((slot, committee, failure.as_ref()?)));
+                duties.filter_map(|(slot, (committee, failure))| Some((slot, committee, failure.as_ref()?)));
             let wanted =
                 failures.filter(|(_, committee, failure)| is_own(&all, committee, failure) == are_own);
             wanted.map(|(slot, _, failure)| (slot, failure)).collect::<Vec<_>>()
@@ -126,10 +126,10 @@ impl ResultWatch {
         let reason = |failures: &[(Slot, &Failure)]| {
             let slots: BTreeSet<_> = failures.iter().map(|(slot, _)| *slot).collect();
             let last = *slots.last()?;
-            let is_recent = last.saturating_add(RECENT) >= now || all.keys().next_back() == Some(&last);
-            let are_many =
-                slots.len() >= FAILED_SLOTS && count(failures.iter()).saturating_mul(SHARE) >= judged;
-            (is_recent && are_many).then(|| commonest(failures)).flatten()
+            let is_recent = last.saturating_add(RECENT_SLOTS) >= now || all.keys().next_back() == Some(&last);
+            let are_many = slots.len() >= MIN_FAILED_SLOTS
+                && count(failures.iter()).saturating_mul(FAILURE_RATE_DIVISOR) >= judged;
+            (is_recent && are_many).then(|| most_common_reason(failures)).flatten()
         };
         let (here, elsewhere) = (failures(true), failures(false));
         let missing: BTreeSet<_> =
@@ -147,22 +147,22 @@ impl ResultWatch {
     }
 
     // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, Verdicts> {
+    fn lock(&self) -> MutexGuard<'_, Outcomes> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Returns `true` if this node is responsible for a failed committee duty, taking the other recent outcomes
 /// into account.
-fn is_own(all: &Verdicts, committee: &CommitteeId, failure: &Failure) -> bool {
+fn is_own(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> bool {
     let Some(tolerated) = failure.tolerated_leaders else { return failure.is_own };
-    let others = all.values().filter_map(|votes| votes.get(committee)?.as_ref());
+    let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
         others.filter(|other| other.tolerated_leaders.is_some()).flat_map(|other| &other.missing).collect();
     // With few validators or many committees, no committee has enough different leaders in the window. Our
     // beacon nodes are then blamed unless some duty succeeded.
     leaders.len() > tolerated
-        || (all.len() >= FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
+        || (all.len() >= MIN_FAILED_SLOTS && all.values().flat_map(BTreeMap::values).all(Option::is_some))
 }
 
 fn count<T>(all: impl Iterator<Item = T>) -> u64 {
@@ -178,7 +178,7 @@ fn slowest(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     of(party).next_back().filter(|_| of(party).count().saturating_mul(2) >= failures.len())
 }
 
-fn commonest(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
+fn most_common_reason(failures: &[(Slot, &Failure)]) -> Option<FailureReason> {
     let times =
         |reason: &FailureReason| failures.iter().filter(|(_, failure)| failure.reason == *reason).count();
     FailureReason::ALL.into_iter().max_by_key(times)
@@ -231,14 +231,14 @@ mod tests {
     }
 
     #[test]
-    fn votes_that_go_well_end_it() {
+    fn duties_that_go_well_end_it() {
         let watch = watch((100..112).map(|slot| (slot, (slot < 108).then_some(OwnValueRefused))));
         assert!(watch.at(Slot(111), 32).is_failing());
         assert!(!watch.at(Slot(112), 32).is_failing());
     }
 
     #[test]
-    fn with_one_validator_the_last_word_holds_until_its_next_vote() {
+    fn with_one_validator_the_last_word_holds_until_its_next_duty() {
         let watch = watch([(100, Some(OwnValueRefused)), (130, Some(OwnValueRefused))]);
         assert!(watch.at(Slot(160), 32).is_failing());
         watch.note(Slot(161), COMMITTEE, None);
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_whose_every_vote_is_refused_blames_no_leader() {
+    fn a_node_whose_every_duty_is_refused_blames_no_leader() {
         let watch = ResultWatch::default();
         let failure = Failure {
             reason: FailureReason::SubmissionRefused,
@@ -292,11 +292,11 @@ mod tests {
         let results = watch.at(Slot(140), 32);
         assert_eq!((results.is_failing(), results.failed_elsewhere), (true, 0));
         watch.note(Slot(131), CommitteeId([2; 32]), None);
-        assert!(!watch.at(Slot(140), 32).is_failing(), "the beacon nodes take other votes");
+        assert!(!watch.at(Slot(140), 32).is_failing(), "the beacon nodes take other duties");
     }
 
     #[test]
-    fn a_vote_that_the_others_complete_without_this_node_has_failed_here() {
+    fn a_duty_that_the_others_complete_without_this_node_has_failed_here() {
         let watch =
             watch([100, 101].into_iter().flat_map(|slot| [(slot, Some(OwnValueRefused)), (slot, None)]));
         assert!(watch.at(Slot(102), 32).is_failing());
