@@ -32,7 +32,7 @@ pub(crate) struct Sources<'a> {
 
 /// A committee's validators in clusters that are not liquidated, counted by owner.
 #[derive(Default)]
-struct Load {
+struct ValidatorCounts {
     by_owner: BTreeMap<Address, usize>,
     /// Whether at least one of the validators is active, or has an unknown status.
     is_active: bool,
@@ -61,13 +61,13 @@ impl CommitteeWatch {
     /// considered dead to the duty ledger.
     pub(crate) fn look(&self, sources: Sources<'_>, now: Slot) {
         let Sources { rules, directory, quorums, ledger, .. } = sources;
-        let mut loads = loads(sources, now);
+        let mut counts = count_validators(sources, now);
         let is_in_chain =
             |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|vote| vote.included.is_some());
-        let mut verdicts = quorums.judge(directory, now, |id| loads.contains_key(&id), is_in_chain);
+        let mut verdicts = quorums.judge(directory, now, |id| counts.contains_key(&id), is_in_chain);
         let acknowledged = self.acknowledged.load();
         let all = directory.own_committees().map(|committee| {
-            let Load { by_owner, is_active } = loads.remove(&committee.id).unwrap_or_default();
+            let ValidatorCounts { by_owner, is_active } = counts.remove(&committee.id).unwrap_or_default();
             let mut owners: Vec<_> = by_owner.into_iter().collect();
             owners.sort_by_key(|(_, validators)| Reverse(*validators));
             let state = if is_active { State::Unknown } else { State::Idle };
@@ -86,28 +86,31 @@ impl CommitteeWatch {
         let written_off = all.iter().filter(|one| one.is_written_off());
         ledger.write_off(written_off.map(|one| (one.id, one.is_acknowledged)), now);
         let before = self.latest.swap(Arc::new((now, Arc::clone(&all))));
-        tell(&before.1, &all);
+        log_changes(&before.1, &all);
     }
 }
 
 /// Counts each committee's validators by owner, leaving out liquidated clusters.
-fn loads(Sources { rules, directory, statuses, .. }: Sources<'_>, now: Slot) -> HashMap<CommitteeId, Load> {
+fn count_validators(
+    Sources { rules, directory, statuses, .. }: Sources<'_>,
+    now: Slot,
+) -> HashMap<CommitteeId, ValidatorCounts> {
     let (epoch, known) = (rules.epoch_of(now), statuses.all());
-    let mut loads = HashMap::<_, Load>::new();
+    let mut counts = HashMap::<_, ValidatorCounts>::new();
     for own in directory.own_validators().filter(|own| !own.liquidated) {
-        let load = loads.entry(own.committee).or_default();
-        let count = load.by_owner.entry(own.owner).or_default();
+        let committee = counts.entry(own.committee).or_default();
+        let count = committee.by_owner.entry(own.owner).or_default();
         *count = count.saturating_add(1);
-        load.is_active = load.is_active
+        committee.is_active = committee.is_active
             || known
                 .get(&own.public_key)
                 .map_or_else(|| !statuses.is_absent(&own.public_key), |one| one.attests_in(epoch));
     }
-    loads
+    counts
 }
 
 /// Logs the committees that have started or stopped failing since the last evaluation.
-fn tell(before: &Committees, now: &Committees) {
+fn log_changes(before: &Committees, now: &Committees) {
     let state_in = |all: &Committees, id| all.get(id).map(|one| one.health.state).unwrap_or_default();
     let failing = now.iter().filter(|one| one.health.state.is_failing());
     for one in failing.filter(|one| state_in(before, one.id) != one.health.state) {

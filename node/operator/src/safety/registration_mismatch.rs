@@ -25,11 +25,11 @@ pub(crate) const GAS_LIMITS: [u64; 7] =
     [30_000_000, 36_000_000, 45_000_000, 60_000_000, 100_000_000, 150_000_000, 200_000_000];
 /// The step and the number of steps of the round gas limits that are tried last, with all other fields equal:
 /// the multiples of 500,000 up to 200 million.
-const ROUND: (u64, u64) = (500_000, 400);
+const ROUND_GAS_LIMITS: (u64, u64) = (500_000, 400);
 /// Number of epochs before and after ours whose registration timestamps are tried.
-const EPOCHS: u64 = 3;
+const TIMESTAMP_EPOCHS: u64 = 3;
 /// Maximum number of registration mismatches that are kept.
-const KEPT: usize = 256;
+const MAX_DISAGREEMENTS: usize = 256;
 
 /// The fields in which another operator's builder registration or proposer preferences differ from ours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ impl Difference {
     const UNKNOWN: Self = Self { gas_limit: None, fee_recipient: None, timestamp: None };
 
     /// Returns the number of fields that differ.
-    fn parts(&self) -> usize {
+    fn changed_fields(&self) -> usize {
         let changed = [self.gas_limit.is_some(), self.fee_recipient.is_some(), self.timestamp.is_some()];
         changed.into_iter().filter(|changed| *changed).count()
     }
@@ -92,9 +92,9 @@ pub(crate) struct MismatchSearch {
 impl MismatchSearch {
     /// Returns how the builder registration with the signing root `theirs` differs from ours.
     pub(crate) fn difference(&self, ours: &ValidatorRegistration, theirs: Root) -> Difference {
-        let times: Vec<_> = alternatives(self.times(ours.timestamp), ours.timestamp).collect();
+        let times: Vec<_> = alternatives(self.timestamps(ours.timestamp), ours.timestamp).collect();
         self.search((ours.gas_limit, ours.fee_recipient), &times, |difference| {
-            self.root(&instead(ours, difference)) == theirs
+            self.root(&with_difference(ours, difference)) == theirs
         })
     }
 
@@ -117,7 +117,7 @@ impl MismatchSearch {
         &self,
         ours: (u64, Address),
         times: &[Option<u64>],
-        meets: impl Fn(&Difference) -> bool,
+        is_match: impl Fn(&Difference) -> bool,
     ) -> Difference {
         let mut all: Vec<Difference> = Vec::new();
         for gas_limit in alternatives(GAS_LIMITS, ours.0) {
@@ -125,10 +125,10 @@ impl MismatchSearch {
                 all.extend(times.iter().map(|&timestamp| Difference { gas_limit, fee_recipient, timestamp }));
             }
         }
-        all.sort_by_key(Difference::parts);
-        let round =
-            (1..=ROUND.1).map(|steps| Difference { gas_limit: Some(steps * ROUND.0), ..Difference::UNKNOWN });
-        all.into_iter().chain(round).find(meets).unwrap_or(Difference::UNKNOWN)
+        all.sort_by_key(Difference::changed_fields);
+        let round = (1..=ROUND_GAS_LIMITS.1)
+            .map(|steps| Difference { gas_limit: Some(steps * ROUND_GAS_LIMITS.0), ..Difference::UNKNOWN });
+        all.into_iter().chain(round).find(is_match).unwrap_or(Difference::UNKNOWN)
     }
 
     fn root(&self, registration: &ValidatorRegistration) -> Root {
@@ -136,9 +136,9 @@ impl MismatchSearch {
     }
 
     /// Returns the registration timestamps of the epochs around ours.
-    fn times(&self, ours: u64) -> impl Iterator<Item = u64> {
+    fn timestamps(&self, ours: u64) -> impl Iterator<Item = u64> {
         let seconds = self.epoch_seconds;
-        (1..=EPOCHS).flat_map(move |epochs| {
+        (1..=TIMESTAMP_EPOCHS).flat_map(move |epochs| {
             let apart = epochs.saturating_mul(seconds);
             [ours.saturating_sub(apart), ours.saturating_add(apart)]
         })
@@ -154,7 +154,7 @@ fn alternatives<T: PartialEq + Copy>(
 }
 
 /// Returns our builder registration with the fields of `difference` replaced.
-fn instead(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRegistration {
+fn with_difference(ours: &ValidatorRegistration, difference: &Difference) -> ValidatorRegistration {
     ValidatorRegistration {
         fee_recipient: difference.fee_recipient.unwrap_or(ours.fee_recipient),
         gas_limit: difference.gas_limit.unwrap_or(ours.gas_limit),
@@ -196,7 +196,7 @@ impl Disagreements {
         let key = (operator, difference.name());
         let count = held.get(&key).map_or(0, |known| known.count).saturating_add(1);
         held.insert(key, Disagreement { operator, difference, validator, slot, count });
-        if held.len() > KEPT
+        if held.len() > MAX_DISAGREEMENTS
             && let Some(oldest) = held.iter().min_by_key(|(_, known)| known.slot).map(|(key, _)| *key)
         {
             held.remove(&oldest);
@@ -263,7 +263,7 @@ mod tests {
             theirs.gas_limit = 60_000_000;
             theirs.fee_recipient = Address::ZERO;
         });
-        assert_eq!((difference.parts(), difference.name()), (2, "several"));
+        assert_eq!((difference.changed_fields(), difference.name()), (2, "several"));
         assert!(difference.to_string().contains(" and gas limit 60000000"), "{difference}");
         let difference = found(|theirs| theirs.gas_limit = 31_415_926);
         assert_eq!((difference, difference.name()), (Difference::UNKNOWN, "unknown"));
@@ -288,10 +288,10 @@ mod tests {
     #[test]
     fn the_oldest_leaves_at_the_bound() {
         let held = Disagreements::default();
-        for number in 0..(KEPT as u64 + 5) {
+        for number in 0..(MAX_DISAGREEMENTS as u64 + 5) {
             held.note(OperatorId(number), Slot(1_000 - number), PublicKeyBytes([7; 48]), Difference::UNKNOWN);
         }
-        assert_eq!(held.all().len(), KEPT);
-        assert!(held.all().iter().all(|one| one.slot > Slot(1_000 - KEPT as u64)));
+        assert_eq!(held.all().len(), MAX_DISAGREEMENTS);
+        assert!(held.all().iter().all(|one| one.slot > Slot(1_000 - MAX_DISAGREEMENTS as u64)));
     }
 }
