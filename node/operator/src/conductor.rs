@@ -1,4 +1,5 @@
-//! Starts the tasks of the conductor.
+//! Builds and starts all tasks of an operator's node: duty fetching, scheduling, gossip intake and
+//! monitoring.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -64,67 +65,69 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// The services and settings that the conductor works with.
+/// The services and settings that [`Conductor::start`] needs.
 pub struct Parts {
-    /// The network and its chain.
+    /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
-    /// This operator.
+    /// This operator's id and key.
     pub identity: Identity,
-    /// The threads for mathematics.
+    /// The thread pool for cryptography.
     pub pool: CryptoPool,
     /// The beacon nodes.
     pub beacon: BeaconNodes,
-    /// The vault, with the shares that are armed.
+    /// The vault, which holds the key shares that are armed for signing.
     pub vault: Arc<Vault>,
     /// The gossip network.
     pub network: NetworkHandle,
     /// Its events.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// How to be on the network under another name, to hear another copy of this operator that has the same network key.
+    /// Configuration for joining the network under a temporary peer id, which is needed to detect a duplicate
+    /// instance that has the same network key.
     pub stranger: Option<NetworkConfig>,
-    /// The registry's state, with every change of it.
+    /// The current operators and validators of the SSV contract, updated on every change.
     pub directories: watch::Receiver<Arc<Directory>>,
-    /// How far the registry is read.
+    /// The sync progress of the contract's registry.
     pub registry: watch::Receiver<RegistryStatus>,
-    /// The journal of duties.
+    /// The on-disk journal of duty records.
     pub log: DutyLog,
-    /// What protects the validators beside the signing history.
+    /// Settings of the safety guards.
     pub safety: Safety,
-    /// How blocks are built.
+    /// Settings for block proposals.
     pub proposals: Proposals,
-    /// Whether a round is left at once if its leader has long been silent.
+    /// Whether to skip a QBFT round at once if its leader has been offline for a long time.
     pub skips_silent_leaders: bool,
-    /// The owners whose duties go after all others, with every change of them.
+    /// The owners whose duties get the lowest priority, updated on every change.
     pub serve_last: watch::Receiver<BTreeSet<Address>>,
-    /// The exits that owners ask for.
+    /// Voluntary exits that owners request on the contract.
     pub exits: broadcast::Receiver<ExitRequest>,
     /// Changes of fee recipients.
     pub recipient_changes: broadcast::Receiver<RecipientChange>,
 }
 
-/// What protects the validators beside the signing history.
+/// Settings of the guards that protect validators in addition to the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Safety {
-    /// Validators sign nothing slashable before they were seen to be alone.
+    /// Whether validators must pass the doppelganger check before they sign attestations or blocks.
     pub doppelganger: bool,
-    /// The node stops when it hears another live copy of this operator.
+    /// Whether the node stops when it detects a duplicate instance of this operator.
     pub second_copy: bool,
-    /// No vote and no block is signed when the last block that was read of the contract's chain is older; an epoch when `None`.
+    /// No attestation or block is signed while the last synced execution block is older than this. `None`
+    /// means one epoch.
     pub registry_max_age: Option<Duration>,
 }
 
-/// Why the conductor did not start.
+/// The reason why [`Conductor::start`] failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The journal of duties is not usable.
+    /// The duty journal cannot be read.
     #[error("the duty journal cannot be read: {0}")]
     Log(#[from] LogError),
-    /// The signing history is not usable.
+    /// The slashing protection database cannot be read.
     #[error("cannot read the pending voluntary exits: {0}")]
     Exits(#[from] vault::HistoryError),
 }
 
-/// The running conductor. Its tasks end when it is dropped.
+/// Owns the running tasks that perform an operator's duties. Dropping it aborts them.
 pub struct Conductor {
     context: Arc<Context>,
     overview: Arc<Overview>,
@@ -132,7 +135,7 @@ pub struct Conductor {
 }
 
 impl Conductor {
-    /// Starts everything. Duties that an earlier run left behind are ended first.
+    /// Starts all tasks, after recording the duties that an earlier run left unfinished as failed.
     ///
     /// # Errors
     /// [`StartError`].
@@ -213,25 +216,26 @@ impl Conductor {
         Ok(Self { context, overview, tasks })
     }
 
-    /// Waits until one of the conductor's tasks ends, which none does while the node runs; says which. It is a defect, or the service that
-    /// it listens to has ended.
+    /// Waits until one of the tasks ends, and returns its name. A task ends only because of a bug, or because
+    /// the service that feeds it has stopped.
     pub async fn ended(&self) -> &'static str {
         self.tasks.ended().await
     }
 
-    /// Ends the tasks and writes to the journal what is known of duties.
+    /// Stops the tasks and flushes the pending duty records to the journal.
     pub async fn close(&self) {
         self.tasks.stop();
         self.context.journal.flush().await;
     }
 
-    /// Changes once, when another live copy of this operator is heard. This one says nothing more then, and is to be stopped.
+    /// Returns a channel that changes once, when a duplicate instance of this operator is detected. This node
+    /// then sends no more messages, and the caller must shut it down.
     #[must_use]
     pub fn duplicate_instance(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.context.identity.duplicate_detector().subscribe()
     }
 
-    /// What it knows of validators, duties and gossip.
+    /// Returns a read-only view of the node's validators, duties and gossip.
     #[must_use]
     pub fn overview(&self) -> Arc<Overview> {
         Arc::clone(&self.overview)
@@ -391,7 +395,8 @@ impl Overview {
     }
 }
 
-/// Takes over every change of the registry's state, and what follows from the forks at each slot: topics, announcement, load, duties, ranks.
+/// Applies each change of the registry, and the fork state of each slot: updates gossip topics and their
+/// weights, the announced fork and the cluster ranks, and wakes the duty fetcher.
 async fn follow_registry(
     context: Arc<Context>,
     routes: Arc<Routes>,
@@ -417,7 +422,7 @@ async fn follow_registry(
         let subscriptions = Subscriptions::now(&watch);
         let is_hidden = matches!(*presence.borrow_and_update(), Presence::Hidden { .. });
         if is_hidden {
-            // Another copy may be on the network under this name.
+            // A duplicate instance may be using our peer id, so stay off the network while checking for one.
             if joined.take().is_some()
                 && let Err(error) = context.network.withdraw().await
             {
@@ -425,7 +430,7 @@ async fn follow_registry(
             }
         } else if is_new || joined.as_ref() != Some(&subscriptions) {
             let done = subscriptions.join(&context.network, joined.as_ref(), &directory).await;
-            // What was not carried out is tried again at the next slot.
+            // After a failure `joined` is `None`, so the subscription is retried in the next slot.
             joined = done
                 .inspect_err(|error| tracing::error!(%error, "cannot announce this node's gossip topics and SSV fork to peers"))
                 .ok()
@@ -437,7 +442,7 @@ async fn follow_registry(
                 Ok(()) => is_new = true,
                 Err(_) => return,
             },
-            // The sender lives in the context.
+            // `changed` cannot fail here: `context` owns the sender.
             _ = presence.changed() => is_new = false,
             _ = clock.try_sleep_until(next) => is_new = false,
         }

@@ -1,26 +1,27 @@
-//! What the conductor drops at its bounds, counted by reason.
+//! Counters of the messages and work that were dropped at a capacity limit, by reason.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What was dropped.
+/// The reason why a message or a piece of work was dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DropReason {
-    /// The mailbox of its committee is full.
+    /// The mailbox of the message's committee is full.
     MailboxFull,
-    /// Too many messages wait for duties that are not prepared yet.
+    /// Too many messages are buffered for duties that have not been prepared yet.
     TooManyEarly,
-    /// Too many messages wait in a duty for what must come before them.
+    /// A running duty has buffered too many messages that it cannot process yet.
     TooManyWaiting,
-    /// Its forwarder has too many messages waiting to be judged.
+    /// The peer that forwarded the message has too many messages waiting for validation.
     PeerShareFull,
-    /// Too many messages wait to be judged.
+    /// Too many gossip messages are waiting for validation.
     IntakeFull,
-    /// A block was not looked at: the inclusion tracker fell too far behind, or the beacon node did not give it.
+    /// A block was not checked for our duties: the inclusion tracker fell too far behind, or the beacon node
+    /// did not return the block.
     BlockNotSeen,
-    /// Too many own messages wait to be signed.
+    /// Too many outgoing messages are waiting to be signed.
     OutboxFull,
-    /// An own message waited to be signed until its round or its duty was over.
+    /// An outgoing message was still waiting to be signed when its round or duty ended.
     OutboxLate,
 }
 
@@ -50,7 +51,7 @@ impl DropReason {
     }
 }
 
-/// The counts, shared.
+/// Shared counters of dropped messages and work, one for each [`DropReason`].
 #[derive(Clone, Default)]
 pub(crate) struct Drops(Arc<[AtomicU64; DropReason::ALL.len()]>);
 
@@ -59,7 +60,7 @@ impl Drops {
         self.of(reason).fetch_add(times, Ordering::Relaxed);
     }
 
-    /// All counts, by the name of the reason.
+    /// Returns every counter with the name of its reason.
     pub(crate) fn all(&self) -> Vec<(&'static str, u64)> {
         DropReason::ALL
             .iter()

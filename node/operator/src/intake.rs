@@ -1,12 +1,12 @@
-//! From the network to a committee's mailbox: every message is judged, its signatures are verified, and only then is it relayed
-//! and acted on.
+//! The path of a gossip message from the network to a committee's mailbox. A message is relayed and processed
+//! only after it has passed validation and its signatures have been verified.
 //!
-//! ```text
-//! network ─> gate: own duties apart, peers and duties in turns ─> crypto pool: judge, RSA, commit what was seen ─> verdict ─> mailbox of the committee
-//! ```
+//! 1. The [`Gate`] queues it, fairly by peer and duty, and our own duties apart from relayed ones.
+//! 2. The crypto pool applies the validation rules, verifies the RSA signatures and records it as seen.
+//! 3. The verdict goes to the network, and an accepted message to the mailbox of its committee.
 //!
-//! **Bound**: what waits in each lane of the gate ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); what finds no place is ignored, and counted by reason. As many messages are being judged as the
-//! pool has threads.
+//! **Bound**: each lane of the gate is limited ([`queue::BOUNDS`], [`queue::RELAY_BOUNDS`]); messages over
+//! the limit are ignored and counted by reason. Each thread of the pool validates one message at a time.
 
 pub(crate) mod duplicate_search;
 pub(crate) mod last_seen;
@@ -49,7 +49,7 @@ use crate::state::duty_view::DutyCacheView;
 use crate::state::ranks::Rank;
 use crate::state::registry_view::DirectoryView;
 
-/// The task that takes messages in.
+/// The task that validates incoming gossip messages and delivers them to committees.
 pub(crate) struct Intake {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
@@ -66,7 +66,7 @@ impl Intake {
         handle_all(self, pool, network, events).await;
     }
 
-    /// The same rules for what comes in by another way, with a memory of its own.
+    /// Returns a copy with its own record of seen messages, for gossip that arrives over a second connection.
     pub(crate) fn with_fresh_seen_state(&self) -> Self {
         let slots_per_epoch = self.context.clock.rules().network.slots_per_epoch();
         Self {
@@ -91,7 +91,8 @@ impl Intake {
         )
     }
 
-    /// Whether an accepted message is ours and made by somebody else. A newcomer's question is answered instead, by whoever is at work.
+    /// Returns `true` if an accepted message was signed with our operator key by another process. If the
+    /// message is the probe of a starting instance and we are already active, we answer it instead.
     pub(crate) fn is_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
@@ -107,7 +108,8 @@ impl Intake {
             return false;
         }
         let rules = self.context.clock.rules();
-        // In a standby group the claims tell whose a slot is.
+        // In a standby group, slot claims decide which instance owns a slot, so clock jumps need no
+        // allowance.
         let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_gained(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
@@ -126,7 +128,8 @@ impl Intake {
         })
     }
 
-    /// Tells a newcomer that this operator is at work. Nobody but a copy can ask, and in a slot not more often than there are rounds.
+    /// Answers the probe of a starting duplicate instance, so that it shuts down. Only a holder of our
+    /// operator key can send a probe, and at most one per QBFT round, which limits the rate of answers.
     fn answer_question(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
@@ -135,7 +138,7 @@ impl Intake {
         });
     }
 
-    /// To the committee's mailbox; its task is started by its first message if that comes before its first duty.
+    /// Delivers an accepted message to its committee's mailbox, starting the committee's task if necessary.
     fn deliver(&self, candidate: Candidate, took: Duration) {
         let (slot, committee) = (candidate.slot(), candidate.committee);
         let Some(size) = self
@@ -149,7 +152,7 @@ impl Intake {
             tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
-        // Preferences are about slots to come, and no sign of life in these.
+        // Proposer preferences name a future slot, which must not count as activity in that slot.
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
@@ -214,7 +217,8 @@ impl MessageHandler for Intake {
 
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.count(bound.into(), 1);
-        // Another peer's copy of an own duty's message is still welcome; those of strangers would only add to the load.
+        // A message for one of our duties may still be accepted from another peer. Other messages are ignored
+        // for good, since further copies would only add to the load.
         if validation::claimed_id(&message.data).is_some_and(|about| self.is_own(&about)) {
             self.context.network.turn_away(message.receipt);
         } else {
@@ -232,14 +236,14 @@ impl From<ReachedBound> for DropReason {
     }
 }
 
-/// Gives every message to `handler`, through a gate, until the network stops.
+/// Passes every gossip message through a [`Gate`] to `handler`, until the network stops.
 pub(crate) async fn handle_all(
     handler: impl MessageHandler<Message = InboundMessage>,
     pool: CryptoPool,
     network: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,
 ) {
-    // The gate is made here, so that the tasks which messages start run on the caller's threads.
+    // The gate is created here so that tasks spawned by the handler run on the caller's runtime.
     network.host(admit_all(Gate::new(handler, pool), events)).await;
 }
 
@@ -263,7 +267,7 @@ async fn admit_all(
     }
 }
 
-/// Holds a message against every rule, and verifies its signatures.
+/// Applies all gossip validation rules to a message and verifies its signatures.
 pub(crate) fn validate(
     message: &InboundMessage,
     clock: &SlotClock,
@@ -293,7 +297,8 @@ impl SignerKeys for Directory {
     }
 }
 
-/// What follows from a refusal for whoever forwarded the message. An id that cannot be read is none that a rule has looked at.
+/// Maps a validation failure to the gossip verdict, which affects the forwarding peer's score. If the message
+/// id cannot be decoded, the role counts as unknown.
 fn verdict(refusal: Refusal, about: Option<MessageId>) -> Verdict {
     match refusal.verdict(about.map_or(RunnerRole::UNKNOWN, |id| id.role())) {
         validation::Verdict::Accept => Verdict::Accept,

@@ -1,15 +1,17 @@
-//! The duty ledger: every scheduled duty, the time of every step, and how it ended.
+//! The duty ledger: a record of every scheduled duty, with the time of each step and the outcome.
 //!
-//! `scheduled = submitted + failed + running`, always, over the duties that were to be done: a record is made when the duty is scheduled,
-//! and ends once. A validator that turns out not to be selected had nothing to do: it leaves the sums and is counted apart. What the
-//! duty machine reports is written down here; nothing is inferred later. Messages are noted in the [`MessageTimes`] of their machine, and
-//! come into the records when these are read. What the chain made of a duty is added when [`crate::ledger::inclusion`] has looked.
+//! A record is created when its duty is scheduled and ends exactly once, so
+//! `scheduled = submitted + failed + running` always holds. A validator that is not selected as aggregator
+//! leaves these totals and is counted separately. Records hold what the runner reported; nothing is inferred
+//! later. Message arrival times are kept per runner in [`MessageTimes`] and merged into records when those
+//! are read. [`crate::ledger::inclusion`] adds whether the duty was included on chain.
 //!
-//! The journal keeps a copy of each record, written by [`crate::ledger::journal_writer`].
+//! [`crate::ledger::journal_writer`] copies each record to the on-disk journal.
 //!
-//! **Bounds**: [`Ledger::SLOTS`] slots, [`Ledger::CAPACITY`] records and the message times of [`Ledger::TIMED_MACHINES`] machines are kept in memory; beyond that the
-//! oldest slots leave (the journal has a longer history), and messages of new machines are not noted. A slot with running duties, as an
-//! exit that is offered for days, stays as long as there is room; those around it leave.
+//! **Bounds**: memory holds [`Ledger::SLOTS`] slots, [`Ledger::CAPACITY`] records and the message times of
+//! [`Ledger::TIMED_MACHINES`] runners. Beyond that, the oldest slots are evicted (the journal keeps them
+//! longer) and new runners get no message times. A slot with a running duty, such as an exit that is retried
+//! for days, stays while there is capacity.
 
 pub(crate) mod canonical_chain;
 pub(crate) mod inclusion;
@@ -37,22 +39,22 @@ use crate::ledger::message_times::{MessageTimes, MessageTimesKey};
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
 
-/// The sums of the ledger since the node started.
+/// Totals of duties by outcome since the node started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Balance {
-    /// Duties that were to be done.
+    /// Duties that were scheduled, not counting `not_selected`.
     pub scheduled: u64,
-    /// Of those, submitted.
+    /// Scheduled duties that were submitted.
     pub submitted: u64,
-    /// Of those, failed.
+    /// Scheduled duties that failed.
     pub failed: u64,
-    /// Of those, not ended yet.
+    /// Scheduled duties that are still running.
     pub running: u64,
-    /// Duties of which nothing was to be done: the validator was not selected to aggregate.
+    /// Aggregation duties for which the validator was not selected as aggregator.
     pub not_selected: u64,
 }
 
-/// Every scheduled duty of this node.
+/// The in-memory records of this node's scheduled duties and their outcomes.
 #[derive(Debug, Default)]
 pub struct Ledger {
     inner: Mutex<LedgerState>,
@@ -65,52 +67,53 @@ pub struct Ledger {
 struct LedgerState {
     slots: BTreeMap<Slot, Vec<LedgerEntry>>,
     message_times: BTreeMap<MessageTimesKey, RunnerTimes>,
-    /// Of the last [`Ledger::SLOTS`] slots.
+    /// Duties skipped because their shares could not sign yet, for the last [`Ledger::SLOTS`] slots.
     waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
     records: usize,
-    /// Older slots were dropped, but for those in which something ran.
+    /// Slots before this one have been evicted, except those that had running duties.
     first_kept: Slot,
-    /// From this slot on, a slot in memory has all records that the journal has; `None` if that is not known.
+    /// From this slot on, a slot in memory has every record that the journal has. `None` if unknown.
     complete_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
     written_off: written_off::WrittenOff,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
-    /// Slots and committees whose records changed after they were last written to the journal.
+    /// Slots and committees whose records have changed since they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
 }
 
-/// A record with its place on the beacon chain.
+/// A duty's record, together with its assignment from the beacon node.
 #[derive(Debug)]
 pub(crate) struct LedgerEntry {
     pub record: DutyRecord,
-    /// The duty as the beacon node gave it.
+    /// The duty as the beacon node assigned it.
     pub duty: ValidatorDuty,
 }
 
 #[derive(Debug, Default)]
 struct RunnerTimes {
     times: MessageTimes,
-    /// Its times are in the figures.
+    /// Whether these times have been added to the latency metrics.
     measured: bool,
 }
 
 impl Ledger {
-    /// Slots kept in memory.
+    /// Maximum number of slots kept in memory.
     pub const SLOTS: u64 = 256;
-    /// Records kept in memory.
+    /// Maximum number of duty records kept in memory.
     pub const CAPACITY: usize = 200_000;
-    /// Duty machines whose message times are kept in memory.
+    /// Maximum number of duty runners whose message times are kept in memory.
     pub const TIMED_MACHINES: usize = 200_000;
 
-    /// The ledger of this operator, or of an observer, whose committees stand in the directory.
+    /// Creates an empty ledger for operator `own`, or for an observer if `own` is `None`.
     #[must_use]
     pub fn new(own: Option<OperatorId>, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
         Self { inner: Mutex::default(), own, directory, clock: Some(clock) }
     }
 
-    /// Finds the last slot that an earlier run has records of, so that later slots are answered from memory alone.
+    /// Finds the last slot for which an earlier run wrote records, so that later slots can be served from
+    /// memory without reading the journal.
     pub(crate) fn resume_after(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // Proposer preferences are recorded up to two epochs ahead.
@@ -122,8 +125,8 @@ impl Ledger {
         self.lock().complete_from = Some(last.next());
     }
 
-    /// Opens the records of a committee's duties. Duties of kinds that are not recorded are left out, and those that stand here
-    /// already: a duty is scheduled once, whatever the clock or a beacon node says a second time.
+    /// Creates records for a committee's duties. Skips roles that are not recorded, and duties that already
+    /// have a record: a clock change or a repeated beacon node response must not schedule a duty twice.
     pub fn schedule(&self, epoch: Epoch, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let members = self.directory.load().committee(committee).map(|found| found.members.clone());
         let (members, now) = (members.unwrap_or_default(), unix_micros());
@@ -147,14 +150,14 @@ impl Ledger {
         inner.prune();
     }
 
-    /// Writes down something that all duties of a machine share. Outcomes change through [`Self::end`] only.
+    /// Applies `change` to every record in `scope`. Outcomes must be set through [`Self::end`] instead.
     pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
         let mut inner = self.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
         entries.map(|entry| &mut entry.record).filter(|record| scope.covers(record)).for_each(change);
     }
 
-    /// Writes down something about one duty.
+    /// Applies `change` to the record of one validator's duty.
     pub(crate) fn update_record(
         &self,
         slot: Slot,
@@ -166,7 +169,7 @@ impl Ledger {
         }
     }
 
-    /// Notes that a message of this slot was heard, our own or a peer's, `micros` after the start of the slot.
+    /// Records the arrival of a message, ours or a peer's, `micros` after the start of `slot`.
     pub(crate) fn record_message(
         &self,
         slot: Slot,
@@ -181,19 +184,19 @@ impl Ledger {
         }
     }
 
-    /// Notes that this node entered a round of the machine that messages with this id belong to.
+    /// Records that this node entered a QBFT round of the duty with this message id.
     pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
         if let Some(noted) = self.lock().times_of(message_times::key(slot, id)) {
             noted.times.enter(round, span);
         }
     }
 
-    /// Ends one validator's duty; a duty that has ended stays as it is.
+    /// Sets the outcome of one validator's duty, unless the duty has already ended.
     pub fn end(&self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: impl Into<End>) {
         self.lock().end(slot, validator, role, end.into());
     }
 
-    /// Ends everything of a committee that runs; returns the slots of what ended.
+    /// Fails all running duties of a committee, and returns their slots.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
         let mut inner = self.lock();
         let running = |entry: &&LedgerEntry| {
@@ -208,7 +211,7 @@ impl Ledger {
         names.into_iter().map(|(slot, ..)| slot).collect()
     }
 
-    /// The records of one slot, if it is still in memory.
+    /// Returns the records of `slot`, if it is still in memory.
     #[must_use]
     pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
         let inner = self.lock();
@@ -216,7 +219,8 @@ impl Ledger {
         Some(entries.iter().map(|entry| self.with_leaders(inner.full_record(entry))).collect())
     }
 
-    /// The records of one slot: those in memory, and those that the journal alone has, of older slots or of an earlier run.
+    /// Returns the records of `slot` from memory, plus those that only the journal has because they were
+    /// evicted or come from an earlier run.
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
@@ -236,7 +240,7 @@ impl Ledger {
         Ok(records)
     }
 
-    /// The records of one committee and slot, to be written.
+    /// Returns a committee's records of `slot` for the journal, and clears their unwritten flag.
     #[must_use]
     pub fn of_committee(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
         let mut inner = self.lock();
@@ -246,20 +250,22 @@ impl Ledger {
         ours.map(|entry| self.with_leaders(inner.full_record(entry))).collect()
     }
 
-    /// Committees that something was noted of after they were written, in slots up to this one.
+    /// Returns the slots up to `up_to`, with their committees, whose records have changed since the last
+    /// write.
     pub(crate) fn unwritten(&self, up_to: Slot) -> Vec<(Slot, CommitteeId)> {
         let inner = self.lock();
         inner.unwritten.iter().take_while(|(slot, _)| *slot <= up_to).copied().collect()
     }
 
-    /// Whether there is an attestation of this slot that was not seen in a block yet.
+    /// Returns `true` if an attestation of `slot` has not been seen in a block yet.
     pub(crate) fn has_unincluded_attestation(&self, slot: Slot) -> bool {
         let inner = self.lock();
         let records = inner.slots.get(&slot).into_iter().flatten().map(|entry| &entry.record);
         records.into_iter().any(|record| record.role == DutyRole::Attester && record.included.is_none())
     }
 
-    /// Looks at the duties of a slot, or changes them, as [`crate::ledger::inclusion`] does. `change` says whether it changed something.
+    /// Calls `change` on every entry of `slot`. If it returns `true`, the record is flagged to be written
+    /// again.
     pub(crate) fn visit_slot(
         &self,
         slot: Slot,
@@ -273,7 +279,7 @@ impl Ledger {
         }
     }
 
-    /// One of the records of a committee's vote.
+    /// Returns any one attestation or sync committee record of a committee's duty in `slot`.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.lock();
         let is_vote = |entry: &&LedgerEntry| {
@@ -283,7 +289,8 @@ impl Ledger {
         inner.slots.get(&slot)?.iter().find(is_vote).map(|entry| inner.full_record(entry))
     }
 
-    /// Notes the duties of a slot that are not scheduled because their shares may not sign yet. They get no record, as they have not failed.
+    /// Records the duties of `slot` that were skipped because their shares may not sign yet. They get no duty
+    /// record, because they have not failed.
     pub(crate) fn note_waiting(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
         let waiting = &mut self.lock().waiting;
         waiting.retain(|known, _| (slot.saturating_sub(Self::SLOTS)..slot).contains(known));
@@ -292,30 +299,30 @@ impl Ledger {
         }
     }
 
-    /// The duties of a recent slot that were left out because their shares could not sign yet.
+    /// Returns the duties of a recent slot that were skipped because their shares could not sign yet.
     #[must_use]
     pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
         self.lock().waiting.get(&slot).cloned().unwrap_or_default()
     }
 
-    /// Blocks that this operator was to propose, and that failed, since the node started.
+    /// Returns the number of this operator's block proposals that failed since the node started.
     pub(crate) fn failed_proposals(&self) -> u64 {
         self.lock().failed_proposals
     }
 
-    /// The sums since the node started.
+    /// Returns the totals of duties since the node started.
     #[must_use]
     pub fn balance(&self) -> Balance {
         self.lock().balance
     }
 
-    /// How duties ended and how long they took since the node started.
+    /// Returns the outcome and latency metrics of duties since the node started.
     #[must_use]
     pub fn figures(&self) -> Figures {
         self.lock().figures.clone()
     }
 
-    /// Names who was to lead each round.
+    /// Fills in the QBFT leader of each round of the record.
     fn with_leaders(&self, mut record: DutyRecord) -> DutyRecord {
         if let Some(clock) = &self.clock {
             let fork = clock.rules().network.fork_at(record.slot);
@@ -327,7 +334,7 @@ impl Ledger {
     }
 
     fn lock(&self) -> MutexGuard<'_, LedgerState> {
-        // A panic elsewhere must not take the ledger with it: every change is complete before the lock is released.
+        // Ignore poisoning: every change is complete before the lock is released.
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -345,7 +352,7 @@ impl LedgerState {
         has_room.then(|| self.message_times.entry(key).or_default())
     }
 
-    /// A record with what was heard of its duty.
+    /// Returns a copy of the record with its duty's message times filled in.
     fn full_record(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
         if let Some(noted) = message_times::keys_of(&record).find_map(|key| self.message_times.get(&key)) {
@@ -385,7 +392,7 @@ impl LedgerState {
         }
     }
 
-    /// The first duty of a machine that ends brings its times into the figures.
+    /// Adds a runner's message times to the latency metrics, once, when the first of its duties ends.
     fn record_timings(&mut self, mut record: DutyRecord) {
         let found = message_times::keys_of(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
@@ -403,7 +410,7 @@ impl LedgerState {
         self.slots.entry(entry.record.slot).or_default().push(entry);
     }
 
-    /// Drops what is too old, once a slot, and what is too much.
+    /// Evicts slots that are too old (once per slot), then further slots while there are too many records.
     fn prune(&mut self) {
         let Some((newest, _)) = self.slots.last_key_value() else { return };
         let first_kept = newest.saturating_sub(Ledger::SLOTS);
@@ -413,7 +420,7 @@ impl LedgerState {
             for slot in ended.map(|(slot, _)| *slot).collect::<Vec<_>>() {
                 self.drop_slot(slot);
             }
-            // What was heard of slots without duties of ours.
+            // Also drop the message times of old slots in which we had no duty.
             let stays = |slot: &Slot| *slot >= first_kept || self.slots.contains_key(slot);
             self.message_times.retain(|(slot, _), _| stays(slot));
             self.unwritten.retain(|(slot, _)| stays(slot));
@@ -425,13 +432,13 @@ impl LedgerState {
         }
     }
 
-    /// The oldest slot in which nothing runs, or else the oldest.
+    /// Returns the oldest slot without running duties, or else the oldest slot.
     fn next_slot_to_evict(&self) -> Option<Slot> {
         let ended = self.slots.iter().find(|(_, entries)| !is_running(entries));
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)
     }
 
-    /// Duties of it that run leave the sums, as nobody can end them any more.
+    /// Evicts a slot. Its running duties are subtracted from the totals, because they can no longer be ended.
     fn drop_slot(&mut self, slot: Slot) {
         self.complete_from = self.complete_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();
@@ -451,7 +458,7 @@ fn is_running(entries: &[LedgerEntry]) -> bool {
     entries.iter().any(|entry| entry.record.outcome == Outcome::Running)
 }
 
-/// Gives a record its outcome.
+/// Writes the outcome, and the failure reason if any, into a duty record.
 pub(crate) fn settle(record: &mut DutyRecord, end: impl Into<End>) {
     let (outcome, reason) = match end.into() {
         End::Submitted => (Outcome::Submitted, None),

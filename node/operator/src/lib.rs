@@ -1,4 +1,5 @@
-//! The conductor: slot clock, schedule, one task per committee, effects in their order, duty ledger.
+//! Performs an operator's duties: slot clock, schedule, one task per committee, safety guards and duty
+//! ledger.
 //!
 //! ```text
 //! state (registry, beacon nodes)                         intake (network)
@@ -13,7 +14,8 @@
 //! committee/effects: stores, signs, publishes, sets timers and submits, in the order that the machine gave
 //! ```
 //!
-//! [`Conductor::start`] starts all of it; its [`Overview`] tells how it goes. An [`Observer`] keeps the same state and ledger without a key.
+//! [`Conductor::start`] starts all of these tasks, and its [`Overview`] reports their status. An [`Observer`]
+//! keeps the same state and ledger without an operator key.
 
 mod batching;
 mod clock;
@@ -64,7 +66,7 @@ pub use state::ranks::Rank;
 pub use state::selection::{Selected, Selection};
 pub use state::validator_statuses::Statuses;
 
-/// The pure rules of a block's rounds, for the model in `node/models`.
+/// The pure rules for the QBFT rounds of a block proposal, exported for the model in `node/models`.
 pub mod block_rounds {
     pub use crate::committee::blocks::check::Objection;
     pub use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};

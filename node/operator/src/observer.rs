@@ -1,5 +1,6 @@
-//! A node without an operator key. It validates and relays the gossip of the committees that it observes, and keeps a ledger of their
-//! attestations, sync committee messages and blocks. It has no vault, and publishes nothing of its own.
+//! An observer is a node without an operator key. It validates and relays the gossip of the committees that
+//! it observes, and keeps a ledger of their attestations, sync committee messages and blocks. It has no vault
+//! and publishes no messages of its own.
 
 pub mod dry_run;
 mod gossip;
@@ -37,9 +38,9 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// What an observer works with.
+/// The services and settings that [`Observer::start`] needs.
 pub struct ObserverParts {
-    /// The network and its chain.
+    /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
     /// The threads that verify signatures.
     pub pool: CryptoPool,
@@ -49,17 +50,17 @@ pub struct ObserverParts {
     pub network: NetworkHandle,
     /// Its events.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// The registry's state, with the observed validators as its own.
+    /// The current operators and validators of the SSV contract. The observed validators count as our own.
     pub directories: watch::Receiver<Arc<Directory>>,
-    /// How far the registry is read.
+    /// The sync progress of the contract's registry.
     pub registry: watch::Receiver<RegistryStatus>,
-    /// The journal of duties.
+    /// The on-disk journal of duty records.
     pub log: DutyLog,
-    /// In a trial: whose duties it checks as if it had to sign.
+    /// If set, the observer also simulates one operator's duties without signing (`capstan trial`).
     pub dry_run: Option<Arc<DryRun>>,
 }
 
-/// A running observer. Its tasks end when it is dropped.
+/// A running node that follows committees without an operator key. Dropping it aborts its tasks.
 pub struct Observer {
     overview: Arc<Overview>,
     tasks: Tasks,
@@ -126,25 +127,25 @@ impl Observer {
         Ok(Self { overview: node, tasks })
     }
 
-    /// Waits until one of its tasks ends, which none does while the node runs; says which.
+    /// Waits until one of the tasks ends, and returns its name. No task ends in normal operation.
     pub async fn ended(&self) -> &'static str {
         self.tasks.ended().await
     }
 
-    /// Ends the tasks and writes to the journal what is known of duties.
+    /// Stops the tasks and flushes the pending duty records to the journal.
     pub async fn close(&self) {
         self.tasks.stop();
         self.overview.journal.flush().await;
     }
 
-    /// What it knows of validators, duties and gossip.
+    /// Returns a read-only view of the observed validators, their duties and gossip.
     #[must_use]
     pub fn overview(&self) -> Arc<Overview> {
         Arc::clone(&self.overview)
     }
 }
 
-/// Keeps the directory and the topics up to date.
+/// Keeps the registry snapshot and the gossip subscriptions up to date.
 async fn follow_registry(
     node: Arc<Overview>,
     network: NetworkHandle,

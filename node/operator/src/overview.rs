@@ -1,4 +1,4 @@
-//! What a running node knows of its validators, their duties and gossip. Read-only.
+//! A read-only view of a running node's validators, their duties and gossip.
 
 mod committees;
 mod readiness;
@@ -36,78 +36,86 @@ use crate::state::duty_cache::{Coverage, DutyCache};
 use crate::state::ranks::{Rank, RankTable};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
-/// How the conductor stands.
+/// A snapshot of the state of an operator's node, for the API and the readiness check.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Status {
-    /// Validators on the network.
+    /// The number of validators registered on the SSV network.
     pub known_validators: usize,
-    /// Validators that this operator has a share of, liquidated ones included.
+    /// Validators of which this operator holds a share, including liquidated ones.
     pub own_validators: usize,
-    /// Peers through which another copy of this operator is searched for; `None` when that is over, and duties are done.
+    /// During the search for a duplicate instance, the number of peers that it uses. `None` once duties are
+    /// performed.
     pub searching: Option<usize>,
-    /// That takes longer than it should, and duties are left out for it.
+    /// The search for a duplicate instance is overdue, and duties are being skipped because of it.
     pub searches_in_vain: bool,
-    /// The first search is over. A later one follows a pause, such as one without peers.
+    /// The first search for a duplicate instance has finished. The search is repeated after an interruption,
+    /// such as a time without peers.
     pub has_worked: bool,
     /// Shares that can sign.
     pub ready_shares: usize,
     /// The health of our committees.
     pub committees: Arc<Committees>,
-    /// Of the validators in the doppelganger check, those that are new or of a lower rank while others sign, where the node serves several owners.
+    /// Validators in the doppelganger check that are new or of a lower rank. Counted only if the node serves
+    /// several owners and other validators are signing.
     pub watched_newcomers: usize,
-    /// Shares that stopped because their record could not be written.
+    /// Shares that stopped signing because a write to the slashing protection database failed.
     pub stopped_shares: usize,
-    /// Duties of our validators are known for the current epoch.
+    /// Whether our validators' duties for the current epoch are known.
     pub duties_known: bool,
-    /// The sums of the ledger.
+    /// Totals of duties by outcome since the node started.
     pub balance: Balance,
-    /// Journal writes that were left out.
+    /// The number of journal writes that were dropped.
     pub journal_writes_left_out: u64,
     /// Gossip messages refused, by rule.
     pub refusals: Vec<(&'static str, u64)>,
-    /// Accepted messages dropped at a bound, by reason.
+    /// Messages and work dropped at a capacity limit, by reason.
     pub drops: Vec<(&'static str, u64)>,
-    /// Validators under observation; `None` without doppelganger protection.
+    /// Progress of the doppelganger check, or `None` if it is disabled.
     pub observation: Option<DoppelgangerStatus>,
-    /// How old the registry is.
+    /// The age of the last execution block synced into the registry.
     pub registry_age: RegistryAge,
-    /// Our clock against the beacon nodes'.
+    /// The offset of our clock from the beacon nodes' clocks.
     pub clock: ClockState,
-    /// Operators that register validators with builders in another way than we do.
+    /// Operators whose builder registrations differ from ours.
     pub disagreements: Vec<Disagreement>,
-    /// Blocks of the own beacon node whose fees go to another address than the owner's.
+    /// Blocks from our beacon node whose fee recipient was not the owner's.
     pub strange_blocks: u64,
-    /// How the latest votes went.
+    /// The outcomes of the latest committee duties.
     pub results: Results,
     /// How long work waits for the processor.
     pub lag: Lag,
-    /// Shares that are not armed until the clock is certain.
+    /// Shares that are not armed for signing until our clock has been confirmed.
     pub waiting_shares: usize,
-    /// Shares that are held to the plain floor until a beacon node tells the justified epoch.
+    /// Shares whose source watermark stays at the conservative floor until a beacon node reports the
+    /// justified epoch.
     pub open_sources: usize,
-    /// Validators that came from other operators, and wait until the chain shows no sign of a split.
+    /// Validators that moved here from other operators, and wait until the chain shows no sign of a split.
     pub held_after_moves: usize,
-    /// Shares whose watermarks are ahead of the chain, so that they refuse its votes.
+    /// Shares whose watermarks are ahead of the chain, so that they refuse its attestations.
     pub blocked_shares: usize,
-    /// No share votes for the rest of this epoch: the history is new, restored or long unused, or the registry was rebuilt.
+    /// No share attests for the rest of this epoch, because the slashing protection database is new, restored
+    /// or long unused, or the registry was rebuilt.
     pub sits_out: bool,
-    /// Validators of which it is not known whether they have duties.
+    /// Our validators whose beacon chain status, and hence whose duties, are unknown.
     pub unknown_validators: usize,
-    /// Why the last question for our validators failed.
+    /// The error of the last status request for our validators, if it failed.
     pub validators_failure: Option<String>,
-    /// A kind of duty that no beacon node gives.
+    /// A kind of duty that the beacon nodes persistently fail to provide.
     pub unknown_duties: Option<&'static str>,
-    /// The slot up to which this operator is silent, because it spoke in it under a clock that was ahead.
+    /// The slot up to which this operator sends nothing, because it already sent messages for it while its
+    /// clock was ahead.
     pub silent_until: Option<Slot>,
-    /// The slot of the beacon nodes' newest blocks, if our clock is more than a slot behind it. Their dates do not show that when they share the clock.
+    /// The beacon nodes' head slot, if our clock is more than a slot behind it. Comparing clocks does not
+    /// reveal this when the beacon nodes run on our host.
     pub chain_ahead: Option<Slot>,
-    /// The slot that a committee of ours votes in, if our clock is more than a slot behind it. A beacon node that shares the clock takes no such block.
+    /// The slot that one of our committees is working on, if our clock is more than a slot behind it. A
+    /// beacon node that shares our wrong clock rejects such blocks, so its head does not reveal this.
     pub committee_ahead: Option<Slot>,
-    /// Why the signing history takes no writes.
+    /// The error that makes writes to the slashing protection database fail.
     pub history_failure: Option<String>,
     /// Proposals that failed since the node started.
     pub failed_proposals: u64,
-    /// The length of a slot.
+    /// The slot length in milliseconds.
     pub slot_millis: u64,
 }
 
@@ -125,12 +133,12 @@ pub struct Overview {
     pub(crate) verdicts: Verdicts,
     pub(crate) drops: Drops,
     pub(crate) findings: ArcSwap<CheckResults>,
-    /// `None` in a node that signs nothing.
+    /// `None` in an observer, which signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
 }
 
 impl Overview {
-    /// How it goes.
+    /// Returns a snapshot of the node's status.
     #[must_use]
     pub fn status(&self) -> Status {
         let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
@@ -140,7 +148,8 @@ impl Overview {
             Presence::Silent => Some(0),
             Presence::Active => None,
         });
-        // The duties of a validator that has just come take a moment, and anybody can add one in every block.
+        // Only established clusters count: fetching a new validator's duties takes time, and anyone can
+        // register a validator in every block.
         let order = self.rank_table();
         let asked = self.statuses.own(&directory, |validator| {
             validator.attests_in(epoch)
@@ -150,7 +159,7 @@ impl Overview {
         let (findings, unknown_validators) =
             (**self.findings.load(), self.statuses.unknown(&directory, epoch));
         let validators_failure = self.statuses.failure();
-        // Anybody can register a validator, and the first question for it takes a moment.
+        // Unknown validators alone do not count: anyone can register one, and its first lookup takes time.
         let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
         Status {
             known_validators: directory.known_validators(),
@@ -193,7 +202,7 @@ impl Overview {
         }
     }
 
-    /// [`Status::waiting_shares`], without a pass over all validators.
+    /// Returns [`Status::waiting_shares`] without iterating over all validators.
     #[must_use]
     pub fn waiting_shares(&self) -> usize {
         self.signing.as_ref().map_or(0, |context| context.signer.shares_awaiting_clock())
@@ -223,7 +232,7 @@ impl Overview {
         self.signing.as_ref().map(|context| Arc::clone(&context.ranks.now())).unwrap_or_default()
     }
 
-    /// [`Status::committee_ahead`], by the word of established committees.
+    /// Computes [`Status::committee_ahead`], trusting established committees only.
     fn committee_ahead(&self, directory: &Directory, now: Slot) -> Option<Slot> {
         let order = self.rank_table();
         self.guards.quorums.slot_of_peers_ahead(directory, now, |committee| {
@@ -231,31 +240,32 @@ impl Overview {
         })
     }
 
-    /// The rank of an owner's cluster in a committee; `None` in a node that signs nothing.
+    /// Returns the rank of an owner's cluster in a committee, or `None` in an observer.
     #[must_use]
     pub fn rank(&self, committee: CommitteeId, owner: Address) -> Option<Rank> {
         Some(self.signing.as_ref()?.ranks.now().of_cluster((committee, owner)))
     }
 
-    /// What the duties of each owner have cost in the last [`Cost::SLOTS`] slots.
+    /// Returns the work caused by each owner's duties in the last [`Cost::SLOTS`] slots.
     #[must_use]
     pub fn costs(&self) -> BTreeMap<Address, Cost> {
         self.signing.as_ref().map(|context| context.costs.by_owner(self.clock.slot())).unwrap_or_default()
     }
 
-    /// The operators of this node's committees.
+    /// Returns the operators of all our committees.
     #[must_use]
     pub fn operators(&self) -> std::collections::BTreeSet<types::OperatorId> {
         self.directory.load().own_committees().flat_map(|own| &own.members).copied().collect()
     }
 
-    /// Whether any share can sign.
+    /// Returns `true` if at least one share can sign.
     #[must_use]
     pub fn can_sign(&self) -> bool {
         self.signing.as_ref().is_some_and(|context| context.signer.ready_shares() > 0)
     }
 
-    /// Whether a validator of this node proposes in a slot; `None` while the proposers of its epoch are not known.
+    /// Returns whether one of our validators proposes in `slot`, or `None` if the epoch's proposers are
+    /// unknown.
     #[must_use]
     pub fn proposes(&self, slot: Slot) -> Option<bool> {
         let (directory, epoch) = (self.directory.load(), self.clock.rules().network.epoch_of(slot));
@@ -267,7 +277,7 @@ impl Overview {
             .then(|| self.duty_cache.proposers(epoch, slot).iter().any(is_own))
     }
 
-    /// Who proposes in a slot, be it a validator of this node or not; `None` unless the proposers of its epoch are known.
+    /// Returns the proposer of `slot`, ours or not, or `None` if the epoch's proposers are unknown.
     #[must_use]
     pub fn proposer(&self, slot: Slot) -> Option<types::ValidatorIndex> {
         let epoch = self.clock.rules().network.epoch_of(slot);
@@ -279,7 +289,7 @@ impl Overview {
         self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
     }
 
-    /// Every validator of this node, in the order of their keys, and then those that were removed since the start.
+    /// Returns our validators ordered by public key, followed by those removed since the node started.
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
         let mut all = condition::of_own_validators(&self.directory.load(), &self.statuses, &self.stopped());
@@ -290,37 +300,37 @@ impl Overview {
         all
     }
 
-    /// How often a validator entered this condition since the start.
+    /// Returns how many times a validator has entered `condition` since the node started.
     #[must_use]
     pub fn entered(&self, condition: Condition) -> u64 {
         self.guards.conditions.entered(condition)
     }
 
-    /// What the beacon chain knows of the validators on this node's subnets.
+    /// Returns the beacon chain status of the validators on our subnets.
     #[must_use]
     pub fn beacon_statuses(&self) -> Statuses {
         self.statuses.all()
     }
 
-    /// What became of gossip messages since the start.
+    /// Returns the counts of gossip validation verdicts since the node started.
     #[must_use]
     pub fn gossip(&self) -> GossipCounts {
         self.verdicts.counts()
     }
 
-    /// How duties ended and how long they took since the node started.
+    /// Returns the outcome and latency metrics of duties since the node started.
     #[must_use]
     pub fn figures(&self) -> Figures {
         self.ledger.figures()
     }
 
-    /// Wrong blocks since the node started, by leader and flaw.
+    /// Returns the number of faulty blocks since the node started, by leader and flaw.
     #[must_use]
     pub fn wrong_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
         self.ledger.wrong_blocks()
     }
 
-    /// The duties of one slot, from memory and, for older ones, from the journal.
+    /// Returns the duty records of `slot`, from memory or, for older slots, from the journal.
     ///
     /// # Errors
     /// [`LogError`] if the journal is not readable.
@@ -328,7 +338,7 @@ impl Overview {
         self.ledger.records_with_journal(slot, &self.log)
     }
 
-    /// The duties of a recent slot that have no record because their shares could not sign yet.
+    /// Returns the duties of a recent slot that have no record because their shares could not sign yet.
     #[must_use]
     pub fn waiting_duties(&self, slot: Slot) -> Vec<(types::ValidatorIndex, journal::DutyRole)> {
         self.ledger.waiting_in(slot)

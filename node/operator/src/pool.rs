@@ -1,7 +1,8 @@
-//! The threads for cryptography. Nothing that takes more than some microseconds runs on the I/O threads.
+//! The thread pool for cryptography. Work that takes more than a few microseconds must not run on the I/O
+//! threads.
 //!
-//! **Bound**: [`CryptoPool::QUEUE`] jobs of each [`Priority`] wait or run at once. A further caller waits for a place, which delays only its own
-//! committee.
+//! **Bound**: [`CryptoPool::QUEUE`] jobs per [`Priority`] are queued or running. Further callers wait, which
+//! delays only their own committee.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
@@ -13,24 +14,25 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, oneshot};
 use types::RunnerRole;
 
-/// Which work a free thread takes.
+/// The order in which free threads take queued jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Priority {
-    /// Votes and blocks, and whatever holds up a committee's task.
+    /// Attestations, blocks, and any work that blocks a committee's task.
     First,
-    /// Only when nothing of that waits.
+    /// Work that runs only when no `First` job is queued.
     Later,
-    /// Everything but blocks of clusters that are new or failing.
+    /// All work of new or failing clusters, except their blocks.
     Unproven,
-    /// The same of owners that the operator serves last.
+    /// All work, except blocks, of the owners that the operator has chosen to serve last.
     Last,
 }
 
-/// How many priorities there are.
+/// The number of variants of [`Priority`].
 const PRIORITIES: usize = 4;
 
 impl Priority {
-    /// Votes and blocks earn the income; an aggregate that is left out costs its validator nothing.
+    /// Returns the priority of a role. Attestations and blocks earn rewards, whereas a missed aggregate costs
+    /// its validator nothing.
     pub(crate) const fn of(role: RunnerRole) -> Self {
         match role {
             RunnerRole::Committee | RunnerRole::Proposer | RunnerRole::PayloadAttester => Self::First,
@@ -45,22 +47,22 @@ impl Priority {
     }
 }
 
-/// The work was lost: the node is stopping, or the work failed by a defect.
+/// A job returned no result, because the node is shutting down or the job panicked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a crypto worker returned no result")]
 pub struct PoolClosed;
 
-/// Why the pool did not start.
+/// The threads of the crypto pool could not be started.
 #[derive(Debug, thiserror::Error)]
 #[error("cannot start the crypto worker threads: {0}")]
 pub struct PoolError(#[from] std::io::Error);
 
-/// Threads for the operator's duties, and others for gossip that the node only relays.
+/// Threads for the cryptography of our duties, and separate threads for validating relayed gossip.
 #[derive(Debug, Clone)]
 pub struct CryptoPool {
     pub(crate) duties: Arc<Threads>,
     pub(crate) relay: Arc<Threads>,
-    /// By priority.
+    /// Limits the queued and running jobs of each priority.
     permits: [Arc<Semaphore>; PRIORITIES],
 }
 
@@ -76,13 +78,15 @@ impl std::fmt::Debug for JobQueues {
     }
 }
 
-// The lock is held for plain queue operations that do not panic half-way.
+// Ignore poisoning: the lock is only held for queue operations that cannot panic halfway.
 fn lock(waiting: &Mutex<JobQueues>) -> MutexGuard<'_, JobQueues> {
     waiting.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A fixed set of threads, which take jobs by priority and then in order: the blocking threads of a runtime that does nothing else. They sleep when idle.
-/// Those of a pool for parallel loops would spin, as jobs come one by one here, thousands a minute.
+/// A fixed set of threads that run jobs by priority, then in arrival order.
+///
+/// They are the blocking threads of a dedicated Tokio runtime, and sleep when idle. A work-stealing pool
+/// would spin between jobs, which arrive singly here, thousands per minute.
 #[derive(Debug)]
 pub(crate) struct Threads {
     runtime: Option<Runtime>,
@@ -90,7 +94,7 @@ pub(crate) struct Threads {
     waiting: Arc<Mutex<JobQueues>>,
 }
 
-/// Idle threads stay.
+/// Long enough that idle threads never exit.
 const IDLE_KEEP_ALIVE: Duration = Duration::from_secs(1 << 30);
 
 impl Threads {
@@ -103,10 +107,11 @@ impl Threads {
         Ok(Arc::new(Self { runtime: Some(runtime), count, waiting: Arc::default() }))
     }
 
-    /// Starts a job; the caller bounds their number. A panic is logged: one message of a peer must not end the node.
+    /// Queues a job; the caller limits their number. A panic is caught and logged, so that a peer's message
+    /// cannot crash the node.
     pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
         lock(&self.waiting).0[priority as usize].push_back(Box::new(work));
-        // One turn for each job; which job gets it is chosen when a thread is free.
+        // Spawn one runtime task per job. It picks the most urgent job only once it has a thread.
         let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
             let mut jobs = lock(&waiting);
@@ -121,7 +126,7 @@ impl Threads {
         }
     }
 
-    /// How many jobs run at once.
+    /// Returns the number of threads.
     pub(crate) const fn count(&self) -> usize {
         self.count
     }
@@ -129,7 +134,7 @@ impl Threads {
 
 impl Drop for Threads {
     fn drop(&mut self) {
-        // Waiting for the threads is not possible where tasks run.
+        // Shut down in the background, because blocking is not allowed inside an async task.
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
@@ -137,13 +142,14 @@ impl Drop for Threads {
 }
 
 impl CryptoPool {
-    /// Jobs that wait or run at once.
+    /// Maximum number of queued and running jobs per priority.
     pub const QUEUE: usize = 1024;
 
-    /// A pool with a thread on each core for duties, and on every second core for relaying: a flood leaves half of the machine free.
+    /// Starts one thread per core for duties, and one per two cores for relaying, so that a gossip flood
+    /// leaves half of the host's cores free.
     ///
     /// # Errors
-    /// [`PoolError`] if the system gives no threads.
+    /// [`PoolError`] if the threads cannot be started.
     pub fn start() -> Result<Self, PoolError> {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
         Ok(Self {
@@ -153,10 +159,10 @@ impl CryptoPool {
         })
     }
 
-    /// Runs one job of a duty and gives back what it returns.
+    /// Runs `work` on the duty threads at the highest priority, and returns its result.
     ///
     /// # Errors
-    /// [`PoolClosed`] if the work was lost, which only happens while the node stops, or by a defect.
+    /// [`PoolClosed`] if the node is shutting down or the work panicked.
     pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
@@ -164,7 +170,7 @@ impl CryptoPool {
         self.run_at(Priority::First, work).await
     }
 
-    /// As [`Self::run`], with a priority.
+    /// Runs `work` on the duty threads at the given priority, and returns its result.
     pub(crate) async fn run_at<T: Send + 'static>(
         &self,
         priority: Priority,
@@ -176,7 +182,7 @@ impl CryptoPool {
         self.duties.spawn(priority, move || {
             let result = work();
             drop(place);
-            // Nobody waits for the answer any more when the asking task was stopped.
+            // The receiver is gone if the calling task was cancelled.
             let _ = answer.send(result);
         });
         answered.await.map_err(|_| PoolClosed)

@@ -1,7 +1,8 @@
-//! The schedule: at each slot every committee of ours gets its duties. Proposals, selection proofs, registrations and exits begin with
-//! the slot; votes get the word to start when the head of the slot is known, or when a third of the slot is over.
+//! The schedule hands each of our committees its duties in every slot. Proposals, selection proofs,
+//! registrations and exits start with the slot. Committee duties (attestations and sync committee messages)
+//! start on the slot's head event, or a third into the slot.
 //!
-//! A duty is scheduled when it stands in the ledger. Who has which duty is [`crate::schedule::plan`]'s.
+//! A duty counts as scheduled once it has a ledger record. [`crate::schedule::plan`] determines the duties.
 
 pub(crate) mod assign;
 pub(crate) mod begun_preferences;
@@ -44,54 +45,57 @@ use crate::state::ranks::Rank;
 use crate::state::registrations::is_current;
 use crate::state::validator_statuses::Statuses;
 
-/// The task that schedules.
+/// The task that hands each committee its duties in every slot.
 pub(crate) struct Schedule {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
     pub routes: Arc<Routes>,
     pub heads: watch::Receiver<Option<SeenHead>>,
     pub changes: FeeRecipientChanges,
-    /// The preferences for proposals to come that were begun.
+    /// The proposer preferences duties that have already been started for future proposals.
     pub preferences: BegunPreferences,
-    /// How another copy of this operator is searched for; `None` if the search is turned off.
+    /// Searches for a duplicate instance of this operator. `None` if that check is disabled.
     pub searcher: Option<Arc<DuplicateSearcher>>,
     pub used: UsedSlots,
 }
 
-/// Who has validators, and what the chain says of them, as one slot begins: everything about that slot is planned by the same.
+/// The registry and the validator statuses at the start of a slot, so that the whole slot is planned from
+/// consistent data.
 struct Snapshot {
     directory: Arc<Directory>,
     statuses: Statuses,
 }
 
-/// A vote that is prepared, and waits for the word to start.
+/// A committee duty that has been prepared and waits for the signal to start.
 pub(crate) struct PreparedCommitteeDuty {
     mailbox: Mailbox,
     id: RunId,
     rank: Rank,
 }
 
-/// Slots that a node sleeps through, or is without any peer, after which another copy may have taken its place.
+/// After being suspended or without peers for this many slots, the node searches for a duplicate instance
+/// again, since one may have been started in its place.
 const MAX_ABSENCE_SLOTS: u64 = 3;
-/// When new proposals are looked for in an epoch's last slot, in twelfths of it.
+/// When to poll for new proposals during an epoch's last slot, in twelfths of the slot.
 const LAST_SLOT_POLLS_TWELFTHS: [u64; 2] = [6, 10];
-/// Why nothing is done in a slot.
+/// The reason recorded for duties that are skipped during the search for a duplicate instance.
 const SEARCHING: &str = "the duplicate instance check had not passed yet";
 
-/// Why aggregates and contributions are left out.
+/// The reason recorded for aggregates and contributions that are skipped under load.
 const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
 
-/// What speaks against our being the only copy still.
+/// Signs that a duplicate instance may have started since the last search.
 #[derive(Debug, Default)]
 struct DuplicateRisk {
-    /// The search had no committee to ask in.
+    /// The last search sent no probe, because this operator had no committee.
     has_not_asked: bool,
-    /// Slots without any peer.
+    /// The number of consecutive slots without any peer.
     slots_without_peers: u64,
 }
 
 impl DuplicateRisk {
-    /// Whether to search again, as a slot begins before which `slept` others were slept through.
+    /// Returns `true` if the search for a duplicate instance must be repeated. Called once per slot; `slept`
+    /// is the number of slots that the node has just missed.
     fn needs_search(&mut self, slept: u64, peers: usize, has_committee: bool) -> bool {
         self.slots_without_peers = if peers == 0 { self.slots_without_peers.saturating_add(1) } else { 0 };
         slept >= MAX_ABSENCE_SLOTS
@@ -100,17 +104,17 @@ impl DuplicateRisk {
     }
 }
 
-/// What the clock says to a schedule that waits for a slot.
+/// What the schedule does next, given the current slot.
 #[derive(Debug, PartialEq, Eq)]
 enum NextStep {
-    /// Wait for this slot; an earlier one than before if the clock was set back.
+    /// Wait for this slot. It is earlier than the awaited one if the clock was set back.
     Wait(Slot),
-    /// It is this slot; those from `missed` up to it were slept through.
+    /// Run `slot`. The slots `missed..slot` passed while the node was suspended.
     Run { missed: Slot, slot: Slot },
 }
 
-/// Duties of slots further back than `kept` are not in the duty cache any more, so there is nothing to record of them, however far the clock
-/// has jumped.
+/// Compares the awaited slot `next` with the clock. At most `kept` slots count as missed, because the duty
+/// cache holds no older duties to record.
 fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     match now {
         Some(slot) if slot >= next => NextStep::Run { missed: next.max(slot.saturating_sub(kept)), slot },
@@ -119,7 +123,8 @@ fn next_step(next: Slot, now: Option<Slot>, kept: u64) -> NextStep {
     }
 }
 
-/// The head of this slot or of a later one. CallTimer for ever when nobody tells of heads any more: then the clock starts duties.
+/// Waits for a head event of `slot` or later. Never returns if the sender is gone, so that the caller's timer
+/// starts the duties.
 pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>, slot: Slot) -> SeenHead {
     if let Ok(head) = heads.wait_for(|head| head.is_some_and(|head| head.slot >= slot)).await
         && let Some(head) = *head
@@ -143,13 +148,14 @@ impl Schedule {
             let (mut missed, slot) = match next_step(next, clock.now(), kept) {
                 NextStep::Run { missed, slot } => (missed, slot),
                 NextStep::Wait(slot) => {
-                    // With a clock that was ahead nobody has heard our question: it was about a slot to come.
+                    // Our clock was ahead, so peers ignored our probe as being for a future slot. Search
+                    // again.
                     if next.saturating_sub(slot.get()).get() >= MAX_ABSENCE_SLOTS && self.searcher.is_some() {
                         (first, risk) = self.first_slot().await;
                         next = first;
                         continue;
                     }
-                    // With a clock that was set back by less, the consensus in which we asked is not joined.
+                    // After a smaller step back of the clock, still skip the slot in which we sent the probe.
                     next = if self.searcher.is_some() { slot.max(first) } else { slot };
                     clock.try_sleep_until(clock.start_of(next)).await;
                     continue;
@@ -178,7 +184,7 @@ impl Schedule {
         }
     }
 
-    /// A slot whose duties are taken on.
+    /// Prepares and starts all duties of `slot`.
     async fn run_slot(&mut self, slot: Slot) {
         let prepared = self.prepare(slot).await;
         self.send_registrations(slot);
@@ -187,7 +193,8 @@ impl Schedule {
         self.add_last_preferences(slot).await;
     }
 
-    /// The block of an epoch's last slot may bring a reorg that gives us the very next one. Its preferences cannot wait for the next slot.
+    /// In an epoch's last slot, sends proposer preferences for newly assigned proposals. That slot's block
+    /// can cause a reorg that gives us the very next proposal, whose preferences cannot wait.
     async fn add_last_preferences(&mut self, slot: Slot) {
         let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
         if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
@@ -212,9 +219,12 @@ impl Schedule {
         }
     }
 
-    /// The first slot whose duties are taken on. A node that starts in the middle of a slot begins with the next one: this slot's
-    /// consensus is under way. One that may not be the only copy of its operator first searches through a whole slot. Without any peer it searches on: it could
-    /// do nothing, and after a few slots its duties fail in its ledger.
+    /// Returns the first slot whose duties the node performs. That is at least the next slot, since the
+    /// current slot's consensus is already under way.
+    ///
+    /// If enabled, the search for a duplicate instance runs first, for a whole slot. Without peers it
+    /// continues, as no duty could succeed anyway; after a few slots the skipped duties are recorded as
+    /// failed.
     async fn first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
         let Some(searcher) = &self.newcomer else { return (start.next(), DuplicateRisk::default()) };
@@ -240,9 +250,11 @@ impl Schedule {
         }
     }
 
-    /// A slot whose duties are not taken on, because the node slept through it or for what `why` says: they are scheduled, and have failed.
+    /// Records the duties of `slot` as scheduled and failed. `why` gives the reason, or is `None` if the node
+    /// was suspended during the slot.
     async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
-        // A slot that our clock has invented would stand in the ledger as failed when it really comes.
+        // Skip a slot that only our clock has reached, or it would already be recorded as failed when it
+        // really arrives.
         if !self.context.signer.is_witnessed(slot) {
             return;
         }
@@ -250,7 +262,8 @@ impl Schedule {
         let share_watermarks = self.share_watermarks(slot, &snapshot).await;
         for (committee, plan) in self.plan(slot, &snapshot, &share_watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
-            // A cause that has a name stands in the status for as long as it lasts.
+            // A named reason already shows in the node's status, so only unexplained misses count as failures
+            // there.
             if why.is_none() && !plan.committee_duties.is_empty() {
                 self.context.record_committee_duty_result(
                     slot,
@@ -261,7 +274,7 @@ impl Schedule {
         }
     }
 
-    /// Records duties that are not taken on.
+    /// Records a committee's duties as failed without starting them.
     fn fail_duties(&self, slot: Slot, committee: CommitteeId, duties: &[ValidatorDuty], why: Option<&str>) {
         let ledger = &self.context.ledger;
         ledger.schedule(self.epoch_of(slot), committee, duties);
@@ -276,7 +289,7 @@ impl Schedule {
         self.context.journal.write(slot, committee);
     }
 
-    /// Leaves out aggregates and contributions while votes fail for want of processor time.
+    /// Skips aggregates and contributions while committee duties are failing for lack of processor time.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
         if guards.lag().is_starved && guards.results.at(slot, network.slots_per_epoch()).failed_here > 0 {
@@ -286,9 +299,12 @@ impl Schedule {
         }
     }
 
-    /// Gives every committee its duties, and the word to start to those that begin with the slot; returns the prepared, which wait.
-    /// In a fork that this node cannot follow nobody gets any: what it signed would be invalid, or worse. Nor in a slot that the beacon nodes know to be
-    /// far ahead: nobody would listen, and the record of it would keep this node silent until then.
+    /// Sends every committee its duties, and starts those that begin with the slot. Returns the committee
+    /// duties, which wait for the head event.
+    ///
+    /// No duties are sent in a fork that this node does not support, where its signatures would be invalid or
+    /// harmful. Nor in a slot far ahead of the beacon nodes: peers would ignore our messages, and recording
+    /// the slot would keep this node silent until it arrives.
     pub(crate) async fn prepare(&mut self, slot: Slot) -> Vec<PreparedCommitteeDuty> {
         if self.is_ahead_of_chain(slot) {
             return Vec::new();
@@ -311,15 +327,16 @@ impl Schedule {
         self.dispatch(slot, plans, (&snapshot, &share_watermarks)).await
     }
 
-    /// Whether only our clock has reached this slot.
+    /// Returns `true` if our clock has reached `slot`, but the beacon chain has not.
     fn is_ahead_of_chain(&self, slot: Slot) -> bool {
         let signer = &self.context.signer;
-        // Beacon nodes on this machine share its clock. Then only the lack of blocks shows it, and nothing slashable may be signed anyway.
+        // Beacon nodes on our host share our clock. A wrong clock then shows only as a lack of new blocks, in
+        // which case the registry is too old to sign anything slashable anyway.
         let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
         is_invented || !signer.horizon().includes(slot)
     }
 
-    /// Gives these plans to their committees; returns the prepared, which wait.
+    /// Sends these plans to their committees. Returns the committee duties, which have not been started yet.
     async fn dispatch(
         &self,
         slot: Slot,
@@ -356,7 +373,7 @@ impl Schedule {
         prepared
     }
 
-    /// Gives each duty its rank, and puts the committees in the order of theirs.
+    /// Assigns each duty its cluster's rank, and sorts the committees by rank.
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.now();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
@@ -365,13 +382,14 @@ impl Schedule {
         assigned.sort_by_key(|(id, _)| order.of_committee(*id));
     }
 
-    /// What begins with a slot is sent once, and peers drop it if it comes too early by their clocks.
+    /// Delays the slot's first messages if our clock is ahead. They are sent only once, and peers drop
+    /// messages that are early by their own clocks.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
         self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().lead_millis()).await;
     }
 
-    /// One write before the first message of a slot: that the slot is used, and the start of each consensus in it. A standby group has its claims
-    /// for the former.
+    /// Persists in one write, before the slot's first message, that the slot is used and which consensus
+    /// instances start in it. A standby group tracks used slots by its slot claims instead.
     async fn persist_slot_start(&self, slot: Slot, assigned: &mut [(CommitteeId, SlotAssignments)]) {
         let is_used = !assigned.is_empty() && self.context.identity.own_slots().is_none();
         let mut duties = Vec::new();
@@ -381,14 +399,15 @@ impl Schedule {
         record_starts_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
-    /// Opens the records of duties; those that follow from an event of the contract may be of an earlier slot.
+    /// Creates the ledger records of `duties`. Duties triggered by a contract event may belong to an earlier
+    /// slot.
     fn open_records(&self, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         for slot in slots {
             let of_slot: Vec<_> = duties.iter().filter(|duty| duty.slot == slot).cloned().collect();
             self.context.ledger.schedule(self.epoch_of(slot), committee, &of_slot);
             self.context.journal.write(slot, committee);
-            // Every operator of a committee has a word in its prepared, and not in everything else.
+            // Only committee duties are expected to draw a message from every operator.
             if of_slot
                 .iter()
                 .any(|duty| matches!(duty.role, BeaconRole::Attester | BeaconRole::SyncCommittee))
@@ -398,21 +417,21 @@ impl Schedule {
         }
     }
 
-    /// The registrations of validators whose owners have a new fee recipient.
+    /// Plans validator registrations for the owners that have changed their fee recipient.
     fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let due = self.changes.due(self.context.clock.rules(), snapshot.directory.block, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 
-    /// The preferences for proposals after this slot: begun once, and anew when the chain has changed under them. None for proposals of a fork that this
-    /// node cannot follow.
+    /// Plans proposer preferences for proposals after `slot`: once each, and again if the dependent root
+    /// changes. Skips proposals in a fork that this node does not support.
     fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let forks = self.context.beacon.fork_notices();
         let mut proposals = self.preferences.due(slot, self.duty_cache.preferences_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
         let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
-            // What a quorum must agree on, for whoever compares operators.
+            // Log the values that a quorum must agree on, so that operators can compare them.
             tracing::info!(
                 proposal = %duty.slot, validator = %duty.validator_index, gas_limit = preferences.target_gas_limit,
                 fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
@@ -423,7 +442,8 @@ impl Schedule {
         plans
     }
 
-    /// Exits whose time has come; one of a validator that the chain does not know yet has to wait.
+    /// Adds the voluntary exits that are due. An exit waits while the beacon chain does not know its
+    /// validator.
     fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let due = self.context.exits.due(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
@@ -459,7 +479,8 @@ impl Schedule {
         factory.assign(plan)
     }
 
-    /// Builders forget: the registrations whose turn it is go out again, off the path of duties. From Gloas on nobody reads them.
+    /// Resends, in the background, the validator registrations that are due in this slot, because builders
+    /// expire them. Registrations are not used from Gloas on.
     fn send_registrations(&self, slot: Slot) {
         if self.context.clock.rules().forks_at(slot).beacon.is_gloas() {
             return;
@@ -485,7 +506,8 @@ impl Schedule {
         }
     }
 
-    /// Gives votes the word to start, on the head of the slot or on the clock.
+    /// Starts the committee duties on the slot's head event, or when attestations are due, whichever comes
+    /// first.
     async fn begin(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
@@ -495,7 +517,7 @@ impl Schedule {
             head = wait_for_head(&mut self.heads, slot) => Some(head),
             _ = &mut clock_says => None,
         };
-        // A head of a later slot: our clock is behind, and there is no time to lose.
+        // A head of a later slot means that our clock is behind, so start at once.
         let head = first.filter(|head| head.slot == slot);
         let start = head.map_or(Start::CLOCK, |head| Start {
             cause: StartCause::HeadEvent,
@@ -503,13 +525,14 @@ impl Schedule {
             head_source: head.head_source,
         });
         self.begin_by_rank(slot, prepared, start).await;
-        // The next slot must not begin before this one has run a third, whatever heads say.
+        // Even after an early head event, wait until attestations are due before moving on to the next slot.
         if first.is_some() {
             clock_says.await;
         }
     }
 
-    /// Established votes begin at once, and the others when those are through.
+    /// Starts the committee duties of established clusters at once, and those of lower ranks after they have
+    /// finished.
     pub(crate) async fn begin_by_rank(
         &self,
         slot: Slot,
@@ -537,14 +560,14 @@ impl Schedule {
         Snapshot { directory: self.context.directory.load_full(), statuses: self.context.statuses.all() }
     }
 
-    /// What those have signed that vote or propose in a slot.
+    /// Reads the watermarks of the shares that attest or propose in `slot`.
     async fn share_watermarks(&self, slot: Slot, snapshot: &Snapshot) -> ShareWatermarks {
         let epoch = self.epoch_of(slot);
         let shares = plan::signing_shares(&snapshot.directory, &self.duty_cache, epoch, slot);
         self.context.signer.share_watermarks(shares).await
     }
 
-    /// Who has what to do in a slot, by committee. The ledger learns whose share still waits.
+    /// Plans the duties of `slot` by committee, and records in the ledger which shares may not sign yet.
     fn plan(
         &self,
         slot: Slot,
@@ -560,7 +583,7 @@ impl Schedule {
         plan::plan(&known, slot)
     }
 
-    /// Without the signing history, which only votes and aggregates depend on.
+    /// Returns the inputs for planning, without watermarks: no share may attest or propose under them.
     fn plan_inputs<'a>(&'a self, Snapshot { directory, statuses }: &'a Snapshot) -> PlanInputs<'a> {
         let rules = self.context.clock.rules();
         PlanInputs {

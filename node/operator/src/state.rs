@@ -1,4 +1,4 @@
-//! What this node knows: the registry's validators, their status on the chain, their duties and exits.
+//! The node's cached state: the registry's validators, their beacon chain status, their duties and exits.
 
 pub(crate) mod condition;
 pub(crate) mod costs;

@@ -1,10 +1,10 @@
-//! The conductor's own tasks: watched, because a node without one of them would look well and do nothing.
+//! Supervises the node's long-running tasks. Without one of them, the node would look healthy but do nothing.
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-/// Running tasks. They end with this.
+/// A set of supervised tasks, which are aborted when it is dropped.
 pub(crate) struct Tasks {
     running: Vec<AbortOnDropHandle<()>>,
     stop: CancellationToken,
@@ -18,7 +18,7 @@ impl Default for Tasks {
 }
 
 impl Tasks {
-    /// Starts a task that is not to end before it is stopped.
+    /// Spawns a task that is expected to run until [`Self::stop`] is called.
     pub(crate) fn start(&mut self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
         let (stop, ended) = (self.stop.clone(), self.ended.clone());
         let watched = async move {
@@ -32,7 +32,7 @@ impl Tasks {
         self.running.push(AbortOnDropHandle::new(tokio::spawn(watched)));
     }
 
-    /// Waits until one ends by itself; says which was the first.
+    /// Waits until a task ends unexpectedly, and returns the name of the first one that did.
     pub(crate) async fn ended(&self) -> &'static str {
         let mut ended = self.ended.subscribe();
         if let Ok(name) = ended.wait_for(Option::is_some).await
@@ -43,7 +43,7 @@ impl Tasks {
         std::future::pending().await
     }
 
-    /// Ends all.
+    /// Stops all tasks.
     pub(crate) fn stop(&self) {
         self.stop.cancel();
     }

@@ -1,12 +1,15 @@
-//! How a node finds out, before it takes on duties, whether another copy of its operator is at work.
+//! The search for a duplicate instance of this operator, which a node runs before it takes on duties.
 //!
-//! Gossip brings nobody what he has said himself, and knows him by his network key. Copies of one data folder have the same key, so they would
-//! never hear each other; two with one name also push each other out of their peers' connections. So a node that starts goes among the others as a
-//! stranger, under a name made for this search alone. For a whole slot it listens on the topics of its committees, and it asks ([`crate::intake::probe`]). A copy
-//! that is at work does its duties, and answers; one that has just started asks, too. If nothing is heard in the operator's name, the node takes its own
-//! name, and does the duties of the next slot.
+//! Gossip never delivers a message to the peer id that published it. Instances with copies of one data
+//! directory have the same peer id, so they would never receive each other's messages, and they would evict
+//! each other from their peers' connections. A starting node therefore joins the network under a temporary
+//! peer id. For a whole slot it listens on its committees' topics and sends probes
+//! ([`crate::intake::probe`]). An active duplicate performs duties and answers the probes; one that is
+//! starting sends probes too. If no other message signed by this operator arrives, the node switches to its
+//! own peer id and starts duties in the next slot.
 //!
-//! **Bound**: the network's event queue; a signature is verified only for what this operator alone has signed, and for questions and answers.
+//! **Bound**: the network's event queue. Signatures are verified only for probes and for messages signed by
+//! this operator alone.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -23,48 +26,53 @@ use crate::safety::duplicate_instance::Presence;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
 
-/// Moments of a slot are told in its twelfths: the seconds of the public networks.
+/// Times within a slot are given in twelfths of the slot, which are seconds on the public networks.
 const TWELFTHS_PER_SLOT: u64 = 12;
-/// When there must be somebody to hear another copy from: before the votes of the slot.
+/// The time by which the search must have a peer: before the slot's attestations are due.
 const PEERS_DEADLINE_TWELFTHS: u64 = 3;
-/// From when to when a question is asked, and in which round. Random moments, since peers pass on one of two that they hear at once; after the consensus of
-/// the slot, in which whoever answers would lose its voice; each with room for an answer in the round after it.
+/// For each probe: the start and end of the window in which it is sent, and its QBFT round.
+///
+/// The time is random, because peers forward only one of two probes that arrive together. The windows come
+/// after the slot's consensus, in which an answer would make peers refuse the answering node's regular
+/// messages. Each round leaves the next one free for the answer.
 const QUESTION_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
-/// Slots for which a node waits for a place in a mesh.
+/// Maximum number of slots to wait for a peer to add us to its gossip mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
-/// When the node takes its own name, to have found its peers by the next slot. Whoever was heard to answer by then has not lost a connection to it.
+/// When the node switches to its own peer id, early enough to find peers by the next slot. A duplicate that
+/// answered before this time has lost no connection to us.
 const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
-/// What a node searches with.
+/// The state needed to search for a duplicate instance of this operator.
 pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
-    /// The rules of the intake, with a memory of their own.
+    /// Validates messages like the main intake, but with its own record of seen messages.
     pub intake: Intake,
-    /// How to be on the network under another name; without it the node listens under its own.
+    /// Configuration for a temporary peer id. If `None`, the node searches under its own peer id.
     pub stranger: Option<NetworkConfig>,
-    /// The latest slot in whose consensus an earlier process of this operator has spoken.
+    /// The latest slot in which an earlier run of this node took part in consensus.
     pub spoken: Slot,
     pub used: UsedSlots,
 }
 
-/// What one slot has told.
+/// The result of searching for a duplicate instance during one slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SearchOutcome {
-    /// Nobody else speaks for this operator.
+    /// No other process sent messages as this operator.
     NoDuplicate,
-    /// There is no committee yet in which this operator has a voice.
+    /// This operator is not in any committee yet, so it could not send a probe.
     NoCommittee,
-    /// There is nobody to hear another copy from, or the clock was set back.
+    /// The search proved nothing, for example because there was no peer or the clock was set back.
     Inconclusive,
 }
 
-/// A search under way.
+/// A running search for a duplicate instance.
 pub(crate) struct Search<'a> {
     searcher: &'a DuplicateSearcher,
     network: NetworkHandle,
-    /// What is heard there; under its own name the node hears by its intake.
+    /// Events of the temporary peer. `None` under our own peer id, where the main intake receives the
+    /// messages.
     events: Option<mpsc::Receiver<NetworkEvent>>,
-    /// Slots that were searched through.
+    /// The number of slots searched so far.
     slots: u64,
 }
 
@@ -74,7 +82,7 @@ impl DuplicateSearcher {
         if let Some(config) = &self.stranger {
             let rules = Arc::clone(&context.clock.rules().network);
             let mut config = config.under_another_name(rules.fork_at(context.clock.slot()));
-            // A node that was at work knows more of the network than its bootnodes, which may be down.
+            // Add the peers that the node already knows, because the bootnodes may be down.
             config.bootnodes.extend(context.network.known().await.unwrap_or_default());
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
@@ -92,7 +100,7 @@ impl DuplicateSearcher {
         Search { searcher: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
-    /// Hears what is said in this operator's name, for ever.
+    /// Checks incoming messages for ones that were signed as this operator. Never returns.
     async fn listen(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
             if let NetworkEvent::Message(message) = event {
@@ -103,8 +111,8 @@ impl DuplicateSearcher {
         std::future::pending::<()>().await;
     }
 
-    /// What others say is for the node under its own name to judge and to pass on. But questions and answers are passed on here too: when a whole
-    /// network starts at once there are none but strangers.
+    /// Returns the temporary peer's gossip verdict. It leaves other operators' messages to the main network
+    /// instance, but forwards probes: when a whole network starts at once, there are only temporary peers.
     fn validate(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
@@ -122,7 +130,8 @@ impl DuplicateSearcher {
         }
     }
 
-    /// Our committees, those with the most validators first: peers count the slots in which an operator speaks, and let it have two for each validator.
+    /// Returns our committees, those with the most validators first: gossip validation limits the slots in
+    /// which an operator may send messages to two per validator.
     fn committees(&self) -> Vec<CommitteeId> {
         let directory = self.context.directory.load();
         let mut own: Vec<_> =
@@ -131,8 +140,9 @@ impl DuplicateSearcher {
         own.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// The committee to ask in. An earlier process of this operator may have spoken in this slot, if its clock was ahead. Our question is not recorded
-    /// as a start of consensus: if it is our clock that is ahead, the committee would be without our voice until that slot has come, whatever the clock says by then.
+    /// Returns a committee in which no earlier run has started consensus for `slot`, as one with a fast clock
+    /// may have. The probe is not recorded as a consensus start: if our clock is ahead, that record would
+    /// keep us out of the committee until the slot really arrives, even after the clock is corrected.
     async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
@@ -145,7 +155,8 @@ impl DuplicateSearcher {
 }
 
 impl Search<'_> {
-    /// Searches through the next slot. It does not return if there is another copy: then this node ends.
+    /// Searches during the next slot. Never returns if a duplicate instance is found, because the node then
+    /// stops.
     pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
         let searcher = self.searcher;
         let (context, clock) = (&searcher.context, &searcher.context.clock);
@@ -160,7 +171,7 @@ impl Search<'_> {
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
-        // In a used slot no answer would count, nor right after the clock has leapt.
+        // An answer would be disregarded in a slot that we have used before, or right after a clock jump.
         let is_deaf = || context.identity.own_slots().is_none() && detector.slots_gained(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
@@ -198,16 +209,17 @@ impl Search<'_> {
         if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
     }
 
-    /// Whether a question is out.
+    /// Sends the probes of `slot`. Returns `true` if at least one was published.
     async fn send_questions(&mut self, slot: Slot) -> bool {
         let searcher = self.searcher;
-        // A machine that was frozen may be in a slot of its successor by now.
+        // After the process was suspended, the slot may belong to the standby instance that took over.
         if searcher.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
         let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
         searcher.used.add(slot);
-        // The next run would take a replay of an unrecorded question for a duplicate instance.
+        // Record the slot first, or the next run would mistake a replay of this probe for a duplicate
+        // instance.
         if !searcher.context.record_slot(slot, &searcher.used).await {
             return false;
         }
@@ -224,10 +236,11 @@ impl Search<'_> {
         is_out
     }
 
-    /// Whether somebody passes on to us what our committees say. Whom no mesh takes in for a while is still told what there is, and heard.
+    /// Returns `true` if some peer will forward our committees' messages to us. After `MAX_MESH_WAIT_SLOTS`
+    /// without a mesh peer a subscribed peer is enough, since messages also spread outside the mesh.
     async fn has_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
-        // Discovery leads the temporary peer to this very node too, which proves no way to anybody else.
+        // Discovery also connects the temporary peer to this node itself, which does not count as a peer.
         let own = self.searcher.context.network.peer_id();
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
@@ -238,7 +251,7 @@ impl Search<'_> {
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
     }
 
-    /// The stranger hears what the node would.
+    /// Subscribes the temporary peer to the same topics as the node.
     async fn join_topics(&self) {
         if self.events.is_none() {
             return;
@@ -254,7 +267,8 @@ impl Search<'_> {
         }
     }
 
-    /// Nobody dials a stranger, but peers may have found the node under its own name since the search began.
+    /// Passes the node's known peers to the temporary peer. No peer dials a temporary id, but some may have
+    /// found the node's own id since the search began.
     async fn share_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.searcher.context.network.known().await
@@ -264,7 +278,7 @@ impl Search<'_> {
         }
     }
 
-    /// Whoever the stranger has met need not be sought again.
+    /// Rejoins the network under our own peer id, with the peers that the temporary peer has found.
     async fn switch_to_own_peer_id(&self) {
         let context = &self.searcher.context;
         if self.events.is_some()
@@ -276,7 +290,8 @@ impl Search<'_> {
         context.identity.duplicate_detector().set_presence(Presence::Silent);
     }
 
-    /// Listens until a moment of a slot, and `more` milliseconds; false if the clock was set back meanwhile.
+    /// Listens until `twelfths` of `slot` plus `more` milliseconds. Returns `false` if the clock was set
+    /// back.
     async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
         let clock = &self.searcher.context.clock;
         let since = clock.rules().network.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
@@ -297,7 +312,8 @@ impl Search<'_> {
         }
     }
 
-    /// The stranger leaves; its peers are told, which takes a moment.
+    /// Ends the search. The temporary peer shuts down in the background, since notifying its peers takes
+    /// time.
     pub(crate) fn end(self) {
         if self.events.is_some() {
             tokio::spawn(async move { self.network.shutdown().await });

@@ -1,4 +1,5 @@
-//! Messages that come before their slot are ignored. Those of our own committees' votes still tell the time by the other operators' clocks.
+//! Gossip messages that arrive before their slot are ignored. If they belong to a committee duty of ours,
+//! they are still evidence that the other operators' clocks are ahead of ours.
 
 use qbft::VerifySigner;
 use types::{
@@ -7,10 +8,11 @@ use types::{
 
 use crate::committee::context::Context;
 
-/// More than any message of a vote's first round has. Later rounds are refused by another rule.
+/// Larger than any first-round message of a committee duty. Later rounds fail another validation rule.
 const MAX_MESSAGE_BYTES: usize = 2_048;
 
-/// Notes who signed a message that was refused as too early. Its signature is verified only while its signer is not heard in time.
+/// Records the signer of a message that was refused for arriving too early. The signature is verified only
+/// while that operator has sent no timely messages.
 pub(super) fn note(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified_signer(context, data) {
         context.guards.quorums.record_early(committee, operator, slot);

@@ -1,10 +1,13 @@
-//! The gate between the network and the crypto pool. There are four lanes, each with a [`FairQueue`]: this operator's votes and blocks, its other
-//! duties, and the same two for what it only relays. Votes and blocks go before the rest. Relaying has threads of its own, so a flood of one kind never
-//! stops the other. Two more lanes, behind all own duties, are for clusters of a lower [`Rank`].
+//! The queues between the network and the crypto pool.
 //!
-//! The lane is chosen from unverified bytes. A peer that lies about them gets its one turn among the peers in that lane.
+//! There are four main lanes, each with a [`FairQueue`]: our attestations and blocks, our other duties, and
+//! the same two kinds for messages that we only relay. Attestations and blocks have priority. Relaying has
+//! its own threads, so a flood of relayed messages never stalls our duties, nor the reverse. Two more lanes,
+//! served after our other duties, hold the messages of clusters with a lower [`Rank`].
 //!
-//! **Bound**: [`BOUNDS`] for each lane of own duties, [`RELAY_BOUNDS`] for each of the others.
+//! The lane is chosen from unverified bytes. A peer that forges them only gets its fair share of that lane.
+//!
+//! **Bound**: [`BOUNDS`] for each lane of our duties, [`RELAY_BOUNDS`] for each relay lane.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -15,18 +18,19 @@ use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
 use crate::pool::{CryptoPool, Priority, Threads};
 use crate::state::ranks::Rank;
 
-/// Messages about own duties that one job handles before it goes to the end of the pool's queue: about a millisecond.
+/// Messages for our duties that one job handles before it yields its thread: about a millisecond of work.
 const MAX_MESSAGES_PER_JOB: usize = 32;
 
-/// What becomes of the messages.
+/// Processes the gossip messages that leave the [`Gate`].
 pub trait MessageHandler: Send + Sync + 'static {
-    /// A message with its circumstances.
+    /// A gossip message together with its metadata.
     type Message: Send;
 
-    /// Whether a message with this id is about a duty of this node's operator. Asked for every message, so it must be cheap.
+    /// Returns `true` if the message id belongs to one of our duties. Called for every message, so it must be
+    /// cheap.
     fn is_own(&self, about: &MessageId) -> bool;
 
-    /// The rank of a message about a duty of this node's operator. As cheap as [`Self::is_own`].
+    /// Returns the rank of a message for one of our duties. Must be as cheap as [`Self::is_own`].
     fn rank(&self, _about: &MessageId) -> Rank {
         Rank::Established
     }
@@ -34,11 +38,11 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// Handles a message; runs on the crypto pool.
     fn handle(&self, message: Self::Message);
 
-    /// Reports a message that was dropped at a bound of the queue; must not block.
+    /// Called for a message that was dropped because its queue was full. Must not block.
     fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
-/// Sorts messages into their lanes.
+/// Sorts incoming gossip messages into priority lanes, and has them handled on the crypto pool.
 pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<Lane<P>>,
@@ -50,7 +54,7 @@ pub struct Gate<P: MessageHandler> {
 }
 
 impl<P: MessageHandler> Gate<P> {
-    /// A gate on this pool. To be called within the runtime.
+    /// Creates a gate that runs `handler` on `pool`. Must be called inside a Tokio runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
         let lane = |threads, priority, bounds, urgent_lanes| {
@@ -72,7 +76,7 @@ impl<P: MessageHandler> Gate<P> {
         Self { handler, own, own_later, unproven, last, relayed, relayed_later }
     }
 
-    /// Takes over a message that `peer` (its id) forwarded. Never waits.
+    /// Queues a message that was forwarded by the peer with id `peer`. Never blocks.
     pub fn admit(&self, peer: &[u8], data: &[u8], message: P::Message) {
         let about = claimed_id(data);
         let is_own = about.as_ref().is_some_and(|about| self.handler.is_own(about));
@@ -95,12 +99,13 @@ impl<P: MessageHandler> Gate<P> {
     }
 }
 
-/// The messages of a peer that share one turn, and that a full queue drops from if they are the most.
+/// Groups a peer's messages for round-robin service. A full queue drops messages from the largest group.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum QueueKey {
     Duty(MessageId),
-    /// What comes by the thousand: registrations, exits, and all of strangers. Counted singly they would look small, and a block would be
-    /// dropped for them. A full queue would also search 30,000 turns for each message, on the network's thread.
+    /// One group for a whole role, for messages that come by the thousand: registrations, exits, and all that
+    /// we only relay. Grouped by duty, each group would look small and a block would be dropped in their
+    /// place. A full queue would also have to search 30,000 groups per message, on the network's thread.
     Bulk(RunnerRole),
 }
 
@@ -115,21 +120,22 @@ struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
     priority: Priority,
-    /// Of a lane that relays, the more urgent ones: a running thread reaches their messages sooner than a sleeping one.
+    /// For a relay lane: the more urgent lanes that its threads serve as well, because a running thread
+    /// reaches their messages sooner than one that must be woken.
     urgent_lanes: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
 }
 
 struct Backlog<T> {
-    /// By the peer's id, and by the duty that the message claims.
+    /// Keyed by the peer's id, then by the duty that the message claims to be for.
     queue: FairQueue<Vec<u8>, Option<QueueKey>, T>,
-    /// Jobs that are emptying the queue: at most one for each thread.
+    /// The number of jobs that are draining the queue, at most one per thread.
     jobs: usize,
 }
 
 impl<P: MessageHandler> Lane<P> {
-    /// Starts a job if a message waits and a thread is free.
+    /// Starts a job if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
         let mut backlog = self.backlog();
         if backlog.queue.is_empty() || backlog.jobs >= self.threads.count() {
@@ -141,14 +147,14 @@ impl<P: MessageHandler> Lane<P> {
         self.threads.spawn(self.priority, move || job.run());
     }
 
-    /// Handles the message whose turn it is; false if none waits.
+    /// Handles the next message of the queue. Returns `false` if the queue is empty.
     fn handle_next(&self) -> bool {
         let Some(message) = self.backlog().queue.pop() else { return false };
         self.handler.handle(message);
         true
     }
 
-    /// Handles a message of each lane that this one helps.
+    /// Handles one message from each of the more urgent lanes.
     fn help_urgent_lanes(&self) {
         for lane in &self.urgent_lanes {
             lane.handle_next();
@@ -160,21 +166,23 @@ impl<P: MessageHandler> Lane<P> {
     }
 }
 
-/// Handles waiting messages. However it ends, by a panic too, the next job can start.
+/// A pool job that handles a lane's queued messages. Dropping it, even in a panic, lets the next job start.
 struct Job<P: MessageHandler>(Arc<Lane<P>>);
 
 impl<P: MessageHandler> Job<P> {
     fn run(self) {
         let lane = &self.0;
-        // The handler may start tasks.
+        // Enter the runtime, because the handler may spawn tasks.
         let _within = lane.runtime.enter();
         if !lane.urgent_lanes.is_empty() {
-            // Whatever is more urgent is helped along, so a relay thread works until its queue is empty.
+            // A relay thread also serves the more urgent lanes, so it may keep running until its queue is
+            // empty.
             lane.help_urgent_lanes();
             while lane.handle_next() {
                 lane.help_urgent_lanes();
-                // A thread that brings a duty's message may be waiting for this core. A lower priority would serve it too, but would
-                // let a busy machine suspend this thread while it holds a lock. With a backlog, keeping up matters more.
+                // Yield, because a thread with a message for our duties may be waiting for this core.
+                // Lowering our thread priority instead would let a busy host suspend us while we hold a lock.
+                // With a backlog, throughput matters more, so do not yield.
                 let keeps_up = lane.backlog().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
@@ -198,7 +206,7 @@ impl<P: MessageHandler> Drop for Job<P> {
             backlog.jobs = backlog.jobs.saturating_sub(1);
             backlog.queue.is_empty()
         };
-        // The next job is started by way of the node's runtime, so the work ends when that stops.
+        // Start the next job through the node's runtime, so that the work stops when the runtime does.
         if !is_empty {
             let lane = Arc::clone(&self.0);
             self.0.runtime.spawn(async move { lane.start_job() });

@@ -1,24 +1,26 @@
-//! Who of which committee was last heard in time. Only accepted messages count, and none that could be a replay.
+//! The last slot in which each operator of each committee sent a timely message. Only accepted messages
+//! count, and only those too recent to be replays.
 //!
-//! **Bound**: the operators of each registered committee; those that have left the registry are forgotten at the next look.
+//! **Bound**: the operators of each registered committee. Removed committees are pruned by the next snapshot.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
-/// Slots after its own in which a message is still news. Validation accepts most for an epoch, and exits for ever.
+/// Maximum age of a message that still shows its signer to be online. Validation itself accepts most messages
+/// for an epoch, and exits indefinitely.
 const MAX_AGE_SLOTS: u64 = 2;
 
-/// For each committee, the newest slot that each of its operators spoke about.
+/// For each committee, the newest slot for which each of its operators sent a message.
 pub(crate) type LastSeenSlots = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
 
-/// The same, shared.
+/// A shared record of the slot in which each committee's operators were last seen.
 #[derive(Clone, Default)]
 pub(crate) struct LastSeen(Arc<Mutex<LastSeenSlots>>);
 
 impl LastSeen {
-    /// These operators have signed a message that was accepted in slot `now`.
+    /// Records that `signers` signed a message that was accepted in slot `now`.
     pub(crate) fn record(
         &self,
         committee: CommitteeId,
@@ -26,7 +28,7 @@ impl LastSeen {
         (role, slot): (RunnerRole, Slot),
         now: Slot,
     ) {
-        // Preferences are signed long before their slot, and can be kept until it comes.
+        // Skip proposer preferences: they are signed long before their slot and could be replayed in it.
         if role == RunnerRole::ProposerPreferences
             || slot > now.next()
             || slot.saturating_add(MAX_AGE_SLOTS) < now
@@ -37,14 +39,14 @@ impl LastSeen {
         let heard = all.entry(committee).or_default();
         for signer in signers {
             match heard.iter_mut().find(|(operator, _)| operator == signer) {
-                // What lies ahead of the clock is from before that was set back.
+                // A stored slot in the future dates from before our clock was set back, so replace it.
                 Some((_, newest)) => *newest = if *newest > now.next() { slot } else { slot.max(*newest) },
                 None => heard.push((*signer, slot)),
             }
         }
     }
 
-    /// What was heard of the committees that still exist.
+    /// Prunes the committees that no longer exist, and returns a copy of the rest.
     pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> LastSeenSlots {
         let mut all = self.lock();
         all.retain(|committee, _| exists(*committee));

@@ -1,8 +1,10 @@
-//! The probes by which copies of one operator find each other: a newcomer asks whether anybody else speaks for its operator, and whoever does says so.
+//! The probes by which instances of one operator detect each other: a starting instance publishes a question,
+//! and an active instance answers it.
 //!
-//! Both are round changes of an operator that has prepared nothing. Nobody looks at the root of such a message: not the rules of gossip, not consensus, not the
-//! proposal that carries it. So there is place for a tag, and for a random number that no other process draws: copies that start at once
-//! say everything else in the same words. Every implementation passes them on, and to a consensus that is over they mean nothing.
+//! Both are QBFT round changes without a prepared value. Gossip validation, consensus and proposal
+//! justification all ignore the root of such a message, so it can carry a tag and a random nonce. Without the
+//! nonce, instances that start together would send identical messages. Every SSV client forwards probes, and
+//! they have no effect on a decided consensus instance.
 
 use network::{NetworkHandle, PublishError};
 use qbft::Unsigned;
@@ -14,20 +16,20 @@ use types::{
 use crate::committee::context::Context;
 use crate::pool::Priority;
 
-/// How the root of a question begins; the rest is random.
+/// The prefix of a question's root. The remaining bytes are random.
 const QUESTION_TAG: [u8; 8] = *b"whoelse?";
-/// How the root of an answer begins.
+/// The prefix of an answer's root.
 const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// Is anybody else at work for this operator?
+    /// Sent by a starting instance to ask whether another instance of this operator is active.
     Question,
-    /// Yes.
+    /// Sent by an active instance in reply to a question.
     Answer,
 }
 
-/// A question or an answer.
+/// A question or answer in the search for a duplicate instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Probe {
     pub kind: Kind,
@@ -36,7 +38,7 @@ pub(crate) struct Probe {
 }
 
 impl Probe {
-    /// `None` for everything else that operators say.
+    /// Returns the probe that `message` carries, or `None` for any other message.
     pub(crate) fn parse(message: &SsvMessage) -> Option<Self> {
         if message.msg_type != MsgType::Consensus {
             return None;
@@ -51,12 +53,14 @@ impl Probe {
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
     }
 
-    /// What whoever is at work says to a question. One round later, because an operator says one such message in a round.
+    /// Returns the answer to this question. It uses the next round, because an operator may send only one
+    /// round change per round.
     pub(crate) const fn answer(self) -> Self {
         Self { kind: Kind::Answer, round: self.round.next(), ..self }
     }
 
-    /// The probe with a committee's message id; `None` cannot be, since everything in it has its size.
+    /// Encodes the probe under a committee's message id. Never returns `None`, since all fields fit their
+    /// limits.
     fn message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
@@ -79,7 +83,7 @@ impl Probe {
         Some(Unsigned { message, full_data: ByteList::empty() })
     }
 
-    /// Says it to a committee, on the network under either of our names; whether it is out.
+    /// Signs the probe and publishes it on the committee's topic. Returns `true` if it was published.
     pub(crate) async fn publish(
         self,
         context: &Context,
@@ -118,13 +122,13 @@ pub(crate) mod tests {
         MessageId::committee(DomainType([0, 0, 4, 2]), RunnerRole::Committee, &CommitteeId([7; 32]))
     }
 
-    /// What a process of the operator asks under this name.
+    /// A question as a process of this operator sends it under this message id.
     pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
         Probe { kind: Kind::Question, slot, round }.message(id).unwrap()
     }
 
     impl Probe {
-        /// The same in other words, as another process would say it.
+        /// The same probe with another nonce, as another process would send it.
         pub(crate) fn again(self, id: MessageId) -> Unsigned {
             self.message(id).unwrap()
         }

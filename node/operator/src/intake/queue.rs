@@ -1,46 +1,50 @@
-//! Whose message is next: peers take turns, and within a peer's messages the duties take turns.
+//! A queue that serves peers round-robin and, within each peer's messages, duties round-robin.
 //!
-//! So a flood of one peer delays another peer's message by one message, and a flood about one own committee, whoever relays it, delays the
-//! messages about other committees by one message of each peer. What a message is about is read off its bytes before anything is
-//! checked: a peer that lies about it changes only its own turns, and which of its messages are dropped.
+//! A flood from one peer therefore delays another peer's message by one message. A flood for one of our
+//! committees delays the other committees' messages by one message per peer. The duty is read from the
+//! message's unverified bytes: a peer that forges it only changes the order of its own messages, and which of
+//! them are dropped.
 //!
-//! **Bound**: a message weighs its bytes and [`Bounds::base`]; all together weigh at most [`Bounds::total`], those of one peer
-//! [`Bounds::per_peer`]. At a bound the newest message about the duty with the most goes, of the peer that is over its share, or else of
-//! the peer with the most: the flood pays, not what comes beside it.
+//! **Bound**: a message weighs its length plus [`Bounds::base`]. The total weight is at most
+//! [`Bounds::total`], and one peer's at most [`Bounds::per_peer`]. At a limit, the newest message of the
+//! heaviest duty is dropped, from the peer that exceeds its limit or else from the heaviest peer. So a flood
+//! loses its own messages.
 
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
-/// A queue with fewer usual messages is short.
+/// A queue counts as short while it holds fewer typical messages than this.
 const SHORT_QUEUE_MESSAGES: usize = 16;
 
-/// How much may wait.
+/// Capacity limits of a [`FairQueue`], in bytes.
 #[derive(Debug, Clone, Copy)]
 pub struct Bounds {
-    /// Of all peers together.
+    /// Maximum weight of the messages of all peers together.
     pub total: usize,
-    /// Of one peer.
+    /// Maximum weight of one peer's messages.
     pub per_peer: usize,
-    /// What a message weighs beside its bytes.
+    /// Fixed weight that is added to each message's length.
     pub base: usize,
 }
 
-/// About 2,000 usual messages, 1,000 of one peer; the largest message that gossip carries still finds a place.
+/// Limits for our duties: about 2,000 typical messages, 1,000 per peer. The largest gossip message still
+/// fits.
 pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
-/// For strangers' messages, which come in bursts: about 60,000, four times the selection proofs of a slot of the main network, and a quarter of them from one peer.
+/// Limits for relayed messages, which come in bursts: about 60,000 messages (four times the selection proofs
+/// of a mainnet slot), a quarter of them per peer.
 pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
-/// Which bound was reached.
+/// The queue limit that caused a message to be dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReachedBound {
-    /// The peer's share.
+    /// The limit for one peer.
     Peer,
-    /// The whole.
+    /// The limit for all peers together.
     All,
 }
 
-/// Items of one kind in turns, with their weight.
+/// Keyed lanes that are served in round-robin order.
 struct RoundRobin<K, L> {
     lanes: HashMap<K, L>,
     order: VecDeque<K>,
@@ -51,7 +55,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         Self { lanes: HashMap::new(), order: VecDeque::new() }
     }
 
-    /// The lane of `key`, which takes its place at the end of the turns if it is new.
+    /// Returns the lane of `key`. A new lane joins the end of the rotation.
     fn lane(&mut self, key: &K) -> &mut L {
         if !self.lanes.contains_key(key) {
             self.order.push_back(key.clone());
@@ -59,7 +63,8 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         self.lanes.entry(key.clone()).or_default()
     }
 
-    /// Takes from the lane whose turn it is; the lane goes to the end, or away when it is empty.
+    /// Calls `take` on the next lane in the rotation, then moves that lane to the end, or removes it if
+    /// empty.
     fn take<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
         let key = self.order.pop_front()?;
         let (taken, is_empty) = take(self.lanes.get_mut(&key)?);
@@ -71,7 +76,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         taken
     }
 
-    /// The lane that weighs most, the one whose turn is latest among equals.
+    /// Returns the key of the heaviest lane. Ties go to the lane that would be served last.
     fn heaviest(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
         let lanes = self.order.iter().filter_map(|key| Some((weight(self.lanes.get(key)?), key)));
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
@@ -116,7 +121,7 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
         popped
     }
 
-    /// Gives up the newest message about the duty with the most.
+    /// Removes the newest message of the duty with the greatest queued weight.
     fn evict(&mut self) -> Option<(T, usize)> {
         let duty = self.duties.heaviest(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
@@ -130,7 +135,7 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
     }
 }
 
-/// A bounded queue in which peers, and the duties of each peer's messages, take turns.
+/// A bounded queue that serves peers round-robin, and each peer's duties round-robin.
 pub struct FairQueue<P, D, T> {
     bounds: Bounds,
     peers: RoundRobin<P, PeerLane<D, T>>,
@@ -144,7 +149,8 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         Self { bounds, peers: RoundRobin::new(), weight: 0 }
     }
 
-    /// Puts in a message of `len` bytes. Gives back what had to go for it, perhaps itself.
+    /// Queues a message of `len` bytes. Returns the messages evicted to make room, which may include this
+    /// one.
     pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ReachedBound)> {
         let weight = len.saturating_add(self.bounds.base);
         let lane = self.peers.lane(peer);
@@ -166,20 +172,20 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         gone
     }
 
-    /// The message whose turn it is.
+    /// Removes and returns the next message in round-robin order.
     pub fn pop(&mut self) -> Option<T> {
         let (item, weight) = self.peers.take(|lane| (lane.pop(), lane.weight == 0))?;
         self.weight = self.weight.saturating_sub(weight);
         Some(item)
     }
 
-    /// Whether nothing waits.
+    /// Returns `true` if no message is queued.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.weight == 0
     }
 
-    /// Whether little waits, far from any bound.
+    /// Returns `true` if only a few messages are queued.
     #[must_use]
     pub fn is_short(&self) -> bool {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base

@@ -1,4 +1,5 @@
-//! Validates a gossip message: the rules, the signatures, and the memory of what was seen. The node and its benchmark both use this.
+//! Validates a gossip message: applies the rules, verifies the signatures and records it as seen. Shared by
+//! the node and its benchmark.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -6,22 +7,24 @@ use qbft::{CommitteeKeys, VerifySigner};
 use types::{CommitteeId, OperatorId, Slot};
 use validation::{Candidate, Context, Inbound, Refusal, SeenState};
 
-/// Finds the parsed keys of a committee.
+/// Looks up the parsed operator keys of a committee.
 pub trait SignerKeys {
-    /// The keys of the committee all of whose `signers` are still registered.
+    /// Returns the committee's operator keys, provided that all `signers` are still registered.
     ///
     /// # Errors
-    /// [`Refusal::NonExistentCommittee`] or [`Refusal::UnknownOperator`]: who left the registry a moment ago is unknown, and nobody is to
-    /// blame for relaying him.
+    /// [`Refusal::NonExistentCommittee`] or [`Refusal::UnknownOperator`]. The operator may have been removed
+    /// only just now, so the forwarding peer is not at fault.
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal>;
 }
 
-/// Decides whether a message is accepted, and remembers it if so. Blocks for as long as its RSA signatures take (12 microseconds each):
-/// for the crypto pool. The memory is locked twice for a moment, never while bytes are decoded, hashed or verified. `now` is the slot
-/// of the wall clock.
+/// Validates a gossip message and, if it is accepted, records it in `seen`. `now` is the current slot.
+///
+/// Blocks while it verifies the RSA signatures (12 microseconds each), so run it on the crypto pool. `seen`
+/// is locked briefly twice, never during decoding, hashing or verification.
 ///
 /// # Errors
-/// The first rule that it breaks; it has left no trace then. A duplicate is refused before any signature is looked at.
+/// The first rule that the message breaks; `seen` is then unchanged. Duplicates are refused before any
+/// signature is verified.
 pub fn validate_signed(
     context: &Context<'_>,
     seen: &Mutex<SeenState>,
@@ -37,7 +40,7 @@ pub fn validate_signed(
         return Err(Refusal::SignatureVerification);
     }
     drop(checks);
-    // Another message may have come in between: the state is looked at once more.
+    // `commit` checks the seen state again, because another thread may have accepted a message meanwhile.
     lock(seen).commit(&candidate.update, now)?;
     Ok(candidate)
 }

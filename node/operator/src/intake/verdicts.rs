@@ -1,6 +1,6 @@
-//! What message validation said of gossip since the start, and when each operator was last heard.
+//! Counts of gossip validation verdicts since startup, and the last slot in which each operator was seen.
 //!
-//! **Bound**: roles and rules are closed sets, and only registered operators have messages that are accepted.
+//! **Bound**: roles and rules are finite sets, and only messages of registered operators are accepted.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,24 +17,25 @@ use crate::intake::last_seen::LastSeen;
 /// Gossip messages by verdict.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GossipCounts {
-    /// Accepted ones, by role.
+    /// Accepted messages, by role.
     pub accepted: BTreeMap<RunnerRole, u64>,
-    /// Ignored ones, by rule.
+    /// Ignored messages, by validation rule.
     pub ignored: BTreeMap<&'static str, u64>,
-    /// Rejected ones, by rule.
+    /// Rejected messages, by validation rule.
     pub rejected: BTreeMap<&'static str, u64>,
-    /// How long their validation took.
+    /// Time spent validating messages.
     pub took: Timings,
-    /// The newest slot that each operator signed an accepted message about.
+    /// For each operator, the newest slot for which it signed an accepted message.
     pub last_heard: BTreeMap<OperatorId, Slot>,
 }
 
-/// The counts, shared.
+/// Shared counters of gossip verdicts, and the slots in which operators were last seen.
 #[derive(Clone, Default)]
 pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>, LastSeen);
 
 impl Verdicts {
-    /// Validates a message, tells the network the verdict and counts it. An accepted message comes back with its forwarder.
+    /// Validates a message, reports the verdict to the network and counts it. Returns an accepted message
+    /// together with the peer that forwarded it.
     pub(crate) fn validate_and_report(
         &self,
         network: &NetworkHandle,
@@ -69,7 +70,7 @@ impl Verdicts {
         let mut counts = self.lock();
         counts.took.observe(took);
         count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
-        // An old message that is replayed does not show that its signer is alive now.
+        // Use the message's slot, because a replayed old message does not show that its signer is online now.
         let slot = candidate.slot().min(now);
         for operator in &candidate.message.operator_ids {
             let last = counts.last_heard.entry(*operator).or_default();
@@ -77,7 +78,7 @@ impl Verdicts {
         }
     }
 
-    /// Counts a message that a rule refused.
+    /// Counts a message that a validation rule ignored or rejected.
     fn count_refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
         let counts = &mut *self.lock();
         counts.took.observe(took);
@@ -93,7 +94,7 @@ impl Verdicts {
         self.lock().clone()
     }
 
-    /// Ignored and rejected messages together, by rule.
+    /// Returns the sum of ignored and rejected messages for each rule.
     pub(crate) fn refusals(&self) -> Vec<(&'static str, u64)> {
         let counts = self.lock();
         let mut all = counts.ignored.clone();
@@ -109,16 +110,16 @@ impl Verdicts {
     }
 }
 
-/// What a message is, as far as its urgency goes.
+/// The kinds of gossip message that differ in forwarding urgency.
 #[derive(Debug, Clone, Copy)]
 enum MessageKind {
-    /// Proposal, prepare, commit or round change, of so many bytes.
+    /// A QBFT proposal, prepare, commit or round change, with its size in bytes.
     Round(usize),
-    /// The commits of a quorum in one.
+    /// A decided message: the aggregated commits of a quorum.
     Decided,
-    /// Partial signatures before consensus.
+    /// Pre-consensus partial signatures.
     PreConsensus,
-    /// Partial signatures of the decided value.
+    /// Post-consensus partial signatures, over the decided value.
     PostConsensus,
 }
 
@@ -135,7 +136,8 @@ impl MessageKind {
     }
 }
 
-/// How soon a message has to be passed on. A member of an own committee may hear it through us alone.
+/// Returns how soon a message must be forwarded. Messages of our committees are more urgent, because we may
+/// be a member's only route to them.
 fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
     let aggregates = matches!(
@@ -146,14 +148,16 @@ fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // The Go node sends a committee's selection proofs as late as a third into the slot. There is only one message for each member.
+        // The Go node sends a committee's selection proofs up to a third into the slot, and there is only one
+        // such message per member.
         (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
-        // A validator's selection proofs are sent at the start of the slot, and needed two thirds into it.
+        // Selection proofs are sent at the start of the slot, but not needed until two thirds into it.
         (_, MessageKind::PreConsensus) if aggregates => unhurried,
         _ if is_own => Urgency::High,
-        // A decided message repeats commits that have been passed on already.
+        // A decided message only repeats commits that have already been forwarded.
         (_, MessageKind::Decided) => Urgency::Low,
-        // A vote's round has three steps, so a delay counts thrice; and nothing begins before it has ended.
+        // A committee duty's QBFT round has three steps, so a forwarding delay adds up three times, and
+        // signing cannot begin until the round has ended.
         (_, MessageKind::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
         _ => Urgency::Medium,
     }

@@ -1,38 +1,39 @@
-//! The last blocks of the canonical chain, as the heads told them one after the other.
+//! A window of the most recent canonical blocks, built from head events.
 //!
-//! **Bound**: the blocks of [`CanonicalChain::KEPT_SLOTS`] slots; older ones leave.
+//! **Bound**: the blocks of [`CanonicalChain::KEPT_SLOTS`] slots.
 
 use std::collections::BTreeMap;
 
 use types::{Root, Slot};
 
-/// The last blocks of the canonical chain.
+/// The roots of the most recent canonical blocks, by slot.
 #[derive(Debug, Default)]
 pub(crate) struct CanonicalChain {
     blocks: BTreeMap<Slot, Root>,
 }
 
-/// What a block did to the window.
+/// The effect of adding a block to the [`CanonicalChain`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum InsertOutcome {
-    /// It stands there already.
+    /// The block was already in the chain.
     Known,
-    /// It came on top.
+    /// The block extends the previous head.
     Extended,
-    /// It came on top of an older one; the blocks from this slot on are not of the chain any more.
+    /// The block builds on an older block, so the blocks after that one were reorged out.
     Reorganised {
-        /// The first slot whose block left.
+        /// The slot of the first block that was reorged out.
         from: Slot,
     },
-    /// Its parent is not in the window.
+    /// The block's parent is not among the kept blocks, so it was not added.
     Orphan,
 }
 
 impl CanonicalChain {
-    /// Slots whose blocks are kept: a vote and its target are at most two epochs old, and epochs have at most 32 slots.
+    /// The number of slots kept. An attestation and its target are at most two epochs old, and an epoch has
+    /// at most 32 slots.
     pub(crate) const KEPT_SLOTS: u64 = 128;
 
-    /// Adds a block on top of its parent.
+    /// Adds a block on top of its parent, removing any blocks that it reorgs out.
     pub(crate) fn join(&mut self, slot: Slot, root: Root, parent: Root) -> InsertOutcome {
         if self.blocks.get(&slot) == Some(&root) {
             return InsertOutcome::Known;
@@ -45,32 +46,32 @@ impl CanonicalChain {
         gone.keys().next().map_or(InsertOutcome::Extended, |from| InsertOutcome::Reorganised { from: *from })
     }
 
-    /// Forgets everything and begins with this block.
+    /// Discards all blocks and starts again from this one.
     pub(crate) fn restart(&mut self, slot: Slot, root: Root) {
         self.blocks = BTreeMap::from([(slot, root)]);
     }
 
-    /// Whether this block is of the window.
+    /// Returns `true` if this block is among the kept canonical blocks.
     pub(crate) fn contains(&self, root: Root) -> bool {
         self.blocks.values().rev().any(|known| *known == root)
     }
 
-    /// The newest block's slot.
+    /// Returns the slot of the newest block.
     pub(crate) fn tip(&self) -> Option<Slot> {
         self.blocks.last_key_value().map(|(slot, _)| *slot)
     }
 
-    /// The chain's block at this slot: that of the slot itself or the last one before it. `None` if that is older than the window.
+    /// Returns the root of the latest block at or before `slot`, or `None` if no kept block is that old.
     pub(crate) fn block_at(&self, slot: Slot) -> Option<Root> {
         self.blocks.range(..=slot).next_back().map(|(_, root)| *root)
     }
 
-    /// Whether every block from this slot on has been seen.
+    /// Returns `true` if every block from `slot` on has been seen.
     pub(crate) fn covers(&self, slot: Slot) -> bool {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }
 
-    /// Whether the chain has a block in the slots from `from` up to but not including `to`.
+    /// Returns `true` if the chain has a block in the slots `from..to`.
     pub(crate) fn has_block_between(&self, from: Slot, to: Slot) -> bool {
         from < to && self.blocks.range(from..to).next().is_some()
     }

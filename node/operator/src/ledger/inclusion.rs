@@ -1,15 +1,18 @@
-//! What the chain made of a duty, judged once for each block: a pure comparison of the block with the ledger.
+//! Determines whether a block includes our duties, as a pure comparison of the block with the ledger.
 //!
-//! * An attestation is in the first block that holds the validator's bit, whoever submitted it. The bit is read only where the validator
-//!   sits on the canonical chain where its duty says: a reorganisation under an epoch gives it another seat. Its head and target are right if they
-//!   are the blocks that the chain has at its slot and at the start of its epoch; a wrong source makes a block invalid, so what is
-//!   included has the right one.
-//! * A sync committee message can only be in the block of the next slot, in the seats of its validator; all of them count.
-//! * An exit is in the block that names its validator.
-//! * A proposal is in the chain if the chain's block at its slot is by its validator.
-//! * Aggregates and contributions cannot be seen in blocks: their bits are merged with others. Nor are registrations there.
+//! * An attestation is included in the first block that has the validator's aggregation bit, no matter who
+//!   submitted it. The bit is trusted only if the canonical chain has the validator at the committee position
+//!   that its duty names, since a reorg can reshuffle an epoch. Head and target votes are correct if they
+//!   match the canonical blocks at its slot and at its epoch's start. The source vote is always correct, or
+//!   the block would be invalid.
+//! * A sync committee message can only be in the next slot's block, and all of the validator's bits must be
+//!   set.
+//! * An exit is included in the block that names its validator.
+//! * A proposal is included if the canonical block of its slot was proposed by its validator.
+//! * Aggregates and contributions cannot be identified in blocks, because their bits are merged with others.
+//!   Registrations never appear in blocks.
 //!
-//! An epoch after its slot a duty's account is closed: what was submitted and not seen gets a warning.
+//! A record is finalized an epoch after its slot; a duty that was submitted but not seen gets a warning.
 
 use duty::Warning;
 use journal::{DutyRecord, DutyRole, Figures, Inclusion, Outcome};
@@ -19,7 +22,7 @@ use types::{CommitteeIndex, Root, Slot, ValidatorDuty, ValidatorIndex};
 use crate::ledger::LedgerEntry;
 use crate::ledger::canonical_chain::CanonicalChain;
 
-/// A block, as far as duties are concerned.
+/// The parts of a beacon block that show which duties it includes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Block {
     pub root: Root,
@@ -27,32 +30,33 @@ pub(crate) struct Block {
     pub parent: Root,
     pub proposer: ValidatorIndex,
     pub votes: Vec<BlockAttestation>,
-    /// The sync aggregate, by seat.
+    /// The bits of the sync aggregate, by position in the sync committee.
     pub sync_seats: Vec<bool>,
-    /// Validators that leave by it.
+    /// The validators whose voluntary exits the block includes.
     pub exits: Vec<ValidatorIndex>,
 }
 
-/// One aggregate of a block.
+/// An aggregate attestation included in a block.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BlockAttestation {
     pub data: AttestationData,
-    /// The beacon committees whose members' bits follow each other.
+    /// The beacon committees whose aggregation bits are concatenated in `bits`.
     pub committees: Vec<CommitteeIndex>,
     pub bits: Vec<bool>,
 }
 
-/// The members of the beacon committees of one slot, by index and in their order, on the canonical chain.
+/// The members of each beacon committee of one slot on the canonical chain, by committee index.
 pub(crate) type Committees = Vec<Vec<ValidatorIndex>>;
 
-/// Whether a vote holds a validator's bit.
+/// The result of looking up a validator's bit in an aggregate attestation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum BitLookup {
     Yes,
     No,
-    /// Its place cannot be told, as the committees are not known or do not fit.
+    /// The bit cannot be located, because the beacon committees are unknown or their sizes do not match.
     Unknown,
-    /// On the canonical chain the validator has another place: its duty was of a branch that lost.
+    /// The canonical chain has the validator at another position: its duty came from a branch that was
+    /// reorged out.
     Reassigned,
 }
 
@@ -74,7 +78,7 @@ impl BlockAttestation {
         }
     }
 
-    /// Where the bits of the committee at `place` begin.
+    /// Returns the offset in `bits` of the beacon committee at position `place` of `committees`.
     fn offset(&self, place: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
@@ -94,7 +98,8 @@ impl BlockAttestation {
         usize::try_from(place).ok().and_then(|place| self.bits.get(place)).copied().unwrap_or_default()
     }
 
-    /// Whether the committees are needed to read it.
+    /// Returns `true` if the attestation spans several beacon committees, whose sizes are needed to locate a
+    /// bit.
     pub(crate) const fn needs_committees(&self) -> bool {
         self.committees.len() > 1
     }
@@ -104,14 +109,14 @@ fn members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<Valida
     committees.get(usize::try_from(index.get()).ok()?)
 }
 
-/// Whether the validator sits where its duty says.
+/// Returns `true` if the validator is at the committee position that its duty names.
 fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> bool {
     let place = usize::try_from(duty.validator_committee_index).ok();
     let seated = members(committees, duty.committee_index).and_then(|members| members.get(place?));
     seated == Some(&duty.validator_index)
 }
 
-/// What one block says about one duty.
+/// Whether one block includes a duty, and the warnings that follow from it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct InclusionVerdict {
     pub included: Option<Inclusion>,
@@ -119,7 +124,8 @@ pub(crate) struct InclusionVerdict {
 }
 
 impl InclusionVerdict {
-    /// Writes it down; `micros` after the start of the duty's slot the block was seen.
+    /// Stores the result in the duty's record. The block was seen `micros` after the start of the duty's
+    /// slot.
     pub(crate) fn write(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
         record.included = self.included;
@@ -128,18 +134,18 @@ impl InclusionVerdict {
     }
 }
 
-/// A block, the newest of the window, with what is needed to read it.
+/// The newest canonical block, with the chain data needed to check which duties it includes.
 #[derive(Clone, Copy)]
 pub(crate) struct InclusionCheck<'a> {
     pub block: &'a Block,
     pub window: &'a CanonicalChain,
-    /// The beacon committees of the slot whose duties are judged, if they are known.
+    /// The beacon committees of the slot whose duties are checked, if known.
     pub committees: Option<&'a Committees>,
     pub slots_per_epoch: u64,
 }
 
 impl InclusionCheck<'_> {
-    /// What the block says about a duty; `None` if nothing new.
+    /// Checks whether the block includes a duty. Returns `None` if there is nothing new to record.
     pub(crate) fn check(&self, entry: &LedgerEntry) -> Option<InclusionVerdict> {
         if entry.record.included.is_some() {
             return None;
@@ -194,7 +200,8 @@ impl InclusionCheck<'_> {
         };
         let is_in =
             self.block.slot == duty.slot.next() && duty.validator_sync_committee_indices.iter().all(sat);
-        // The aggregate verifies against the block's parent, so whoever is in it signed the right head.
+        // A sync aggregate is verified against the block's parent, so every included message has the correct
+        // head.
         let included = Inclusion { head: Some(true), ..in_block(self.block) };
         is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
@@ -212,7 +219,7 @@ const fn in_block(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 
-/// Forgets inclusions in blocks that a reorg removed, from this slot on. True if there were any.
+/// Clears the record's inclusion if it was in a reorged block, at slot `from` or later. Returns `true` if so.
 pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     let is_gone = record.included.is_some_and(|included| included.slot >= from);
     if is_gone {
@@ -223,10 +230,11 @@ pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     is_gone
 }
 
-/// Closes the account of a duty an epoch after its slot, and counts it. True if that changed the record.
+/// Finalizes a duty's record an epoch after its slot and adds it to the metrics. Returns `true` if the record
+/// changed.
 ///
-/// That something is missing is only said where the blocks of at least half of that epoch were looked at: a node without a beacon node
-/// sees nothing and knows nothing.
+/// A duty is reported as missing only if the blocks of at least half of that epoch were checked, since a node
+/// without a beacon node cannot tell.
 pub(crate) fn finalize_record(
     record: &mut DutyRecord,
     window: &CanonicalChain,
@@ -239,7 +247,8 @@ pub(crate) fn finalize_record(
     if record.included.is_some() {
         figures.include(record.role);
     } else if record.outcome != Outcome::Submitted {
-        // Nobody expects to see it; that it was never due on the chain that won may say why it failed.
+        // An unsubmitted duty is not expected on chain. Keep only `Reassigned`, which may explain the
+        // failure.
         record.warnings.retain(|name| !is_of_chain(name) || name == Warning::Reassigned.name());
     } else if !record.warnings.iter().any(|name| is_of_chain(name))
         && let Some(missing) = not_included_warning(record, window)
@@ -253,12 +262,13 @@ pub(crate) fn finalize_record(
     record.warnings.len() != before
 }
 
-/// Whether a warning is the chain's word; those of this node stay, whatever the chain says.
+/// Returns `true` if the warning was derived from the chain. Warnings about this node are never cleared by a
+/// block.
 fn is_of_chain(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }
 
-/// What it is called that a submitted duty is not seen; `None` for what is never seen.
+/// Returns the warning for a submitted duty that is in no block, or `None` for roles that blocks never show.
 fn not_included_warning(record: &DutyRecord, window: &CanonicalChain) -> Option<Warning> {
     let next = record.slot.next();
     match record.role {

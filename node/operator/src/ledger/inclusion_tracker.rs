@@ -1,11 +1,14 @@
-//! Looks at every block of the chain for what came of our duties, and closes their accounts an epoch later.
+//! Checks every canonical block for the inclusion of our duties, and finalizes their records an epoch later.
 //!
-//! A lost proposal does not wait for that: it is told as soon as the chain has gone on without it for [`LOST_AFTER_BLOCKS`] blocks. Of one that is in
-//! the chain, [`payments`] checks whom it has paid.
+//! A lost proposal is reported sooner, once [`LOST_AFTER_BLOCKS`] blocks have been built without it. For an
+//! included proposal, [`payments`] checks who received the fees.
 //!
-//! This is the first thing that is left out under load: blocks are looked at one at a time, and nobody waits for it. A tracker that
-//! falls behind walks back from the newest head; **bound**: [`MAX_WALK_BACK_BLOCKS`] blocks. What lies further back is left out and counted, and the
-//! duties whose blocks were not seen say so. The beacon committees of the [`CACHED_COMMITTEE_SLOTS`] slots that were asked for last are kept.
+//! This work is the first to be skipped under load: blocks are checked one at a time, and no duty waits for
+//! it.
+//!
+//! **Bound**: a tracker that falls behind walks back at most [`MAX_WALK_BACK_BLOCKS`] blocks from the newest
+//! head. Older blocks are skipped and counted, and the affected duties get a warning. Beacon committees are
+//! cached for the [`CACHED_COMMITTEE_SLOTS`] slots that were fetched last.
 
 mod payments;
 
@@ -30,26 +33,29 @@ use crate::ledger::inclusion::{self, Block, BlockAttestation, Committees, Inclus
 use crate::ledger::journal_writer::JournalWriter;
 use crate::state::heads::SeenHead;
 
-/// Blocks that are fetched to come from a new head back to what is known.
+/// Maximum number of blocks to fetch when walking back from a new head to a known block.
 const MAX_WALK_BACK_BLOCKS: usize = 16;
-/// Slots whose beacon committees are kept: on the main network each has 30,000 members.
+/// The number of slots whose beacon committees are cached. On mainnet a slot has about 30,000 members.
 const CACHED_COMMITTEE_SLOTS: usize = 8;
-/// Slots after which a duty's messages have been heard: what changes in its records then is written to the journal.
+/// Slots after which all messages of a duty have arrived. Later changes to its records are then written to
+/// the journal.
 const SETTLE_SLOTS: u64 = 2;
-/// The part of a slot that a new head is left alone: its votes begin at that moment, and need the beacon node and the processors.
+/// A new head is processed after `slot length / divisor`, because attestation duties start on the same event
+/// and need the beacon node and the processor first.
 const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
-/// Later blocks that show a proposal to be lost. One is too few: the block that passed over ours may be the one that loses.
+/// The number of later blocks after which a missing proposal counts as lost. One is not enough, since the
+/// block that skipped ours may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
-/// Where blocks come from. What it cannot give is left out.
+/// The source of blocks and beacon committees for the tracker. Data that it cannot provide is skipped.
 pub(crate) trait BlockSource: Send + Sync + 'static {
-    /// The block with this root.
+    /// Fetches the block with this root.
     fn block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
 
-    /// The beacon committees of a slot.
+    /// Fetches the beacon committees of `slot`.
     fn committees(&self, slot: Slot) -> impl Future<Output = Option<Committees>> + Send;
 
-    /// Whether the payload of a block pays one of these addresses.
+    /// Checks whether the block's execution payload pays one of the addresses in `owed_to`.
     fn payout(
         &self,
         root: Root,
@@ -123,16 +129,16 @@ fn from_electra<P: Preset>(vote: &AttestationElectra<P>) -> BlockAttestation {
     }
 }
 
-/// The task that looks.
+/// The task that checks new blocks for the inclusion of our duties.
 pub(crate) struct InclusionTracker<B> {
     blocks: B,
     ledger: Arc<Ledger>,
     drops: Drops,
     clock: Arc<SlotClock>,
     window: CanonicalChain,
-    /// By slot, the last learnt first.
+    /// Cached beacon committees by slot, the most recently fetched first.
     committees: VecDeque<(Slot, Committees)>,
-    /// Duties up to this slot are closed.
+    /// The records of duties up to this slot have been finalized.
     closed: Option<Slot>,
     unchecked: payments::UncheckedPayments,
 }
@@ -151,7 +157,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Looks until nobody tells of heads any more.
+    /// Runs until the sender of head events is dropped.
     pub(crate) async fn run(mut self, mut heads: watch::Receiver<Option<SeenHead>>, journal: JournalWriter) {
         loop {
             let next = self.clock.start_of(self.clock.next_slot());
@@ -179,7 +185,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.clock.rules().network.slots_per_epoch()
     }
 
-    /// Looks at a new head, and at the blocks between it and what is known.
+    /// Checks a new head block, and any blocks between it and the last known block.
     async fn on_head(&mut self, slot: Slot, root: Root) {
         if self.window.contains(root) {
             return;
@@ -210,10 +216,10 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Blocks from this one back to the first whose parent is known, the newest first.
+    /// Fetches blocks from `root` back to the first one whose parent is known. Returns them newest first.
     async fn walk_back(&self, root: Root) -> Vec<Block> {
         let (mut new, mut wanted) = (Vec::<Block>::new(), root);
-        // The first look at a chain begins with its head.
+        // With no known block yet, start from the head alone.
         let depth = if self.window.tip().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
         while new.len() < depth && !self.window.contains(wanted) {
             let Some(block) = self.blocks.block(wanted).await else { break };
@@ -223,7 +229,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         new
     }
 
-    /// Looks at one block, the newest of the window.
+    /// Checks the newest canonical block for the inclusion of our duties.
     async fn check_block(&mut self, block: &Block) {
         let recent = self.includable_slots(block.slot);
         let voted = block.votes.iter().map(|vote| vote.data.slot.get());
@@ -254,13 +260,14 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Slots whose duties a block may hold something of: votes of two epochs.
+    /// Returns the slots whose duties a block at slot `block` can include: the last two epochs.
     fn includable_slots(&self, block: Slot) -> RangeInclusive<u64> {
         let first = block.saturating_sub(self.slots_per_epoch().saturating_mul(2));
         first.get()..=block.get()
     }
 
-    /// Asks for the committees of a slot, where votes of several of them are to be read for a duty of ours.
+    /// Fetches the beacon committees of `slot` if they are needed to find one of our attestations in the
+    /// block.
     async fn fetch_committees(&mut self, slot: Slot, block: &Block) {
         let mut is_needed = block.votes.iter().any(|vote| vote.data.slot == slot && vote.needs_committees());
         is_needed &= self.committees_of(slot).is_none();
@@ -268,7 +275,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.committees(slot).await
         {
-            // Not the oldest slot leaves: that may be the one which a late vote is of.
+            // Evict by fetch order, not by slot: a late attestation may need the oldest slot.
             self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
             self.committees.push_front((slot, committees));
         }
@@ -278,9 +285,9 @@ impl<B: BlockSource> InclusionTracker<B> {
         self.committees.iter().find(|(of, _)| *of == slot).map(|(_, committees)| committees)
     }
 
-    /// Takes back what blocks that are not of the chain any more said.
+    /// Clears the inclusions in blocks that a reorg removed, from slot `from` on.
     fn revert_inclusions(&mut self, from: Slot) {
-        // The other branch may have seated the validators in another way.
+        // The new branch may have shuffled the beacon committees differently.
         self.committees.clear();
         let Some(tip) = self.window.tip() else { return };
         let first = from.saturating_sub(self.slots_per_epoch().saturating_mul(2));
@@ -289,10 +296,11 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Marks lost proposals, and closes what is an epoch old. Returns what is to be written to the journal.
+    /// Flags lost proposals and finalizes records that are an epoch old. Returns the slots and committees to
+    /// write to the journal.
     fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLE_SLOTS));
-        // A clock that was ahead has closed slots whose duties are still to come.
+        // If our clock was ahead, it has finalized slots whose duties are still to come, so reopen them.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
@@ -315,7 +323,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         unwritten
     }
 
-    /// Whether the chain was seen at this slot and for [`LOST_AFTER_BLOCKS`] blocks after it.
+    /// Returns `true` if the chain is known from `slot` on and has [`LOST_AFTER_BLOCKS`] blocks after it.
     fn is_buried(&self, slot: Slot) -> bool {
         let tip = self.window.tip().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
@@ -328,8 +336,8 @@ fn is_lost_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
-/// Warns of a block that was handed in and is not in the chain; true if that is news. A reorganisation that brings it back takes the
-/// warning away.
+/// Adds a warning to a proposal that was submitted but is not canonical, and returns `true` if it is new. A
+/// reorg that restores the block clears the warning.
 fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
         && record.included.is_none()

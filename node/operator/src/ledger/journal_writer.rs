@@ -1,13 +1,15 @@
-//! Copies of the ledger into the journal, off the paths of duties.
+//! Writes ledger records to the on-disk journal in the background, so that no duty waits for it.
 //!
-//! A committee's duties end one after the other within moments, so what is to be written is collected, and written at the [`WRITE_AT_TWELFTHS`] of a slot:
-//! three commits, however many committees there are.
+//! A committee's duties end in quick succession, so changes are collected and written at fixed times in the
+//! slot ([`WRITE_AT_TWELFTHS`]): three commits per slot, however many committees there are.
 //!
-//! What the journal does not take waits for the next write: a record that it holds as running is one that the next start ends as failed.
-//! A record over which the writing fails by a defect is left out and counted, so that it does not stand in the way of all others.
+//! After a storage error the records are retried with the next write, because the next start would mark a
+//! record that is still stored as running as failed. Records whose write fails because of a bug are dropped
+//! and counted, so that they do not block the others.
 //!
-//! **Bound**: [`MAX_QUEUED_WRITES`] committees' slots wait to be written; beyond it a write is left out and counted. The next write of the same duty
-//! brings the journal up to date; a lost last one costs that record, as the journal may.
+//! **Bound**: [`MAX_QUEUED_WRITES`] pairs of slot and committee; further writes are dropped and counted. The
+//! next write of the same duty catches up. If it was the last one, the record is lost, which the journal
+//! allows.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -22,20 +24,22 @@ use types::{CommitteeId, Slot};
 use crate::clock::unix_millis;
 use crate::ledger::Ledger;
 
-/// Writes that wait.
+/// Maximum number of (slot, committee) pairs waiting to be written.
 const MAX_QUEUED_WRITES: usize = 4096;
-/// Committees' slots written in one commit.
+/// Maximum number of (slot, committee) pairs written in one commit.
 const MAX_WRITES_PER_COMMIT: usize = 1024;
-/// When in a slot records are written: shortly after its duties are scheduled, its votes are due, and its aggregates are due.
+/// When records are written, in twelfths of a slot: shortly after duties are scheduled, after attestations
+/// are due, and after aggregates are due.
 const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
-/// How long writes are collected without a clock.
+/// How long to collect writes if the ledger has no slot clock.
 const PAUSE: Duration = Duration::from_secs(1);
-/// The same on a machine that is short of processor time: most records are then written once, not at each of their steps.
+/// How long to collect writes while the host is short of processor time. Most records are then written once
+/// instead of after each step.
 const LONG_PAUSE: Duration = Duration::from_secs(12);
 
-/// Where records are written.
+/// The storage that duty records are written to.
 pub(crate) trait RecordSink: Clone + Send + Sync + 'static {
-    /// Writes records, replacing older ones of the same duties. Nothing is written when it fails.
+    /// Writes records, replacing older ones of the same duties. On failure, nothing is written.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError>;
 }
 
@@ -45,10 +49,10 @@ impl RecordSink for DutyLog {
     }
 }
 
-/// Whoever waits until everything is written; nobody does after an ordinary write.
+/// Wakes the writer task. `Some` requests a flush and is signalled when it is done.
 type Wakeup = Option<oneshot::Sender<()>>;
 
-/// What is to be written, each once.
+/// The set of (slot, committee) pairs whose records must be written.
 #[derive(Default)]
 struct PendingWrites {
     keys: Mutex<BTreeSet<(Slot, CommitteeId)>>,
@@ -75,7 +79,7 @@ impl PendingWrites {
     }
 }
 
-/// A handle to the task that writes.
+/// A handle to the task that writes duty records to the journal.
 #[derive(Clone)]
 pub(crate) struct JournalWriter {
     waiting: Arc<PendingWrites>,
@@ -83,7 +87,7 @@ pub(crate) struct JournalWriter {
 }
 
 impl JournalWriter {
-    /// Starts the task; it ends with the last of the returned handles, when it has written what they left.
+    /// Starts the writer task. When the last handle is dropped, it writes the pending records and ends.
     pub(crate) fn start(ledger: Arc<Ledger>, log: impl RecordSink) -> Self {
         let (wake, mut wakeups) = mpsc::channel::<Wakeup>(1);
         let waiting = Arc::new(PendingWrites::default());
@@ -102,7 +106,7 @@ impl JournalWriter {
                     return;
                 }
                 if let Some(done) = asked {
-                    // Who asked may be gone.
+                    // The caller of `flush` may have stopped waiting.
                     let _ = done.send(());
                 }
             }
@@ -111,14 +115,14 @@ impl JournalWriter {
         Self { waiting, wake }
     }
 
-    /// Has the records of a committee's slot written.
+    /// Queues a committee's records of `slot` to be written.
     pub(crate) fn write(&self, slot: Slot, committee: CommitteeId) {
         self.waiting.add((slot, committee));
-        // A wake-up that is pending serves this write too.
+        // If the channel is full, the pending wake-up covers this write too.
         let _ = self.wake.try_send(None);
     }
 
-    /// Waits until everything that was to be written is, or was tried.
+    /// Waits until all queued records have been written, or their write has failed.
     pub(crate) async fn flush(&self) {
         let (done, written) = oneshot::channel();
         if self.wake.send(Some(done)).await.is_ok() {
@@ -126,18 +130,18 @@ impl JournalWriter {
         }
     }
 
-    /// Whether writes are to leave the processor to duties.
+    /// Sets whether to write less often, in order to leave processor time to duties.
     pub(crate) fn set_throttled(&self, is_throttled: bool) {
         self.waiting.is_throttled.store(is_throttled, Ordering::Relaxed);
     }
 
-    /// Writes that were left out.
+    /// Returns the number of writes that were dropped.
     pub(crate) fn dropped_writes(&self) -> u64 {
         self.waiting.dropped_writes.load(Ordering::Relaxed)
     }
 }
 
-/// Until the next time to write.
+/// Returns the time until the next scheduled write.
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return PAUSE };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
@@ -151,7 +155,7 @@ fn millis_to_write(into_slot: u64, slot_millis: u64) -> u64 {
     times.find(|time| *time > into_slot).map_or(0, |time| time.saturating_sub(into_slot))
 }
 
-/// Lets a pause pass, unless somebody waits for the write.
+/// Waits for `pause` to elapse, or returns earlier with a flush request.
 async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Duration) -> Wakeup {
     let end = Instant::now() + pause;
     loop {
@@ -163,7 +167,7 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Dur
     }
 }
 
-/// Writes the present records of what waits. False if the node is stopping.
+/// Writes the current records of all queued pairs. Returns `false` if the node is shutting down.
 async fn write(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
     let keys = waiting.take();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
@@ -173,7 +177,7 @@ async fn write(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) 
         match tokio::task::spawn_blocking(move || log.write(&records)).await {
             Ok(Ok(())) => {}
             Ok(Err(error @ LogError::Store(_))) => {
-                // The journal itself tells when it fails and when it is back.
+                // Debug level is enough: the journal logs its own failure and recovery.
                 tracing::debug!(%error, "the journal could not be written; trying again with the next duty");
                 batch.iter().chain(batches.flatten()).for_each(|key| waiting.add(*key));
                 return true;

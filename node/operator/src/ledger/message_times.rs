@@ -1,10 +1,11 @@
-//! The message times of one duty machine: who sent what and when, and which rounds this node went through.
+//! The message times of one duty runner: when each operator's messages arrived, and which QBFT rounds this
+//! node entered.
 //!
-//! It is noted where messages come in, whether the duty's machine still runs, takes the message or refuses it: what an operator did and
-//! when is a fact of its own. One set of times serves all records of its machine, so that a message costs the same whether the committee
-//! has one validator or a thousand.
+//! Times are recorded on arrival, even if the runner has finished or refuses the message, because they show
+//! what each operator did. All records of a runner share one set of times, so the cost of a message does not
+//! grow with the number of validators.
 //!
-//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`MAX_ROUNDS`] rounds a machine.
+//! **Bounds**: [`journal::MAX_OPERATORS`] operators and [`MAX_ROUNDS`] rounds per runner.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +15,19 @@ use types::{
     SignedSsvMessage, Slot,
 };
 
-/// Rounds of one machine; no role has more.
+/// Maximum number of QBFT rounds recorded per runner. No role has more.
 const MAX_ROUNDS: usize = 16;
 
-/// Which machine: that of a slot, a role, and a committee or validator, whatever the domain.
+/// Identifies a runner by slot, role, and committee or validator. The SSV domain is ignored.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
-/// The key of the machine that messages with this id belong to.
+/// Returns the key of the runner that handles messages with this id.
 pub(crate) fn key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
-/// The keys of the machines that a record may belong to: aggregators run alone or in committees, by fork.
+/// Returns the keys of the runners that a record may belong to. Aggregation has two, because it runs per
+/// validator or per committee depending on the SSV fork.
 pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);
@@ -46,7 +48,7 @@ pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesK
     ids.into_iter().flatten().map(move |id| (slot, id))
 }
 
-/// What was heard of one duty.
+/// The arrival times of one runner's messages, by QBFT round and operator.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MessageTimes {
     rounds: BTreeMap<Round, RoundTimes>,
@@ -61,7 +63,7 @@ struct RoundTimes {
 }
 
 impl MessageTimes {
-    /// Notes a message. True if it told something new.
+    /// Records a message's arrival time for each signer that has none yet. Returns `true` if any was new.
     pub(crate) fn record_message(&mut self, message: &SignedSsvMessage, micros: u64) -> bool {
         let Some(step) = DutyStep::of(message) else { return false };
         let Some(times) = self.times_of(step) else { return false };
@@ -75,7 +77,7 @@ impl MessageTimes {
         is_new
     }
 
-    /// Notes that this node entered a round.
+    /// Records that this node entered a QBFT round.
     pub(crate) fn enter(&mut self, round: Round, span: RoundSpan) {
         if let Some(times) = self.round(round) {
             times.span.get_or_insert(span);
@@ -98,7 +100,7 @@ impl MessageTimes {
         })
     }
 
-    /// Writes into a record what belongs to it.
+    /// Copies the message times and the rounds into a duty record.
     pub(crate) fn write_into(&self, record: &mut DutyRecord) {
         let round =
             record.round.filter(|round| self.rounds.contains_key(round)).or_else(|| self.last_round());
@@ -122,7 +124,8 @@ impl MessageTimes {
         record.rounds = spans.collect();
     }
 
-    /// The last round that this node entered, or else the last of those that came furthest: one operator alone can ask for any round.
+    /// Returns the last round that this node entered, or else the last round with the most commits and
+    /// prepares. The highest round would not do, since a single operator can send a message for any round.
     fn last_round(&self) -> Option<Round> {
         let entered = self.rounds.iter().rev().find(|(_, times)| times.span.is_some());
         let furthest = || {
@@ -146,7 +149,7 @@ enum DutyStep {
 }
 
 impl DutyStep {
-    /// Both payloads begin with fixed numbers, so nothing is decoded that the duty's machine decodes anyway.
+    /// Reads the message type and round from their fixed SSZ offsets, to avoid decoding the message twice.
     fn of(message: &SignedSsvMessage) -> Option<Self> {
         let data: &[u8] = &message.ssv_message.data;
         let number = |place: usize| {

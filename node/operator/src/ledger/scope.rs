@@ -1,15 +1,15 @@
-//! Which records of the ledger a duty writes in.
+//! Selects the ledger records that belong to one duty runner.
 
 use journal::{DutyRecord, DutyRole};
 use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
 
-/// Which records of the ledger a run writes in.
+/// Identifies the ledger records that one duty runner updates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Scope {
     pub slot: Slot,
     pub committee: CommitteeId,
     pub role: RunnerRole,
-    /// The validator of a duty of one; `None` for all of the committee.
+    /// The validator of a single-validator duty, or `None` for all validators of the committee.
     pub validator: Option<ValidatorIndex>,
 }
 

@@ -1,6 +1,8 @@
-//! The committees whose failed duties are no news: they are dead or acknowledged, and have an alert of their own or none.
+//! The committees whose failed duties are expected and raise no alert: dead committees, which have their own
+//! alert, and committees that the operator has acknowledged as dead.
 //!
-//! **Bound**: one entry for each committee of ours that was so within the slots that the ledger keeps.
+//! **Bound**: one entry for each of our committees that was in that state during the slots that the ledger
+//! keeps.
 
 use std::collections::HashMap;
 
@@ -11,7 +13,8 @@ use super::Ledger;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WriteOff {
-    /// When it came back. A duty fails up to an epoch after its slot, so this is needed for longer.
+    /// The slot in which the committee recovered. The entry outlives it, because a duty can fail up to an
+    /// epoch after its slot.
     until: Option<Slot>,
     pub is_acknowledged: bool,
 }
@@ -20,7 +23,7 @@ pub(super) struct WriteOff {
 pub(super) struct WrittenOff(HashMap<CommitteeId, WriteOff>);
 
 impl WrittenOff {
-    /// That of a duty's committee, unless it had ended by the duty's slot.
+    /// Returns the write-off of the duty's committee, unless the committee had recovered by the duty's slot.
     pub(super) fn of(&self, record: &DutyRecord) -> Option<WriteOff> {
         self.0
             .get(&record.committee_id)
@@ -30,7 +33,8 @@ impl WrittenOff {
 }
 
 impl Ledger {
-    /// Takes all that are written off now, each with whether it is acknowledged.
+    /// Sets the committees whose failed duties are currently expected, each with whether the operator has
+    /// acknowledged it as dead.
     pub(crate) fn write_off(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
         let WrittenOff(all) = &mut self.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);

@@ -1,6 +1,6 @@
-//! The wrong blocks of leaders: in the duty's record, in the log, and counted.
+//! Reports faulty blocks proposed by QBFT leaders: in the duty's record, in the log and in a counter.
 //!
-//! **Bound**: one count for each flaw and each operator that has led a proposal of ours.
+//! **Bound**: one counter for each kind of flaw and each operator that has led one of our proposals.
 
 use journal::{BlockFault, Flaw};
 use types::OperatorId;
@@ -9,7 +9,7 @@ use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 
 impl Ledger {
-    /// Notes a fault of a proposal's block, once for each leader and flaw.
+    /// Records a fault in a proposed block, once per leader and kind of flaw.
     pub(crate) fn note_wrong_block(&self, scope: Scope, fault: BlockFault) {
         let mut inner = self.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
@@ -31,7 +31,7 @@ impl Ledger {
         );
     }
 
-    /// Wrong blocks since the node started, by leader and flaw.
+    /// Returns the number of faulty blocks since the node started, by leader and flaw.
     pub(crate) fn wrong_blocks(&self) -> Vec<((OperatorId, Flaw), u64)> {
         self.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
     }

@@ -1,7 +1,9 @@
-//! An observer in an operator's place: it plans that operator's duties, asks the beacon nodes what they need, and checks each decided value as if
-//! it had to sign (`decisions/0141-trial.md`). It has no key, and tells the beacon nodes nothing.
+//! A dry run simulates an operator without its key. It plans the operator's duties, requests their data from
+//! the beacon nodes, and checks each decided value as if it had to sign it (`decisions/0141-trial.md`). It
+//! submits nothing to the beacon nodes.
 //!
-//! **Bound**: the slot to come, the present one and [`DryRun::DECISION_TIMEOUT_SLOTS`] before it, each with `MAX_CONCURRENT_CHECKS` decisions in work.
+//! **Bound**: the next slot, the current one and [`DryRun::DECISION_TIMEOUT_SLOTS`] before it, each with at
+//! most `MAX_CONCURRENT_CHECKS` decided values being checked.
 
 mod checks;
 mod collector;
@@ -33,10 +35,10 @@ use crate::schedule::plan::{self, Plan, PlanInputs};
 use crate::state::directory::Directory;
 use crate::state::heads::SeenHead;
 
-/// Decisions of one slot that are checked at once. The others wait in their queue.
+/// Maximum number of a slot's decided values that are checked concurrently. The rest stay queued.
 const MAX_CONCURRENT_CHECKS: usize = 256;
 
-/// What a dry run is told, and what it has found.
+/// The settings and results of simulating an operator's duties without signing.
 pub struct DryRun {
     operator: OperatorId,
     proposals: Proposals,
@@ -47,10 +49,12 @@ pub struct DryRun {
 }
 
 impl DryRun {
-    /// Slots from the start of a duty's slot until it counts as not decided. By then a block that holds it has been looked at.
+    /// Slots to wait for a duty's decision before it counts as undecided. By then, a block that includes the
+    /// duty has been checked.
     pub const DECISION_TIMEOUT_SLOTS: u64 = 3;
 
-    /// In the place of this operator. With `asks_block` the beacon nodes are asked for one block, in a slot that is no SSV validator's.
+    /// Creates a dry run for `operator`. If `asks_block` is set, it also requests one block from the beacon
+    /// nodes, in a slot in which no SSV validator proposes.
     #[must_use]
     pub fn new(operator: OperatorId, proposals: Proposals, asks_block: bool) -> Self {
         Self {
@@ -63,18 +67,18 @@ impl DryRun {
         }
     }
 
-    /// Has the duties of these slots judged. The first must be two slots away at least.
+    /// Sets the slots whose duties are simulated. The first must be at least two slots in the future.
     pub fn judge(&self, slots: Range<Slot>) {
         *lock(&self.slots) = slots;
     }
 
-    /// What was found so far.
+    /// Returns the results collected so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
         Tally { dropped: lock(&self.collector).dropped(), ..lock(&self.tally).clone() }
     }
 
-    /// Takes an accepted message of one of the operator's committees, `micros` into its slot.
+    /// Processes an accepted message of one of the operator's committees, received `micros` into its slot.
     pub(super) fn on_message(&self, candidate: &Candidate, directory: &Directory, micros: u64) {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
@@ -84,24 +88,25 @@ impl DryRun {
     }
 }
 
-/// The task.
+/// The task that simulates the operator's duties slot by slot.
 pub(super) struct DryRunTask {
     run: Arc<DryRun>,
     node: Arc<Overview>,
     beacon: BeaconNodes,
     attestation_data: AttestationDataCache,
     heads: watch::Receiver<Option<SeenHead>>,
-    /// What would be in the signing history by now. Validators that have left are taken out in every slot.
+    /// The watermarks that the slashing protection database would hold by now. Removed validators are pruned
+    /// in every slot.
     watermarks: Mutex<HashMap<PublicKeyBytes, Watermarks>>,
 }
 
-/// One slot in work.
+/// The planned duties and fetched data of one slot of a dry run.
 struct SlotState {
     slot: Slot,
     directory: Arc<Directory>,
     plans: BTreeMap<CommitteeId, Plan>,
     own_beacon_vote: OnceCell<OwnBeaconVote>,
-    /// Aggregates and contributions that were asked for.
+    /// The aggregates and contributions that have already been requested.
     asked: Mutex<BTreeSet<AggregateRequest>>,
 }
 
@@ -116,13 +121,13 @@ impl DryRunTask {
         Self { run, node, beacon, attestation_data, heads, watermarks: Mutex::default() }
     }
 
-    /// Runs for ever, slot by slot. None is judged twice, whatever the clock does.
+    /// Runs forever, slot by slot. No slot is simulated twice, even if the clock is set back.
     pub(super) async fn run(self) {
         let (clock, mut running, mut last) = (&self.node.clock, FuturesUnordered::new(), None);
         loop {
             let next = clock.next_slot();
             let is_wanted = Some(next) > last && lock(&self.run.slots).contains(&next);
-            // A slot ahead, since the others' clocks may be.
+            // Start collecting a slot early, because the other operators' clocks may be ahead of ours.
             let decisions = is_wanted.then(|| lock(&self.run.collector).open(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
@@ -171,7 +176,7 @@ impl DryRunTask {
             statuses: &node.statuses.all(),
             duty_cache: &node.duty_cache,
             proposals: &self.run.proposals,
-            // Validators in their waiting period are planned too, since the others may vote for them.
+            // Plan validators in their waiting period too, since the other operators may attest for them.
             may_vote: &|_, epoch| epoch > Epoch(0),
             may_propose: &|_, _| true,
         };
@@ -184,7 +189,8 @@ impl DryRunTask {
         SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }
     }
 
-    /// Checks what is decided until patience ends, and returns who decided in which role.
+    /// Checks decided values until the slot's timeout. Returns the committees and roles that reached a
+    /// decision.
     async fn check_decisions(
         &self,
         state: &SlotState,
@@ -207,7 +213,8 @@ impl DryRunTask {
         }
     }
 
-    /// A vote or block without a decision is missed if the chain has it: then the committee decided, and this node did not hear of it.
+    /// Records the committee duties and proposals for which no decision arrived. If the chain includes the
+    /// duty, it counts as missed: the committee decided, but the decision did not reach this node.
     fn end_undecided(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
         let records = self.node.ledger.of_slot(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());
@@ -231,7 +238,7 @@ impl DryRunTask {
         }
     }
 
-    /// Holds the validators that the running node voted for against those that were planned.
+    /// Compares the validators for which the operator's real node signed with those that the dry run planned.
     fn compare_attesters(&self, state: &SlotState, voters: &BTreeSet<ValidatorIndex>) {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();

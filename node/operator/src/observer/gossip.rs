@@ -1,4 +1,5 @@
-//! What an observer does with a gossip message: the same validation as an operator's node, then a note of who sent it when.
+//! An observer's handling of gossip: it validates each message like an operator's node, then records its
+//! signers and arrival time.
 
 use std::sync::{Arc, Mutex};
 
@@ -50,7 +51,7 @@ impl MessageHandler for GossipHandler {
         if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
             return;
         }
-        // Preferences are about slots to come, and no sign of life in these.
+        // Proposer preferences name a future slot, which must not count as activity in that slot.
         guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {

@@ -1,13 +1,16 @@
-//! The outcome of a duty as an observer can know it: from the chain, and else from what the operators said.
+//! Infers the outcome of an observed duty: from the chain if it is included, otherwise from the operators'
+//! gossip messages.
 
 use duty::{End, FailureReason};
 use journal::{DutyRecord, DutyRole, quorum_time};
 use types::Slot;
 
-/// Slots after which a block or a sync committee message is in the chain or never will be, with one for looking.
+/// Slots after which a block or sync committee message is either on chain or never will be, including one
+/// slot to check the block.
 const INCLUSION_TIMEOUT_SLOTS: u64 = 3;
 
-/// Fills in the steps that follow from what was heard. `signers` operators signed for this very validator.
+/// Fills in the record's step times from the observed messages. `signers` is the number of operators that
+/// signed for this validator.
 pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
     let Some(quorum) = record.quorum() else { return };
     let (heard, micros) = (&record.heard, &mut record.micros);
@@ -20,8 +23,8 @@ pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
     micros.post_quorum = quorum_time(&heard.post_signatures, quorum).filter(|_| signers >= quorum);
 }
 
-/// How the duty ended; `None` while a block may still bring it. One that a quorum signed and no block holds counts as submitted, and gets the
-/// warning that an operator's node gives it.
+/// Returns the duty's outcome, or `None` while a block may still include it. A duty that a quorum signed
+/// counts as submitted even if no block includes it, and gets the same warning as on an operator's node.
 pub(super) fn of(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
     let micros = &record.micros;
     if record.included.is_some() || micros.post_quorum.is_some() {

@@ -1,6 +1,7 @@
-//! The observed duties that have no outcome yet: entered when their slot begins, looked at in every slot after it.
+//! Tracks observed duties until their outcome is known. A duty is added when its slot begins and checked in
+//! every later slot.
 //!
-//! **Bound**: the duties of an epoch and a few slots, each with the operators of its committee.
+//! **Bound**: the duties of an epoch and a few slots, each with its committee's operators.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,16 +20,16 @@ use crate::overview::Overview;
 use crate::schedule::plan::{self, PlanInputs};
 use crate::state::directory::Directory;
 
-/// A validator that was registered or reactivated in epoch N owes votes and blocks from N + 2 on.
+/// A validator that was registered or reactivated in epoch N attests and proposes from epoch N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
-/// Slots after which a vote without a decision speaks against its committee.
+/// Slots after which a committee duty without a decision counts against its committee's health.
 const UNDECIDED_AFTER_SLOTS: u64 = 2;
 
-/// Slots in which the blocks of an outage are looked at, before any duty is called missed.
+/// Slots to wait after a beacon node outage, so that the missed blocks are checked before any duty is failed.
 const CATCH_UP_SLOTS: u64 = 2;
 
-/// Whether a validator's waiting period is over in an epoch.
+/// Returns `true` if the waiting period after the validator's registration is over in `epoch`.
 pub(super) fn is_past_waiting_period(
     directory: &Directory,
     rules: &ChainRules,
@@ -42,7 +43,7 @@ pub(super) fn is_past_waiting_period(
 struct PendingDuty {
     committee: CommitteeId,
     role: BeaconRole,
-    /// Who sent a post-consensus signature for this validator.
+    /// The operators that sent a post-consensus signature for this validator.
     signers: BTreeSet<OperatorId>,
 }
 
@@ -64,7 +65,8 @@ impl PendingDuties {
         loop {
             let next = clock.next_slot();
             clock.try_sleep_until(clock.start_of(next)).await;
-            // Without blocks an observer cannot tell a missed duty from one that it has not heard of.
+            // Without a beacon node, an observer cannot tell a missed duty from one whose gossip it did not
+            // receive.
             ready_slots = if beacon.status().is_ready() { ready_slots.saturating_add(1) } else { 0 };
             if ready_slots > CATCH_UP_SLOTS && clock.now() == Some(next) {
                 self.schedule_slot(next);
@@ -75,7 +77,7 @@ impl PendingDuties {
         }
     }
 
-    /// Notes for which validators an operator has signed.
+    /// Records the validators for which an operator has sent post-consensus signatures.
     pub(super) fn on_message(&self, candidate: &Candidate) {
         let Content::PartialSignatures(bundle) = &candidate.content else { return };
         if bundle.msg_type != PartialSignatureType::PostConsensus {
@@ -106,7 +108,7 @@ impl PendingDuties {
             statuses: &node.statuses.all(),
             duty_cache: &node.duty_cache,
             proposals: &Proposals { builder: false, ..Proposals::default() },
-            // A vote of the first epoch has its source for its target, which no operator signs.
+            // In epoch 0 an attestation's source equals its target, which no operator signs.
             may_vote: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
             may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
@@ -155,7 +157,7 @@ impl PendingDuties {
             journal.write(slot, record.committee_id);
             self.lock().remove(&key);
         }
-        // Those that the ledger had no room for.
+        // Forget old duties that the ledger evicted before they ended.
         self.lock().retain(|(slot, ..), _| slot.saturating_add(slots_per_epoch) >= now);
     }
 

@@ -1,4 +1,4 @@
-//! The health of the committees, and what only the rest of the node can add to its evidence.
+//! Exposes the health of our committees, and accepts evidence about it from the rest of the node.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use types::{CommitteeId, Slot, SsvFork, SubnetId};
 use super::{Overview, Status};
 
 impl Status {
-    /// What there is to say of the committees.
+    /// Returns the readiness reasons that concern our committees.
     #[must_use]
     pub fn committee_reasons(&self) -> Vec<Reason> {
         self.committees.reasons().to_vec()
@@ -18,19 +18,19 @@ impl Status {
 }
 
 impl Overview {
-    /// The slot in which the committees were judged last, and the verdicts.
+    /// Returns the slot of the last committee health check, and its results.
     #[must_use]
     pub fn committees(&self) -> (Slot, Arc<Committees>) {
         self.guards.committees.latest()
     }
 
-    /// Takes the committees that the operator knows to be dead, from the next slot on.
+    /// Sets the committees that the operator has acknowledged as dead. Takes effect in the next slot.
     pub fn acknowledge(&self, committees: Arc<BTreeSet<CommitteeId>>) {
         self.guards.committees.acknowledge(committees);
     }
 
-    /// Notes on which subnets this node is probably deaf, so that nobody there is blamed for silence. With a wrong clock that is all of them.
-    /// To be called once in a slot.
+    /// Records the subnets on which this node probably receives no gossip, so that their operators are not
+    /// blamed for being silent. With a wrong clock, that is every subnet. Call once per slot.
     pub fn note_deafness(&self, fork: SsvFork, is_deaf: impl Fn(SubnetId) -> bool) {
         let (directory, now) = (self.directory.load(), self.clock.slot());
         let is_clock_out_of_sync = self.is_clock_out_of_sync(&directory, now);

@@ -1,4 +1,5 @@
-//! What the guards have found, as reasons. [`health`] knows what each means, and which explains which.
+//! Turns the node's [`Status`] into readiness reasons. [`health`] defines what each reason means, and which
+//! reasons cause others.
 
 use duty::{DutyPhase, FailureReason};
 use health::{Failures, Reason};
@@ -9,7 +10,7 @@ use crate::safety::doppelganger::DoppelgangerStatus;
 use crate::safety::slowness::SlowParty;
 
 impl Status {
-    /// Every obstacle and note of the conductor, with so many peers connected.
+    /// Returns every readiness reason, blocking or informational, given the number of connected peers.
     #[must_use]
     pub fn reasons(&self, peers: usize) -> Vec<Reason> {
         let mut reasons = self.share_reasons();
@@ -29,7 +30,7 @@ impl Status {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
-        // A share may be both blocked and watched.
+        // Take the maximum, because a share can be both blocked and in the doppelganger check.
         let silent = waiting.saturating_add(blocked).max(if is_checking { watched } else { 0 });
         let are_most_silent = silent > self.own_validators / 2;
         let found = [
@@ -70,7 +71,8 @@ impl Status {
         reasons
     }
 
-    /// Of the three witnesses against the clock, the best one.
+    /// Returns the reasons about our clock. Of the three kinds of evidence that it is wrong (beacon node
+    /// clocks, the chain head, our committees), only the strongest is reported.
     fn clock_reasons(&self) -> impl Iterator<Item = Reason> {
         let behind = (self.chain_ahead.map(|slot| Reason::ClockBehindChain { slot }))
             .or_else(|| self.committee_ahead.map(|slot| Reason::ClockBehindCommittee { slot }))
@@ -80,9 +82,9 @@ impl Status {
     }
 
     fn network_reasons(&self, peers: usize) -> impl Iterator<Item = Reason> {
-        // A node that searches for another copy of itself is not there under its own name yet.
+        // During the search for a duplicate instance, the peers are connected to the temporary peer id.
         let peers = self.searching.map_or(peers, |heard| peers.max(heard));
-        // Peers are sought by subnet. A node without validators is on none, and needs no peers.
+        // Peers are discovered by subnet, so a node without validators needs none.
         let needs_peers = self.own_validators > 0;
         let is_in_vain = needs_peers && peers > 0 && self.searches_in_vain && self.silent_until.is_none();
         let is_starting = self.searching.is_some() && !self.searches_in_vain;
@@ -95,7 +97,8 @@ impl Status {
         found.into_iter().flatten()
     }
 
-    /// A machine that is not starved may still be busy enough to be why duties are late.
+    /// Reports an overload if processor wait is what delays duties, even though it is below the starvation
+    /// limit.
     fn overload_reason(&self) -> Option<Reason> {
         let slow = self.results.slow.filter(|slow| slow.party == Party::Cpu)?;
         Some(Reason::Overloaded { millis: slow.millis })

@@ -1,4 +1,5 @@
-//! What takes too long to find out for each question about the status, or must last a while before it counts. One look in each slot.
+//! Status checks that run once per slot, because they are too slow for every status request or must fail
+//! repeatedly before they count.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,18 +10,18 @@ use super::Overview;
 use crate::committee::context::Context;
 use crate::safety::used_slots::UsedSlots;
 
-/// What the last look has found.
+/// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CheckResults {
     /// Shares whose watermarks are ahead of the chain.
     pub blocked_shares: usize,
-    /// The epoch in which no share votes, because all got a floor in it.
+    /// The epoch in which no share attests, because all of them got a new watermark floor in it.
     pub sits_out: Option<Epoch>,
-    /// The last slot of the future in which this operator has spoken.
+    /// The latest future slot for which this operator has already sent messages.
     pub silent_until: Option<Slot>,
-    /// The slot of a block that every synced beacon node has reached.
+    /// The lowest head slot among the synced beacon nodes.
     pub reached: Option<Slot>,
-    /// A kind of duty that was not known at two looks in a row.
+    /// A kind of duty that was unknown in two consecutive checks.
     pub unknown_duties: Option<&'static str>,
 }
 
@@ -29,7 +30,7 @@ impl Overview {
     pub(crate) async fn run_slot_checks(self: Arc<Self>, context: Arc<Context>, used: UsedSlots) {
         let (mut was_unknown, mut was_hanging) = (false, false);
         for checks_run in 1_u64.. {
-            // In the middle of a slot its vote is over as a rule, and the duties of a new epoch have come.
+            // By mid-slot the attestations are normally done, and a new epoch's duties have been fetched.
             self.clock.sleep_into_next_slot().await;
             let hang = context.signer.stalled_write();
             if let Some(hang) = hang.as_ref().filter(|_| !was_hanging) {
@@ -67,11 +68,13 @@ impl Overview {
         }
     }
 
-    /// Before the first vote of an epoch its source is not known, so what was found in the last one holds. It does not hold longer: a machine that
-    /// stands by asks for no votes, and must become eligible again.
+    /// Counts the shares whose watermarks are ahead of the chain. The source epoch is unknown until an
+    /// epoch's first attestation, so the previous result is kept until then. It is kept for one epoch only,
+    /// because a standby instance fetches no attestation data and must become eligible again.
     async fn blocked_shares(&self, context: &Context, checks_run: u64) -> usize {
         let (epoch, directory) = (self.clock.epoch(), self.directory.load_full());
-        // Those that cannot be looked up count too, or the node would be ready between their answer and the next look.
+        // Include validators of unknown status, or the node would report ready between their lookup and the
+        // next check.
         let attests = |key| {
             self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
         };
@@ -80,7 +83,8 @@ impl Overview {
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
-        // After a start without duties, or a long gap in them, no vote has told the source.
+        // After a start without duties, or a long gap between them, no attestation has revealed the source
+        // epoch.
         let is_overdue =
             checks_run >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
@@ -91,15 +95,16 @@ impl Overview {
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
-    /// Once, and not for long: the other findings wait.
+    /// Fetches the current source epoch with one short attempt, since the other checks are waiting.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
         let max_wait = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
         let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
         Some(tokio::time::timeout(max_wait, question).await.ok()?.ok()?.data.source.epoch)
     }
 
-    /// The current epoch, if the history forbids every vote that is still to come in it. The waiting period of a new validator, which forbids
-    /// blocks too, is no fault: its whole committee waits.
+    /// Returns the current epoch if slashing protection forbids all of its remaining attestations. New
+    /// validators in their waiting period, which forbids blocks too, do not count: their whole committee
+    /// waits.
     async fn skipped_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
@@ -112,7 +117,7 @@ impl Overview {
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
         let is_not_new = |share: &_| watermarks.highest_block(*share) < network.last_slot(epoch);
-        // A slot that has begun meanwhile may have had its vote.
+        // If a new slot began meanwhile, its attestation may already have raised the watermarks.
         let is_certain = self.clock.slot() == now;
         (is_certain
             && shares.iter().any(is_not_new)
@@ -128,7 +133,8 @@ impl Overview {
     }
 }
 
-/// The lowest of these heads, each with whether its node syncs. One that does, or is down, has an old head, which says nothing of the time.
+/// Returns the lowest head slot of the synced beacon nodes, given each node's head and whether it is syncing.
+/// A syncing or offline node has an old head, which is no evidence of the current time.
 fn lowest_synced_head(heads: impl Iterator<Item = (Option<Slot>, Option<bool>)>) -> Option<Slot> {
     heads.filter(|(_, syncing)| *syncing == Some(false)).filter_map(|(head, _)| head).min()
 }

@@ -1,4 +1,5 @@
-//! What was due on each subnet of our committees, and what was heard there. Facts only: whoever knows the peers draws the conclusion.
+//! For each subnet of our committees, compares the messages that were expected with those that arrived. The
+//! caller, which knows the peers, decides whether this node is cut off from the subnet.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -9,37 +10,43 @@ use crate::intake::last_seen::LastSeenSlots;
 use crate::state::directory::{Committee, Directory};
 use crate::state::ranks::Rank;
 
-/// Operators of its own that another committee needs for its silence to be a second fact: a quorum of the smallest.
+/// A silent committee is independent evidence only if it has this many operators that are not in our
+/// committees. Three is the quorum of the smallest committee.
 const MIN_INDEPENDENT_OPERATORS: usize = 3;
 
-/// One subnet. *Fellows* are the other operators of those of our committees there that have votes to cast.
+/// Expected and received gossip on one subnet of our committees.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SubnetActivity {
-    /// The fellows.
+    /// The other operators of our committees on this subnet that have attestation duties.
     pub fellows: BTreeSet<OperatorId>,
-    /// A living operator of the committee that was heard last has spoken about this slot or a later one.
+    /// The most recently seen committee should have sent a message for this slot or a later one.
     pub due: Option<Slot>,
-    /// The newest slot that a fellow was heard about.
+    /// The newest slot for which one of `fellows` sent a message.
     pub heard: Option<Slot>,
-    /// What else is known, if `heard` is before `due`.
+    /// Further evidence, present if `heard` is earlier than `due`.
     pub unheard: Option<SubnetSilence>,
 }
 
-/// Of a subnet on which no fellow is heard.
+/// Evidence about a subnet on which the other operators of our committees have gone silent.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct SubnetSilence {
-    /// The newest slot that another committee with an active validator was heard about there. Anybody can have one without.
+    /// The newest slot for which another committee sent a message on this subnet. Only committees with an
+    /// active validator count, since anyone can register one without.
     pub others_heard: Option<Slot>,
-    /// Those of them that are not ours, and have three operators that are no fellows. Each votes in every epoch, unless it is dead.
+    /// The number of other active committees on the subnet that are not ours and have at least three
+    /// operators outside our committees. Each attests in every epoch, unless it is offline.
     pub witnesses: usize,
-    /// The newest slot that an operator who was once heard in that committee was heard about on any subnet.
+    /// The newest slot for which any previously seen operator of our silent committee sent a message on any
+    /// subnet.
     pub heard_elsewhere: Option<Slot>,
 }
 
 impl Overview {
-    /// The subnets of our committees in a fork. None while our clock is so wrong that timely messages are refused.
+    /// Returns the activity on each subnet of our committees in `fork`. Empty while our clock is so wrong
+    /// that timely messages are refused.
     ///
-    /// To be called once in a slot: while fellows are unheard, it passes over all validators of the network.
+    /// Call at most once per slot: while a subnet is silent, this iterates over all validators of the
+    /// network.
     #[must_use]
     pub fn subnet_activity(&self, fork: SsvFork) -> BTreeMap<SubnetId, SubnetActivity> {
         let (directory, now, epoch) = (self.directory.load_full(), self.clock.slot(), self.clock.epoch());
@@ -62,13 +69,13 @@ impl Overview {
         };
         let order = self.rank_table();
         let mut due = without_last_ranked(self.guards.quorums.due(now), |id| order.of_committee(id));
-        // The silence of an acknowledged committee is no news.
+        // A committee that the operator has acknowledged as dead is expected to be silent.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));
         subnet_activity(&directory, fork, &due, &spoken, active_among)
     }
 
-    /// Whether our clock is so wrong that timely messages are refused.
+    /// Returns `true` if our clock is so wrong that timely messages fail validation.
     pub(super) fn is_clock_out_of_sync(&self, directory: &Directory, now: Slot) -> bool {
         let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
         offset > self.clock.rules().network.slot_millis() / 3
@@ -76,8 +83,8 @@ impl Overview {
     }
 }
 
-/// Without the committees that are served last: an owner whose operators fall silent at will could raise the alert again and again.
-/// An unproven one stays, since deafness makes an honest committee that too.
+/// Removes the committees of rank [`Rank::Last`], whose owner could trigger the alert at will by stopping its
+/// operators. Unproven committees stay, because losing a subnet makes an honest committee unproven too.
 fn without_last_ranked(
     mut due: HashMap<CommitteeId, Option<Slot>>,
     rank: impl Fn(CommitteeId) -> Rank,
@@ -105,7 +112,8 @@ fn subnet_activity(
         let one = all.entry(subnet).or_default();
         let Some(since) = due.get(&committee.id) else { continue };
         one.fellows.extend(committee.members.iter().copied().filter(is_other));
-        // By the votes of a dead committee, a living one beside it would seem silent between two of its own.
+        // Use the most recently seen committee: a dead committee's duties would make a live one on the same
+        // subnet look silent between its own duties.
         if (newest(committee.id), *since) > (one.heard, one.due) {
             (one.heard, one.due) = (newest(committee.id), *since);
             last_heard.insert(subnet, committee.id);

@@ -1,4 +1,4 @@
-//! The proposals and sync committee seats that lie ahead, from the duties that were fetched anyway.
+//! Lists our upcoming block proposals and sync committee memberships, from the duty cache.
 
 use std::ops::RangeInclusive;
 
@@ -8,19 +8,19 @@ use types::{CommitteeId, Epoch, PublicKeyBytes, Slot, ValidatorIndex};
 use super::Overview;
 use crate::state::duty_cache::DutyCache;
 
-/// The duties of this node's validators that have not passed.
+/// The current and future proposal and sync committee duties of our validators.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Upcoming {
-    /// From the current slot on, the nearest first.
+    /// Proposals from the current slot on, the nearest first.
     pub proposals: Vec<(Slot, ValidatorIndex, CommitteeId)>,
     /// The last slot up to which all proposers are known.
     pub proposals_known_until: Option<Slot>,
-    /// The slots of each period whose members are known, and ours among them.
+    /// For each sync committee period whose members are known: its slots, and our validators in it.
     pub sync_committees: Vec<(RangeInclusive<Slot>, Vec<ValidatorIndex>)>,
 }
 
 impl Overview {
-    /// What lies ahead.
+    /// Returns the upcoming proposal and sync committee duties of our validators.
     #[must_use]
     pub fn upcoming(&self) -> Upcoming {
         let directory = self.directory.load();
@@ -30,7 +30,7 @@ impl Overview {
     }
 }
 
-/// `committee_of` knows only the validators that have duties here.
+/// Collects upcoming duties. `committee_of` returns `None` for validators that this node does not serve.
 fn upcoming(
     duties: &DutyCache,
     network: &NetworkRules,

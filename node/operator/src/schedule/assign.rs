@@ -1,4 +1,4 @@
-//! From a plan to machines: each with what its committee, its fork and its epoch say.
+//! Builds the duty runners for a committee's plan, configured for its operators, fork and epoch.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,30 +24,31 @@ use crate::committee::gas_limit::poll::{Draft, GasPoll};
 use crate::schedule::plan::Plan;
 use crate::state::directory::{Committee, OwnValidator};
 
-/// Everything a committee's machines have in common in a slot.
+/// Builds the duty runners of one committee for one slot.
 pub(crate) struct RunnerFactory<'a> {
     pub rules: &'a ChainRules,
     /// This operator.
     pub own: types::OperatorId,
     pub committee: &'a Committee,
     pub slot: Slot,
-    /// The highest slot that a share signed a block for.
+    /// Returns the highest slot for which a share has signed a block.
     pub highest_block: &'a dyn Fn(PublicKeyBytes) -> Slot,
 }
 
-/// The duties of a committee in a slot.
+/// The duty runners of one committee for one slot.
 #[derive(Default)]
 pub(crate) struct SlotAssignments {
-    /// Those that begin with the slot.
+    /// The duties that start at the beginning of the slot.
     pub at_once: Vec<Assignment>,
-    /// The vote, which waits for the head of the slot.
+    /// The committee duty, which waits for the slot's head event.
     pub committee_duty: Option<Assignment>,
-    /// What is no duty, and why.
+    /// The duties for which no runner could be built, with the reason.
     pub refused: Vec<(ValidatorDuty, Refusal)>,
 }
 
 impl RunnerFactory<'_> {
-    /// The machines of a plan. Aggregation is the committee's from Boole on, and each validator's before.
+    /// Builds the runners for a plan. Aggregation runs per committee from the Boole fork on, and per
+    /// validator before.
     pub(crate) fn assign(&self, plan: &Plan) -> SlotAssignments {
         let mut assigned = SlotAssignments::default();
         if !plan.committee_duties.is_empty() {
@@ -98,7 +99,8 @@ impl RunnerFactory<'_> {
         assigned
     }
 
-    /// For a duty that names a gas limit.
+    /// Returns a poll of the committee's gas limits for a registration or proposer preferences duty, and
+    /// `None` for other duties.
     fn gas_poll(&self, machine: &DutyRunner) -> Option<GasPoll> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
         let draft = if let DutyRunner::SignOnly(machine) = machine {
@@ -133,7 +135,8 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// What a validator only signs: a vote on the payload of the slot, or `preferences` for a block of a later one.
+    /// Adds a runner for a duty without consensus: a payload attestation, or `preferences` for a later
+    /// proposal.
     fn add_sign_only(
         &self,
         plan: &Plan,
@@ -201,7 +204,7 @@ impl RunnerFactory<'_> {
         }
     }
 
-    /// `slot` is the duty's: that of an exit may be long past.
+    /// Returns the configuration of a runner. `slot` is the duty's slot, which for an exit may be long past.
     pub(crate) fn runner_setup(
         &self,
         role: RunnerRole,
@@ -248,7 +251,7 @@ fn domains(rules: &ChainRules, epoch: Epoch) -> Domains {
 
 type Signers = Arc<HashMap<ValidatorIndex, vault::Signer>>;
 
-/// The keys and shares of the validators of these duties.
+/// Returns the public keys and the signing shares of the validators of these duties.
 fn keys_and_signers<'a>(
     duties: impl Iterator<Item = &'a ValidatorDuty>,
     plan: &Plan,

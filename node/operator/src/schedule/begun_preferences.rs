@@ -1,8 +1,8 @@
-//! Which preferences for proposals to come were begun. Each is begun once, and anew when the chain has changed under it: peers count a repetition as an
-//! offence.
+//! Tracks the proposer preferences duties that have been started. Each is started once, and again only if its
+//! dependent root changes, because peers penalise repeated messages.
 //!
-//! That holds over a restart too. The journal has the duties that the process before began, and not the block that they depended on: that of
-//! today is taken for it.
+//! This also holds across a restart. The journal has the duties that the previous run started but not their
+//! dependent roots, so the current root is assumed.
 //!
 //! **Bound**: the proposals of two epochs.
 
@@ -12,11 +12,13 @@ use beacon::ProposerDuty;
 use journal::{DutyLog, DutyRecord, DutyRole};
 use types::{NetworkRules, Root, Slot, ValidatorIndex};
 
-/// The preferences that were begun, by proposal, with the root that they named; `None` where only an earlier process knew it.
+/// The dependent root of each started proposer preferences duty, by proposal. `None` if an earlier run
+/// started it.
 #[derive(Debug, Default)]
 pub(crate) struct BegunPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>>);
 
-/// The records of the preferences that an earlier process began for proposals after `now`.
+/// Reads from the journal the proposer preferences duties that an earlier run started for proposals after
+/// `now`.
 pub(crate) fn earlier_preferences(log: &DutyLog, network: &NetworkRules, now: Slot) -> Vec<DutyRecord> {
     let mut all = Vec::new();
     let end = network.first_slot(network.epoch_of(now).saturating_add(2));
@@ -33,12 +35,12 @@ pub(crate) fn earlier_preferences(log: &DutyLog, network: &NetworkRules, now: Sl
 }
 
 impl BegunPreferences {
-    /// Those of [`earlier_preferences`].
+    /// Restores the state from the records returned by [`earlier_preferences`].
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
-    /// Those of `proposals`, each with its root, that are still to begin in slot `now`.
+    /// Filters `proposals` down to those whose preferences have not been started with that dependent root.
     pub(crate) fn due(
         &mut self,
         now: Slot,
@@ -52,7 +54,7 @@ impl BegunPreferences {
         proposals
     }
 
-    /// The preferences for this proposal were begun with this root.
+    /// Records that the preferences for this proposal were started with this dependent root.
     pub(crate) fn begun(&mut self, proposal: Slot, validator: ValidatorIndex, root: Root) {
         self.0.insert((proposal, validator), Some(root));
     }

@@ -1,4 +1,4 @@
-//! Exits that reached the chain, or whose requests were cancelled: their duties end.
+//! Ends the duties of voluntary exits that have reached the chain or whose requests were cancelled.
 
 use std::sync::Arc;
 
@@ -13,8 +13,8 @@ use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
 use crate::state::exits::ExitDuty;
 
-/// Ends the duties of cancelled requests and of exits that the chain knows of. The latter's requests are removed from the history by the
-/// returned task, for which the schedule does not wait.
+/// Ends the duties of cancelled exit requests and of exits that are on chain. The returned task removes the
+/// latter's requests from the slashing protection database; the schedule does not wait for it.
 pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
     for (exit, duty) in context.exits.drop_cancelled().await {
         let is_on_chain = context.statuses.has_exit_epoch(duty.validator);
@@ -27,7 +27,7 @@ pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Opt
         let Some(validator) = known.filter(|known| known.exit_epoch != Epoch::FAR_FUTURE) else { continue };
         tracing::info!(validator = %exit.validator, epoch = %validator.exit_epoch, "voluntary exit confirmed on chain");
         if let Some(duty) = context.exits.forget(exit) {
-            // The duty did not fail, whoever submitted the exit.
+            // The exit is on chain, so the duty succeeded even if another operator submitted it.
             end_duty(context, routes, (exit, duty), End::Submitted).await;
         }
         done.push(exit);

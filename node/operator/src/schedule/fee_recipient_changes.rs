@@ -1,15 +1,17 @@
-//! New fee recipients that builders are to be told of at once, from the event to the slot of the registrations.
+//! Queues fee recipient changes from the contract until the validator registrations that announce them to
+//! builders are due.
 //!
-//! * The duty's slot is the same at every operator: four slots after the block of the event (ssv `operator/duties/validator_registration.go`).
-//!   It begins with the first slot that is not before it.
-//! * A registration says what the directory says, so a change waits until the directory has its block: before that the recipient of
-//!   before would be signed.
-//! * Peers hear of a validator's registrations in the order of their slots only. So of several changes of an owner that come due together
-//!   the newest counts, and none after it that has an earlier slot.
-//! * A change that waited until its registration expired ([`crate::committee::duties::deadlines`]) is left to the validators' next turns.
+//! * All operators use the same duty slot: four slots after the event's block
+//!   (`operator/duties/validator_registration.go` of the Go node). The duty starts in that slot or the first
+//!   one after it.
+//! * Registrations are built from the [`crate::Directory`], so a change waits until that includes its block.
+//!   Otherwise the previous recipient would be signed.
+//! * Peers accept a validator's registrations only in slot order. Of several changes of one owner that are
+//!   due together, the newest wins, and later changes with an earlier slot are dropped.
+//! * A change whose registration duty has expired is left to the validators' next periodic registration.
 //!
-//! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond it the oldest leaves, and the log says so. What was begun is remembered until it
-//! expires.
+//! **Bounds**: [`MAX_PENDING_CHANGES`] changes; beyond that the oldest is dropped with a warning. Started
+//! duties are remembered until they expire.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,24 +23,24 @@ use types::{Address, RunnerRole, Slot};
 use crate::clock::duty_slot_of_event;
 use crate::committee::duties::deadlines;
 
-/// Changes that wait.
+/// Maximum number of queued fee recipient changes.
 const MAX_PENDING_CHANGES: usize = 1024;
 
-/// A change whose duty has not begun.
+/// A fee recipient change whose registration duty has not started yet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PendingChange {
-    /// Of the duty.
+    /// The slot of the registration duty.
     slot: Slot,
-    /// The block of the event.
+    /// The number of the execution block with the event.
     block: u64,
     owner: Address,
 }
 
-/// The changes that the registry tells of.
+/// The fee recipient changes that the registry has reported, queued until their registrations are due.
 pub(crate) struct FeeRecipientChanges {
     told: broadcast::Receiver<RecipientChange>,
     waiting: BTreeSet<PendingChange>,
-    /// The slot of each owner's newest duty that was begun.
+    /// For each owner, the slot of the newest registration duty that was started.
     begun: BTreeMap<Address, Slot>,
 }
 
@@ -47,8 +49,8 @@ impl FeeRecipientChanges {
         Self { told, waiting: BTreeSet::new(), begun: BTreeMap::new() }
     }
 
-    /// The owners whose validators are to be registered now, each with the slot of the duty; they count as begun from now on. `block` is
-    /// the directory's.
+    /// Returns the owners whose validators must be registered now, each with the duty's slot, and records
+    /// them as started. `block` is the last execution block applied to the registry snapshot.
     pub(crate) fn due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         let is_over = |slot| deadlines::is_over(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
@@ -70,7 +72,7 @@ impl FeeRecipientChanges {
         due
     }
 
-    /// Takes on what the registry has told since the last time.
+    /// Queues the changes that the registry has reported since the last call.
     fn drain_events(&mut self, rules: &ChainRules) {
         loop {
             match self.told.try_recv() {

@@ -1,4 +1,5 @@
-//! The event streams of the beacon nodes: a head starts duties, and after a reorganisation duties are fetched again.
+//! Handles the beacon nodes' event streams: a head event starts duties, and a reorg triggers a refetch of
+//! duties.
 
 use std::sync::Arc;
 
@@ -12,10 +13,11 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::heads::SeenHead;
 use crate::state::recent_heads::RecentHead;
 
-/// The part of a slot by which a timely block comes before attestations are due, for other nodes that get it later: 1 s of 12 s.
+/// A block is timely if it arrives `slot length / divisor` (1 s of 12 s) before attestations are due. The
+/// margin allows for nodes that receive it later.
 const TIMELY_MARGIN_SLOT_DIVISOR: u64 = 12;
 
-/// The task that listens.
+/// The task that handles the head, reorg and finality events of the beacon nodes.
 pub(crate) struct HeadEvents {
     pub clock: Arc<SlotClock>,
     pub duty_cache: Arc<DutyCache>,
@@ -50,7 +52,7 @@ impl HeadEvents {
                         root: seen.block,
                         is_timely: self.is_timely(&seen),
                     });
-                    // The first head of a slot starts its duties; a second one does not start them again.
+                    // Only the first head event of a slot starts its duties.
                     self.heads.send_if_modified(|newest| {
                         let news = is_newer_head(newest.map(|head| head.slot), seen.slot, now);
                         if news {
@@ -82,12 +84,14 @@ impl HeadEvents {
     }
 }
 
-/// Peers' clocks, and so blocks, may be a little ahead of ours; a whole slot is more than a little.
+/// Returns `true` if `head` is more than one slot ahead of our clock. One slot is tolerated, since peers'
+/// clocks may be slightly ahead.
 fn is_in_future(head: Slot, now: Slot) -> bool {
     head > now.next()
 }
 
-/// Whether a head is newer than the newest one. One that is of the future (our clock was set back) is no measure.
+/// Returns `true` if `head` should replace `newest`: it is later, or `newest` is in the future because our
+/// clock was set back.
 fn is_newer_head(newest: Option<Slot>, head: Slot, now: Slot) -> bool {
     newest.is_none_or(|newest| head > newest || is_in_future(newest, now))
 }

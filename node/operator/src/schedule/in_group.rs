@@ -1,4 +1,5 @@
-//! The schedule of a machine in a standby group: it takes on the slots that it can claim, and stays ready in the others.
+//! The schedule of an instance in a standby group. It performs duties in the slots that it can claim, and
+//! stays ready to take over in the others.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,10 +12,11 @@ use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, Se
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::lease::{OwnSlots, SlotClaim};
 
-/// How often in a slot a machine without the lease looks whether it has it.
+/// How many times per slot a standby instance checks whether it has obtained the lease.
 const LOOKS: u64 = 96;
 
-/// Whether the group has been at work so shortly before `slot` that what its claim says still holds.
+/// Returns `true` if the group's last slot claim is close enough to `slot` for its contents to still be
+/// valid.
 fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
     slot.get().abs_diff(claim.slot.get()) <= MAX_ABSENCE_SLOTS
 }
@@ -24,7 +26,7 @@ impl Schedule {
     pub(super) async fn run_in_group(mut self, own: &OwnSlots) {
         let clock = Arc::clone(&self.context.clock);
         let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
-        // The slot that a search of this machine has found silent.
+        // The slot in which this instance's last search found no duplicate.
         let mut silent = None;
         loop {
             let Some(slot) = clock.now().filter(|now| Some(*now) != last) else {
@@ -63,7 +65,8 @@ impl Schedule {
         }
     }
 
-    /// Whether this machine has the lease before votes are due, a third into the slot.
+    /// Waits for the lease until attestations are due, a third into the slot. Returns `true` if this instance
+    /// holds it in time.
     async fn wait_for_lease(&self, own: &OwnSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
         let (start, slot_millis) = (clock.start_of(slot), clock.rules().network.slot_millis());
@@ -73,24 +76,26 @@ impl Schedule {
             }
             tokio::time::sleep(Duration::from_millis(slot_millis / LOOKS)).await;
         }
-        // The process may have been frozen meanwhile.
+        // The process may have been suspended meanwhile.
         clock.slot() == slot
     }
 
-    /// The latest slot in whose vote any machine of the group has spoken.
+    /// Returns the latest slot in which any instance of the group took part in a committee duty.
     async fn last_committee_duty_slot(&self) -> Option<Slot> {
         let committees = self.context.directory.load().own_committees().map(|own| own.id).collect();
         self.context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max()
     }
 
-    /// Searches for a copy outside the group, for as long as this machine can claim slots to ask in. Returns the slot that was silent.
+    /// Searches for a duplicate instance outside the standby group, for as long as this instance can claim
+    /// slots to probe in. Returns the slot in which the search found none.
     async fn search(&self, searcher: &DuplicateSearcher, own: &OwnSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
             own.claim(SlotClaim { slot, is_alone: false, cleared: None }).await.then_some(slot)
         };
-        // First the claim: a holder that was replaced while it was frozen need not leave the network.
+        // Claim the slot first, so that an instance that lost the lease while suspended does not leave the
+        // network for nothing.
         let mut claimed = claim_next().await?;
         tracing::info!(
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
@@ -116,7 +121,8 @@ impl Schedule {
         silent
     }
 
-    /// Drops what the active machine has begun, so that a takeover does not send it again.
+    /// Spends a slot as standby. Discards the registrations and preferences that the active instance has
+    /// started, so that a takeover does not send them again.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
         self.context.guards.results.stand_by(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {

@@ -1,8 +1,13 @@
-//! Who has what to do in a slot, by committee: a function of what is known, without a clock or a question.
+//! Plans the duties of a slot by committee, as a pure function of cached data: no clock and no requests.
 //!
-//! What is left out, and why: validators whose cluster is liquidated, or that do not take part on the beacon chain
-//! (ssv `protocol/v2/types/ssvshare.go`); votes of a share that may not sign the epoch's target, as after a registration, a restore or a
-//! takeover, because it would make its whole committee refuse the vote; aggregates of a validator whose whole committee waits; blocks of a share that waits.
+//! The plan omits:
+//!
+//! * validators whose cluster is liquidated or that are not active on the beacon chain
+//!   (`protocol/v2/types/ssvshare.go` of the Go node);
+//! * attestations of a share that may not sign the epoch's target, as after a registration, restore or
+//!   takeover, because that share would make the node refuse its whole committee's beacon vote;
+//! * aggregates of a validator whose whole committee is in the waiting period;
+//! * blocks of a share that may not sign yet.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -23,45 +28,46 @@ use crate::state::directory::{Directory, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::validator_statuses::Statuses;
 
-/// What is known.
+/// The cached data from which a slot's duties are planned.
 pub(crate) struct PlanInputs<'a> {
     pub rules: &'a ChainRules,
     pub directory: &'a Directory,
-    /// What the beacon chain knows of validators.
+    /// The beacon chain status of validators.
     pub statuses: &'a Statuses,
     pub duty_cache: &'a DutyCache,
     pub proposals: &'a Proposals,
-    /// Whether a share may sign a vote with this target.
+    /// Returns `true` if the share may sign an attestation with this target epoch.
     pub may_vote: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
-    /// Whether a share may sign a block of this slot.
+    /// Returns `true` if the share may sign a block for this slot.
     pub may_propose: &'a dyn Fn(PublicKeyBytes, Slot) -> bool,
 }
 
-/// One committee's part of a slot.
+/// The duties of one committee in one slot.
 #[derive(Debug, Default)]
 pub(crate) struct Plan {
     /// Attestations and sync committee messages.
     pub committee_duties: Vec<ValidatorDuty>,
-    /// Who may be selected to aggregate: attestations or sync committee messages.
+    /// Potential aggregators of attestations or sync committee messages; the selection proof decides.
     pub candidates: Vec<ValidatorDuty>,
-    /// At most one, unless a committee's beacon node contradicts itself.
+    /// Block proposals: at most one, unless the beacon node's responses contradict each other.
     pub proposals: Vec<ValidatorDuty>,
     pub registrations: Vec<(ValidatorDuty, ValidatorRegistration)>,
     pub exits: Vec<(ValidatorDuty, VoluntaryExit)>,
-    /// Votes on the payload of the slot, from Gloas on.
+    /// Payload attestations, from Gloas on.
     pub payload_attestations: Vec<ValidatorDuty>,
-    /// Preferences for blocks of later slots, from Gloas on.
+    /// Proposer preferences for later slots, from Gloas on.
     pub preferences: Vec<(ValidatorDuty, ProposerPreferences)>,
-    /// What each of those proposers authorises beside: requests to direct builders.
+    /// Authorisations for requests to direct builders, which each proposer signs along with its preferences.
     pub auth_data: Vec<AuthData>,
-    /// Whether the gas limit of its registrations and preferences gives way to the committee's.
+    /// Whether registrations and preferences adopt the committee's gas limit, because none is configured
+    /// here.
     pub follows_gas_limit: bool,
-    /// The validators of all of these.
+    /// The validators of all duties in this plan.
     pub own: HashMap<ValidatorIndex, Arc<OwnValidator>>,
 }
 
 impl Plan {
-    /// Takes in what another plan has beside.
+    /// Merges the duties of `other` into this plan.
     pub(crate) fn add(&mut self, other: Self) {
         self.committee_duties.extend(other.committee_duties);
         self.candidates.extend(other.candidates);
@@ -75,7 +81,7 @@ impl Plan {
         self.own.extend(other.own);
     }
 
-    /// Every duty of the plan.
+    /// Iterates over all duties of the plan.
     pub(crate) fn duties(&self) -> impl Iterator<Item = &ValidatorDuty> {
         let registrations = self.registrations.iter().map(|(duty, _)| duty);
         let exits = self.exits.iter().map(|(duty, _)| duty);
@@ -97,7 +103,7 @@ impl Plans {
     }
 }
 
-/// The plan of a slot.
+/// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
 pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
     known.attestations(slot, &mut plans);
@@ -108,8 +114,8 @@ pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, 
     plans.0
 }
 
-/// The plans of the preferences that our validators have for proposals to come, each with the root that it names. The gas limit is that of the
-/// proposal's epoch, and must be the same over a committee, as the fee recipient must.
+/// Plans the proposer preferences for our upcoming `proposals`, each given with its dependent root. The gas
+/// limit is that of the proposal's epoch. Like the fee recipient, it must be the same for all operators.
 pub(crate) fn plan_preferences(
     known: &PlanInputs<'_>,
     proposals: &[(Root, ProposerDuty)],
@@ -137,7 +143,7 @@ pub(crate) fn plan_preferences(
     plans.0
 }
 
-/// The shares whose signing history a slot's plan depends on: of those that vote or propose in it.
+/// Returns the shares that attest or propose in `slot`, whose watermarks the plan depends on.
 pub(crate) fn signing_shares(
     directory: &Directory,
     duty_cache: &DutyCache,
@@ -149,7 +155,7 @@ pub(crate) fn signing_shares(
     attesters.chain(proposers).filter_map(|key| Some(directory.own(&key)?.share)).collect()
 }
 
-/// The attestations and blocks of a slot that are left out because their shares may not sign.
+/// Returns the attestations and proposals of `slot` that are skipped because their shares may not sign yet.
 pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(known.active_own_validator(key, |v| v.attests_in(epoch))?.share);
@@ -163,7 +169,7 @@ pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex
     attestations.chain(blocks.map(|duty| (duty.validator_index, DutyRole::Proposer))).collect()
 }
 
-/// The plan of each exit; `None` if the chain does not know the validator (yet), or if it is not ours.
+/// Plans each exit. The plan is `None` if the validator is not ours, or not yet known to the beacon chain.
 pub(crate) fn plan_exits(
     known: &PlanInputs<'_>,
     exits: &[PendingExit],
@@ -180,15 +186,16 @@ pub(crate) fn plan_exits(
     exits.iter().map(|exit| (*exit, plan(exit))).collect()
 }
 
-/// The plans of registrations that follow from new fee recipients: the slot of the duty for each owner. It may be before `now`, the slot that
-/// begins. A validator whose own turn came since is left out: its peers hear of no earlier registration after it.
+/// Plans the registrations caused by fee recipient changes. `changes` gives each owner's duty slot, which may
+/// be before the current slot `now`. Skips a validator whose periodic registration has come since, because
+/// peers would refuse an earlier registration after it.
 pub(crate) fn plan_recipient_changes(
     known: &PlanInputs<'_>,
     changes: &BTreeMap<Address, Slot>,
     now: Slot,
 ) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
-    // As in nearly every slot.
+    // Fast path: nearly all slots have no changes.
     if changes.is_empty() {
         return plans.0;
     }
@@ -207,7 +214,8 @@ impl PlanInputs<'_> {
         self.rules.network.epoch_of(slot)
     }
 
-    /// Our validator of this key, if it runs and `active` is true of it.
+    /// Returns our validator with this key, if its cluster is not liquidated and `active` holds for its
+    /// status.
     fn active_own_validator(
         &self,
         key: &PublicKeyBytes,
@@ -218,8 +226,9 @@ impl PlanInputs<'_> {
         Some(own)
     }
 
-    /// Every attester may be selected to aggregate. That cannot be slashed for, so a share that alone sits an epoch out still takes part: as a
-    /// leader it would otherwise leave the validator out of its committee's aggregates.
+    /// Plans the slot's attestations, and makes every attester an aggregation candidate. Aggregates are not
+    /// slashable, so a share takes part even if it alone must skip the epoch. Otherwise, as QBFT leader, it
+    /// would omit the validator from its committee's aggregates.
     fn attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
@@ -236,15 +245,19 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// No operator votes in the chain's first epoch, or in a validator's waiting period. The history shows that period even after a restart: it forbids
-    /// blocks as well ([`vault::Floor::assigned`]), which a restore or a takeover does for one slot only.
+    /// Returns `true` if no operator attests for the validator: in epoch 0, or in its waiting period. The
+    /// watermarks reveal that period even after a restart, because it also forbids blocks
+    /// ([`vault::Floor::assigned`]), which a restore or takeover does for one slot only.
     fn whole_committee_waits(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
-    /// A message of the last slot before a period goes into the first block of it, so its members are those of the period. A validator that joins
-    /// begins with the next epoch, as on the other operators' nodes. A chain's first epoch has none: they are agreed on together with a vote,
-    /// and the protocol refuses every vote whose source is not before its target.
+    /// Plans the slot's sync committee messages and contribution candidates.
+    ///
+    /// The last slot before a period uses that period's members, because its messages go into the period's
+    /// first block. A newly registered validator starts in the next epoch, as on the other operators' nodes.
+    /// Epoch 0 has no messages: they are decided with a beacon vote, which is refused unless its source
+    /// precedes its target.
     fn sync_messages(&self, slot: Slot, plans: &mut Plans) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
         if epoch == Epoch(0) {
@@ -282,7 +295,7 @@ impl PlanInputs<'_> {
             let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
                 continue;
             };
-            // A watermark that is further ahead than any waiting period is a fault: that proposal fails aloud.
+            // A watermark beyond any waiting period is a fault, so plan the proposal and let it fail visibly.
             let after_waiting = self.rules.network.first_slot(epoch.saturating_add(2));
             if (self.may_propose)(own.share, slot) || !(self.may_propose)(own.share, after_waiting) {
                 plans.for_validator(own, duty.validator_index).proposals.push((&duty).into());
@@ -292,8 +305,9 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Each validator that attests in ten epochs, in its own slot of ten epochs (ssv
-    /// `operator/duties/validator_registration.go`).
+    /// Plans the periodic builder registrations: each validator registers once per ten epochs, in a slot
+    /// given by its index, if it will be active ten epochs later (`operator/duties/validator_registration.go`
+    /// of the Go node).
     fn registrations(&self, slot: Slot, plans: &mut Plans) {
         for (own, index) in self.registrants(slot) {
             if self.slots_since_turn(index, slot) == Some(0) {
@@ -302,7 +316,7 @@ impl PlanInputs<'_> {
         }
     }
 
-    /// Our validators that register with builders.
+    /// Returns our validators that register with builders.
     fn registrants(&self, now: Slot) -> impl Iterator<Item = (&Arc<OwnValidator>, ValidatorIndex)> {
         let ahead = self.epoch_of(now).saturating_add(REGISTRATION_EPOCHS);
         let running = self.directory.own_validators().filter(|own| self.proposals.builder && !own.liquidated);
@@ -313,15 +327,15 @@ impl PlanInputs<'_> {
         })
     }
 
-    /// How many slots ago it was a validator's turn to register.
+    /// Returns the number of slots since the validator's last periodic registration slot.
     fn slots_since_turn(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
         let cycle = self.rules.network.slots_per_epoch().saturating_mul(REGISTRATION_EPOCHS);
         let turn = index.get().checked_rem(cycle)?;
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)
     }
 
-    /// A registration whose duty is of `slot`; none from Gloas on, where builders are told otherwise. The gas limit is that of the slot which
-    /// begins, as in the reference.
+    /// Plans one validator registration with duty slot `slot`, unless that is in Gloas or later, where
+    /// proposer preferences replace it. The gas limit is that of the current slot `now`, as in the Go node.
     fn register(
         &self,
         own: &Arc<OwnValidator>,
@@ -348,7 +362,7 @@ impl PlanInputs<'_> {
     }
 }
 
-/// A duty without a beacon committee.
+/// Returns a duty that has no beacon committee assignment.
 fn duty_without_committee(
     role: BeaconRole,
     own: &OwnValidator,

@@ -1,4 +1,4 @@
-//! Reads from the ledger how each cluster's votes went, and tells the queues and the network who goes first.
+//! Updates the cluster ranks from the ledger's duty outcomes, and tells the network which subnets to prefer.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -11,14 +11,14 @@ use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Cluster, Rank, TrackRecords};
 
-/// A vote is judged when the slot after its own is over.
+/// A committee duty is scored once the slot after its own has ended.
 const SCORE_AFTER_SLOTS: u64 = 2;
 
-/// Keeps the ranks up to date.
+/// Keeps the cluster ranks and the preferred subnets up to date.
 pub(crate) struct Ranking {
     serve_last: watch::Receiver<BTreeSet<Address>>,
     records: TrackRecords,
-    /// The slot of the last look.
+    /// The slot of the last update.
     looked: Option<Slot>,
     /// The subnets that the network was told to prefer.
     preferred: BTreeSet<SubnetId>,
@@ -29,7 +29,7 @@ impl Ranking {
         Self { serve_last, records: TrackRecords::default(), looked: None, preferred: BTreeSet::new() }
     }
 
-    /// Due in each slot, and with each change of the registry.
+    /// Recomputes the ranks. Call in every slot and on every change of the registry.
     pub(crate) async fn update(&mut self, context: &Context, now: Slot) {
         let (directory, network) = (context.directory.load_full(), &context.clock.rules().network);
         let before = self.looked.replace(now);
@@ -46,7 +46,7 @@ impl Ranking {
         }
         context.ranks.set(self.records.order(&directory, &self.serve_last.borrow()));
         let preferred = preferred(context, &directory, now);
-        // A network that has stopped ends the node.
+        // An error needs no handling here: if the network has stopped, the node shuts down.
         if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {
             self.preferred = preferred;
         }
@@ -77,7 +77,8 @@ impl Ranking {
     }
 }
 
-/// The subnets on which established clusters vote; none if that leaves no other to prefer them to.
+/// Returns the subnets on which established clusters attest. Empty if that is all of our subnets, since there
+/// is then nothing to prioritise.
 pub(crate) fn preferred(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
     if !directory.has_several_owners {
         return BTreeSet::new();

@@ -1,8 +1,9 @@
-//! Tells the beacon nodes again whom our next blocks pay. A node forgets that when it restarts, and a proxy may put another in its place
-//! without a sign.
+//! Resends the fee recipients of our upcoming proposals to the beacon nodes. A beacon node forgets them on
+//! restart, and a proxy may switch to another node unnoticed.
 //!
-//! * In the slot before a proposal: its fee recipient and its signed preferences. The payload is prepared after that.
-//! * When a node may have forgotten, or none took them: the preferences of all proposals to come.
+//! * In the slot before a proposal, before its payload is prepared: its fee recipient and signed proposer
+//!   preferences.
+//! * When a beacon node may have restarted, or none accepted them: the preferences of all upcoming proposals.
 
 use std::sync::Arc;
 
@@ -13,10 +14,11 @@ use crate::clock::unix_millis;
 use crate::committee::context::Context;
 use crate::state::duty_cache::DutyCache;
 
-/// When in each slot, in twelfths of it. Beacon nodes prepare the next payload from 8/12 on; the second look is for one that was away.
+/// When to check in each slot, in twelfths of the slot. Beacon nodes prepare the next payload from 8/12 on;
+/// the second check covers a node that was offline during the first.
 const LOOKS: [u64; 2] = [6, 11];
 
-/// The task that reminds.
+/// The task that resends fee recipients and proposer preferences to the beacon nodes.
 pub(crate) struct Reminders {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
@@ -46,7 +48,8 @@ impl Reminders {
         }
     }
 
-    /// A beacon node that hangs holds up no later look.
+    /// Resends the data for the next slot's proposal, or the preferences of all upcoming proposals if
+    /// `of_all`. Runs in the background, so that a hanging beacon node does not delay the next check.
     fn remind(&self, now: Slot, of_all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.rules().network.epoch_of(slot));
@@ -66,7 +69,7 @@ impl Reminders {
 }
 
 impl Context {
-    /// Tells the beacon nodes these fee recipients and preferences.
+    /// Sends these fee recipients and proposer preferences to the beacon nodes.
     pub(crate) async fn remind(
         &self,
         recipients: &[(ValidatorIndex, Address)],
@@ -84,7 +87,7 @@ impl Context {
                 && let Err(error) = self.beacon.submit_proposer_preferences(preferences).await
             {
                 tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
-                // A node that has them already may refuse them.
+                // Do not retry a refusal: a beacon node may refuse preferences that it already has.
                 if !error.is_refused() {
                     self.preferences.note_untaken();
                 }

@@ -1,7 +1,8 @@
-//! How each validator of this operator stands: whether it can be signed for, and if not, why.
+//! The condition of each of our validators: whether this node can sign for it, and if not, why.
 //!
-//! It follows from the contract (share, liquidation, removal), the vault (a share that stopped) and the beacon chain (activation, exit). What the
-//! owner alone can mend comes first: a share that is not usable is told of before the deposit is there.
+//! It is derived from the contract (share, liquidation, removal), the vault (a stopped share) and the beacon
+//! chain (activation, exit). Problems that only the owner can fix take precedence: an unusable share is
+//! reported even before the deposit arrives.
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::fmt;
@@ -14,25 +15,25 @@ use types::{CommitteeId, Epoch, PublicKeyBytes, ValidatorIndex};
 use crate::state::directory::Directory;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// Removed validators that are remembered; the oldest leaves first.
+/// Maximum number of removed validators to remember. The oldest is forgotten first.
 const REMOVED_KEPT: usize = 1024;
-/// Changes that one look at all validators writes to the log by name; the rest are counted.
+/// Maximum number of validators that one update logs individually. The rest are only counted.
 const MAX_LOGGED_VALIDATORS: usize = 32;
 
-/// How a validator stands.
+/// Whether this node performs duties for a validator, and if not, the broad reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Condition {
-    /// It has duties here.
+    /// The validator is active, and this node performs its duties.
     Ready,
-    /// This operator's share of it cannot sign.
+    /// This operator's share of the validator cannot sign.
     ShareUnusable,
     /// Its cluster is liquidated.
     Liquidated,
-    /// The beacon chain has not activated it, or no beacon node has told about it.
+    /// The validator is not activated yet, or no beacon node has reported its status.
     NotYetActive,
-    /// It leaves the beacon chain, or has left it.
+    /// The validator is exiting or has exited the beacon chain.
     Exiting,
-    /// It was assigned to this operator until lately.
+    /// The validator was recently removed from this operator.
     Removed,
 }
 
@@ -47,7 +48,7 @@ impl Condition {
         Self::Removed,
     ];
 
-    /// Its name in answers and metrics.
+    /// Returns the condition's name in API responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -61,21 +62,21 @@ impl Condition {
     }
 }
 
-/// Why a share of this operator cannot sign.
+/// The reason why one of our key shares cannot sign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unusable {
-    /// The registration has a share that fails a check.
+    /// The share in the validator's registration failed a check.
     Share(ShareFault),
-    /// The registration has a key that is none.
+    /// The validator's registration contains an invalid public key.
     Keys,
-    /// What it signed could not be written down.
+    /// A write to the slashing protection database failed.
     Stopped,
 }
 
 impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            // These have a remedy of their own.
+            // The messages of these faults already name their remedy.
             Self::Share(fault) if fault.waits() => fault.fmt(f),
             Self::Share(fault) => write!(
                 f,
@@ -91,38 +92,38 @@ impl fmt::Display for Unusable {
     }
 }
 
-/// Why a validator stands as it does.
+/// The detailed reason for a validator's [`Condition`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
-    /// It takes part.
+    /// The validator is active.
     Active,
-    /// See there.
+    /// Our share cannot sign, for this reason.
     Unusable(Unusable),
-    /// Its cluster ran out of funds.
+    /// The validator's cluster ran out of funds.
     Liquidated,
-    /// No beacon node has told about it: it may well be active.
+    /// No beacon node has reported the validator's status yet, so it may be active.
     NotAsked,
     /// No deposit was seen.
     UnknownToTheChain,
-    /// It waits for its activation, in this epoch if that is known.
+    /// The validator awaits activation, in this epoch if that is known.
     Pending(Option<Epoch>),
-    /// The beacon nodes call its status by a word that this version does not know.
+    /// The beacon nodes report a validator status that this version does not recognise.
     UnknownStatus,
-    /// It has duties until this epoch.
+    /// The validator exits in this epoch, and has duties until then.
     LeavesIn(Epoch),
-    /// It has left.
+    /// The validator has exited or was slashed.
     Left {
-        /// After a slashing.
+        /// Whether it was slashed.
         slashed: bool,
     },
-    /// Its owner removed it from its operators.
+    /// The owner removed the validator from its cluster.
     Removed,
-    /// The contract does not know this operator any more.
+    /// This operator was removed from the contract.
     OperatorRemoved,
 }
 
 impl Cause {
-    /// What it makes of a validator.
+    /// Returns the [`Condition`] that this cause results in.
     #[must_use]
     pub const fn condition(self) -> Condition {
         match self {
@@ -180,25 +181,28 @@ impl fmt::Display for Cause {
     }
 }
 
-/// One validator of this operator.
+/// A validator assigned to this operator, with its current condition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Assigned {
-    /// Its key.
+    /// The validator's public key.
     pub public_key: PublicKeyBytes,
-    /// Its number on the beacon chain, if that knows it.
+    /// The validator's index, if the beacon chain knows it.
     pub index: Option<ValidatorIndex>,
-    /// Who runs it.
+    /// The committee that operates the validator.
     pub committee: CommitteeId,
-    /// How it stands, and why.
+    /// The reason for the validator's current condition.
     pub cause: Cause,
-    /// The beacon chain has slashed it and not released its stake yet. Apart from the cause, which a liquidation or a bad share hides.
+    /// Whether the validator was slashed and its stake is not yet withdrawable. Kept apart from `cause`,
+    /// which may show a liquidation or an unusable share instead.
     pub slashed: bool,
-    /// Doppelganger protection withholds its votes and blocks; with whether it has shown life meanwhile.
+    /// `Some` while doppelganger protection withholds the validator's attestations and blocks; `Some(true)`
+    /// if it was seen to be live meanwhile.
     pub observed: Option<bool>,
 }
 
 impl Assigned {
-    /// The cause in words, with a slashing or an observation that it hides.
+    /// Describes the cause for the user, adding a slashing or a doppelganger check that the cause does not
+    /// show.
     #[must_use]
     pub fn because(&self) -> String {
         if self.slashed && self.cause != (Cause::Left { slashed: true }) {
@@ -218,7 +222,7 @@ impl Assigned {
     }
 }
 
-/// All validators of this operator by the order of their keys.
+/// Returns the condition of each of our validators, ordered by public key.
 pub(crate) fn of_own_validators(
     directory: &Directory,
     statuses: &ValidatorStatuses,
@@ -268,7 +272,8 @@ struct ConditionHistory {
 }
 
 impl ConditionHistory {
-    /// Those that were not known to be slashed at the last look. After a start that is all of them: it may have happened meanwhile.
+    /// Returns the slashed validators that were not slashed at the last update. After a restart that is all
+    /// slashed validators, since the slashing may have happened while the node was down.
     fn newly_slashed<'a>(&self, now: &'a [Assigned]) -> Vec<&'a Assigned> {
         let was_slashed =
             |one: &Assigned| self.last.get(&one.public_key).is_some_and(|before| before.slashed);
@@ -276,23 +281,24 @@ impl ConditionHistory {
     }
 }
 
-/// What was seen of our validators last, and those that were removed since the start.
+/// The last known condition of our validators, and those removed since the node started.
 ///
-/// **Bound**: one entry for each validator of ours, and [`REMOVED_KEPT`] removed ones.
+/// **Bound**: one entry for each of our validators, plus [`REMOVED_KEPT`] removed ones.
 #[derive(Debug, Default)]
 pub(crate) struct Conditions(Mutex<ConditionHistory>);
 
 impl Conditions {
-    /// Compares with the last look, and writes to the log what has changed. `is_removed`: the contract does not know this operator any more.
+    /// Stores the current conditions, and logs what has changed since the last update. `is_removed` means
+    /// that this operator was removed from the contract.
     pub(crate) fn update(&self, now: Vec<Assigned>, is_removed: bool) {
         let mut seen = self.seen();
-        // Both are in the order of their keys, and in most slots nothing has changed.
+        // Fast path: both lists are ordered by key, and in most slots nothing has changed.
         if seen.last.values().eq(&now) {
             return;
         }
         log_slashings(&seen.newly_slashed(&now));
         let assigned: HashSet<_> = now.iter().map(|one| one.public_key).collect();
-        // Of whom nothing is known yet, nothing is told yet.
+        // A validator whose status is unknown keeps its previous condition, and is not logged.
         let last_told = |one: Assigned| {
             if one.cause == Cause::NotAsked { seen.last.get(&one.public_key).copied() } else { Some(one) }
         };
@@ -318,17 +324,17 @@ impl Conditions {
         seen.last = now;
     }
 
-    /// How often a validator entered this condition since the start.
+    /// Returns how many times a validator has entered `condition` since the node started.
     pub(crate) fn entered(&self, condition: Condition) -> u64 {
         self.seen().entered.get(&condition).copied().unwrap_or(0)
     }
 
-    /// Those that were removed since the start.
+    /// Returns the validators that were removed since the node started.
     pub(crate) fn removed(&self) -> Vec<Assigned> {
         self.seen().removed.iter().copied().collect()
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
+    // Ignore poisoning: the lock is only held for map operations that cannot panic halfway.
     fn seen(&self) -> MutexGuard<'_, ConditionHistory> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -350,7 +356,7 @@ fn log_slashings(slashed: &[&Assigned]) {
     }
 }
 
-/// One line for each validator that does not do its duties, and one for all that do.
+/// Logs one line for each validator that has no duties now, and one line for all that became ready.
 fn log_changes(news: &[Assigned]) {
     let (ready, others): (Vec<&Assigned>, Vec<&Assigned>) =
         news.iter().partition(|one| one.cause.condition() == Condition::Ready);

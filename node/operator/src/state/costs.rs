@@ -1,6 +1,7 @@
-//! What the duties of each owner have cost lately.
+//! Accounts for the work that each owner's duties have recently caused.
 //!
-//! **Bound**: [`BUCKETS`] spans of [`BUCKET_SLOTS`] slots, each with one entry for each cluster and committee that had work in it.
+//! **Bound**: [`BUCKETS`] buckets of [`BUCKET_SLOTS`] slots, each with one entry per cluster and committee
+//! that had work in it.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,35 +11,35 @@ use types::{Address, CommitteeId, MessageId, Slot};
 
 use crate::state::directory::Directory;
 
-/// Slots that are counted, and forgotten, together.
+/// The number of slots whose costs are summed, and expire, together.
 const BUCKET_SLOTS: u64 = 8;
 const BUCKETS: u64 = 8;
 
-/// What duties have cost.
+/// The work caused by a set of duties: signatures, messages and processor time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Cost {
-    /// Duties that were scheduled, those of aggregators that were not selected included. Each takes a signature of a share or two.
+    /// Scheduled duties, including unselected aggregators. Each takes one or two partial signatures.
     pub duties: u64,
     /// Attestations and sync committee messages that were not submitted by the end of the next slot.
     pub failed_votes: u64,
-    /// Messages that were signed with the operator's key.
+    /// Messages that we signed with the operator key.
     pub sent: u64,
-    /// Messages of the other operators that were accepted.
+    /// Accepted messages from the other operators.
     pub received: u64,
-    /// The time that signing and validating those took.
+    /// The time spent signing and validating those messages, in microseconds.
     pub micros: u64,
 }
 
 impl Cost {
-    /// Slots that costs are summed over, at most.
+    /// Maximum number of slots over which costs are summed.
     pub const SLOTS: u64 = BUCKET_SLOTS * BUCKETS;
 
-    /// A message that took so long to sign.
+    /// Returns the cost of one sent message whose signing took `took`.
     pub(crate) fn of_sending(took: Duration) -> Self {
         Self { sent: 1, micros: micros(took), ..Self::default() }
     }
 
-    /// A message that took so long to validate.
+    /// Returns the cost of one received message whose validation took `took`.
     pub(crate) fn of_receiving(took: Duration) -> Self {
         Self { received: 1, micros: micros(took), ..Self::default() }
     }
@@ -62,11 +63,11 @@ fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-/// A cluster, or without an owner what the clusters of a committee share.
+/// Who a cost is charged to: a cluster, or with no owner, all clusters of the committee.
 type Payer = (CommitteeId, Option<Address>);
 type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 
-/// The costs of the last slots.
+/// The work that each cluster has caused in the last [`Cost::SLOTS`] slots.
 #[derive(Debug, Default)]
 pub(crate) struct Costs(Mutex<Buckets>);
 
@@ -80,7 +81,7 @@ impl Costs {
             .add(cost);
     }
 
-    /// Charges a message about a duty of ours.
+    /// Charges the cost of a message to the committee or cluster whose duty it belongs to.
     pub(crate) fn charge_message(&self, now: Slot, directory: &Directory, id: &MessageId, cost: Cost) {
         if id.role().is_committee_role() {
             self.charge(now, (id.committee_id(), None), cost);
@@ -89,7 +90,8 @@ impl Costs {
         }
     }
 
-    /// The costs of each owner. What a committee's owners share is divided as their duties in it are.
+    /// Returns the costs of each owner. A committee's shared costs are divided in proportion to its owners'
+    /// duties.
     pub(crate) fn by_owner(&self, now: Slot) -> BTreeMap<Address, Cost> {
         let (mut sums, mut duties) = (HashMap::<Payer, Cost>::new(), HashMap::<CommitteeId, u64>::new());
         for (payer, cost) in self.recent_buckets(now).values().flatten() {
@@ -111,7 +113,7 @@ impl Costs {
         owners
     }
 
-    /// The spans, without those that are too old, or of a clock that was ahead. The lock is held for plain map operations.
+    /// Locks the buckets, and drops those that have expired or lie in the future because our clock was ahead.
     fn recent_buckets(&self, now: Slot) -> MutexGuard<'_, Buckets> {
         let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         buckets

@@ -1,6 +1,7 @@
-//! The registry's validator set, with every key parsed: who runs what with whom.
+//! A snapshot of the SSV contract's operators, committees and validators, with all keys parsed.
 //!
-//! Parsing and checking a key costs more than using it, so a directory takes over from its predecessor what has not changed.
+//! Parsing and checking a key costs more than using it, so each snapshot reuses the unchanged keys of the
+//! previous one.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
@@ -14,62 +15,63 @@ use crate::state::condition::Unusable;
 /// A committee on the network, ours or not.
 #[derive(Debug, Clone)]
 pub struct Committee {
-    /// Its name.
+    /// The committee's id.
     pub id: CommitteeId,
-    /// Its operators, ascending.
+    /// The committee's operators, in ascending order.
     pub members: Vec<OperatorId>,
     /// The operators' keys.
     pub keys: Arc<qbft::CommitteeKeys>,
-    /// How many validators it runs.
+    /// The number of validators that the committee operates.
     pub validators: u32,
-    /// Whether this node is one of its operators, or observes it.
+    /// Whether this node is a member of the committee, or observes it.
     pub ours: bool,
 }
 
-/// A validator that this operator has a share of.
+/// A validator of which this operator holds a key share.
 #[derive(Debug, Clone)]
 pub struct OwnValidator {
-    /// Its key.
+    /// The validator's public key.
     pub public_key: PublicKeyBytes,
-    /// Who owns it on chain.
+    /// The owner's address on the SSV contract.
     pub owner: Address,
-    /// Who receives the fees of its blocks: the owner's choice, or the owner.
+    /// The fee recipient that the owner has set, or else the owner's address.
     pub fee_recipient: Address,
-    /// Who runs it.
+    /// The committee that operates the validator.
     pub committee: CommitteeId,
-    /// The key of this operator's share; at an observer, that of the validator.
+    /// The public key of our share. In an observer, the validator's public key.
     pub share: PublicKeyBytes,
-    /// Its key and those of all shares, parsed.
+    /// The parsed public keys of the validator and of all its shares.
     pub keys: Arc<ValidatorKeys>,
-    /// Whether its cluster is liquidated: it has no duties then.
+    /// Whether the validator's cluster is liquidated, in which case it has no duties.
     pub liquidated: bool,
-    /// When it was registered or its cluster reactivated, in Unix milliseconds, if this node has seen that.
+    /// When the validator was registered or its cluster reactivated, in Unix milliseconds, if this process
+    /// saw it happen.
     pub joined: Option<u64>,
 }
 
 /// A validator on the network, ours or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Registered {
-    /// Who runs it.
+    /// The committee that operates the validator.
     pub committee: CommitteeId,
-    /// Whether its cluster is liquidated.
+    /// Whether the validator's cluster is liquidated.
     pub liquidated: bool,
 }
 
-/// Who runs what with whom, as of one block.
+/// A snapshot of the SSV contract's operators, committees and validators at one execution block.
 #[derive(Debug, Clone, Default)]
 pub struct Directory {
-    /// The block this is the state after.
+    /// The number of the last execution block applied to this snapshot.
     pub block: u64,
-    /// The operator whose node this is, once it is registered.
+    /// This node's operator id, once it is registered.
     pub(crate) operator: Option<OperatorId>,
-    /// The node has no operator; its own validators and committees are those that it observes.
+    /// Whether this node is an observer. Its "own" validators and committees are then those that it observes.
     pub(crate) is_observer: bool,
-    /// The own validators, usable or not, are of more than one owner.
+    /// Whether our validators, usable or not, belong to more than one owner.
     pub(crate) has_several_owners: bool,
     pub(crate) committees: HashMap<CommitteeId, Arc<Committee>>,
     pub(crate) own: HashMap<PublicKeyBytes, Arc<OwnValidator>>,
-    /// Validators that this operator was given a share of that cannot sign.
+    /// Validators assigned to this operator whose share cannot sign.
     pub(crate) unusable: HashMap<PublicKeyBytes, (CommitteeId, Unusable)>,
     /// Every validator on the network.
     pub(crate) validators: SharedMap<PublicKeyBytes, Registered>,
@@ -78,36 +80,37 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// A committee by its name.
+    /// Returns the committee with this id.
     #[must_use]
     pub fn committee(&self, id: CommitteeId) -> Option<&Arc<Committee>> {
         self.committees.get(&id)
     }
 
-    /// A validator that this operator has a share of.
+    /// Returns the validator with this key, if we hold a share of it.
     #[must_use]
     pub fn own(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
         self.own.get(key)
     }
 
-    /// Whether a validator is one of ours, and its cluster is not liquidated.
+    /// Returns `true` if the validator is ours and its cluster is not liquidated.
     pub(crate) fn is_running(&self, key: &PublicKeyBytes) -> bool {
         self.own(key).is_some_and(|own| !own.liquidated)
     }
 
-    /// All validators that this operator has a share of.
+    /// Iterates over the validators of which we hold a share.
     pub fn own_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
         self.own.values()
     }
 
-    /// The committees that this operator is a member of.
+    /// Iterates over the committees of which this operator is a member.
     pub fn own_committees(&self) -> impl Iterator<Item = &Arc<Committee>> {
         self.committees.values().filter(|committee| committee.ours)
     }
 
-    /// The subnets that this node is on in a fork: those of its committees. Without any it is on the one that its operator would be on
-    /// alone, so that it has peers and carries messages from the start. Where the reference draws lots (`ssv operator/node.go`) this one
-    /// stays the same over restarts, which spares its peers a change.
+    /// Returns the subnets of our committees in `fork`. A node without committees joins the subnet derived
+    /// from its operator id alone, so that it has peers and relays messages from the start. The Go node picks
+    /// one at random (`operator/node.go`); ours stays the same across restarts, which spares its peers a
+    /// change.
     pub(crate) fn subnets(&self, fork: SsvFork) -> BTreeSet<SubnetId> {
         let own: BTreeSet<_> =
             self.own_committees().map(|committee| SubnetId::of(fork, &committee.members)).collect();
@@ -118,7 +121,8 @@ impl Directory {
         }
     }
 
-    /// All committees whose messages come by our subnets in these forks: what validation has to know.
+    /// Returns all committees that use one of our subnets in these forks. Gossip validation needs their
+    /// validators.
     pub(crate) fn committees_on_our_subnets(&self, forks: &[SsvFork]) -> HashSet<CommitteeId> {
         let mut on_our_subnets = HashSet::new();
         for fork in forks {
@@ -130,7 +134,8 @@ impl Directory {
         on_our_subnets
     }
 
-    /// Whether a message of this name is about a duty of this operator's. What is no committee's role is a validator's.
+    /// Returns `true` if the message id belongs to one of our committees or, for single-validator roles, to
+    /// one of our validators.
     pub(crate) fn is_own_message(&self, id: &MessageId) -> bool {
         if id.role().is_committee_role() {
             self.committee(id.committee_id()).is_some_and(|committee| committee.ours)
@@ -139,7 +144,7 @@ impl Directory {
         }
     }
 
-    /// How many validators the network has.
+    /// Returns the number of validators registered on the SSV network.
     #[must_use]
     pub const fn known_validators(&self) -> usize {
         self.validators.len()
@@ -148,7 +153,7 @@ impl Directory {
 
 #[cfg(test)]
 impl Directory {
-    /// One validator of ours, of [`Self::PAYING_OWNER`], whose fees this address receives.
+    /// A directory with one validator of ours, owned by [`Self::PAYING_OWNER`], with this fee recipient.
     pub(crate) fn paying(fee_recipient: Address) -> Self {
         let key = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap().public_key().to_bytes();
         let own = OwnValidator {

@@ -1,7 +1,7 @@
-//! From the registry's rows to the directory: parses what is new and takes over what has not changed.
+//! Builds a [`Directory`] from the registry's rows, parsing new entries and reusing unchanged ones.
 //!
-//! Parsing a directory of the main network takes some seconds of computation, so this runs off the I/O threads. Of
-//! strangers' validators, a later one looks only at those that have changed.
+//! The first build for mainnet takes some seconds, so run it off the I/O threads. Later builds look at other
+//! operators' validators only if they have changed.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -16,15 +16,15 @@ use crate::state::condition::Unusable;
 use crate::state::directory::{Committee, Directory, OwnValidator, Registered};
 use crate::state::selection::{Selected, Selection};
 
-/// Makes directories, one after the other.
+/// Builds successive [`Directory`] snapshots from the registry, reusing what has not changed.
 #[derive(Default)]
 pub struct DirectoryBuilder {
-    /// Parsed operator keys by the text they were parsed from, or why the text is no key.
+    /// Each operator's registered key text, with the parsed key or the parse error.
     operator_keys: HashMap<OperatorId, (Vec<u8>, Result<OperatorPublicKey, RsaError>)>,
-    /// Those of them that were warned of.
+    /// The operators whose invalid keys have already been logged.
     warned: HashSet<OperatorId>,
     last: Arc<Directory>,
-    /// What `last` was made of.
+    /// The validator rows from which `last` was built.
     rows: SharedMap<PublicKeyBytes, Arc<ValidatorRow>>,
     /// The operators of each committee, and how many validators it has.
     sizes: HashMap<CommitteeId, (Vec<OperatorId>, u32)>,
@@ -33,13 +33,13 @@ pub struct DirectoryBuilder {
 }
 
 impl DirectoryBuilder {
-    /// Of a node that looks after these validators: they are the directory's own ones.
+    /// Creates a builder whose directories treat the validators in `selection` as our own.
     #[must_use]
     pub fn of(selection: Selection) -> Self {
         Self { selection, ..Self::default() }
     }
 
-    /// The directory of this set.
+    /// Builds the directory for this validator set.
     pub fn build(&mut self, set: &ValidatorSet) -> Arc<Directory> {
         let has_other_keys = self.parse_operators(set);
         let mut directory = Directory {
@@ -77,7 +77,7 @@ impl DirectoryBuilder {
         Arc::clone(&self.last)
     }
 
-    /// Counts in and out the validators that have changed, and returns all.
+    /// Updates the committee sizes for the changed validators, and returns all registered validators.
     fn follow_rows(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
         let mut validators = self.last.validators.clone();
         for (key, _, row) in self.rows.changes_to(set.validators()) {
@@ -99,7 +99,8 @@ impl DirectoryBuilder {
         validators
     }
 
-    /// True if any operator has come, gone, or another key.
+    /// Parses new and changed operator keys. Returns `true` if any operator was added, removed or changed its
+    /// key.
     fn parse_operators(&mut self, set: &ValidatorSet) -> bool {
         let before = self.operator_keys.len();
         self.operator_keys.retain(|id, _| set.operators().contains_key(id));
@@ -118,7 +119,8 @@ impl DirectoryBuilder {
         is_changed
     }
 
-    /// Warns once of each member of these committees whose messages cannot be verified. Strangers' keys are none of our business.
+    /// Warns once about each member of our committees whose key is invalid, so that its messages cannot be
+    /// verified.
     fn warn_of_keys(&mut self, ours: &HashSet<CommitteeId>) {
         self.warned.retain(|id| self.operator_keys.contains_key(id));
         for id in
@@ -155,7 +157,7 @@ impl DirectoryBuilder {
         Committee { id, members, keys, validators, ours }
     }
 
-    /// `None` if this operator has no share of it.
+    /// Builds the entry for one of our validators. Returns `None` if this operator has no share of it.
     fn own_validator(
         &self,
         set: &ValidatorSet,

@@ -1,9 +1,10 @@
-//! Which validator has which duty when, as the beacon node says: attestations of our validators, seats in the sync committee of those we
-//! hear of, and all proposals.
+//! Caches the duties reported by the beacon node: attester duties of our validators, sync committee
+//! membership of the validators on our subnets, and all proposers.
 //!
-//! A page whose chain reorganised is stale: it is asked for again, and stays until the new one comes.
+//! A reorg that changes an entry's dependent root makes it stale. It is then fetched again, and stays in use
+//! until the response arrives.
 //!
-//! **Bound**: the duties of two epochs before the newest and of two sync committee periods are kept.
+//! **Bound**: three epochs and two sync committee periods.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
@@ -15,16 +16,17 @@ use types::{Epoch, Root, Slot, ValidatorIndex};
 
 use crate::state::directory::Directory;
 
-/// Epochs kept, the newest included.
+/// The number of epochs whose duties are cached.
 pub(crate) const KEPT_EPOCHS: u64 = 3;
-/// Sync committee periods kept.
+/// The number of sync committee periods whose duties are cached.
 const KEPT_PERIODS: usize = 2;
 
-/// Whether a page serves that was asked for more validators than are wanted.
+/// Whether cached duties must have been fetched for exactly the wanted validators, or a superset will do.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Coverage {
     Exactly,
-    /// Among several owners: one who removes a validator in every block must not have everybody's duties fetched anew each time.
+    /// A superset will do. Used with several owners, so that one who removes a validator in every block
+    /// cannot force a refetch of everyone's duties each time.
     AtLeast,
 }
 
@@ -46,12 +48,13 @@ impl Coverage {
 struct EpochEntry<T> {
     dependent_root: Root,
     is_stale: bool,
-    /// The validators that they were asked for; none for proposals, which are of the whole chain.
+    /// The validators for which the duties were fetched. Empty for proposers, which cover the whole chain.
     asked: BTreeSet<ValidatorIndex>,
     duties: T,
 }
 
-/// The pages of [`KEPT_EPOCHS`] epochs, those nearest to the last one written: a clock that was ahead may have left pages of the far future.
+/// Cached duties for the [`KEPT_EPOCHS`] epochs nearest to the one written last. Keeping the newest would not
+/// do, because a fast clock may have left entries for the far future.
 #[derive(Debug, Default)]
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
@@ -63,7 +66,7 @@ impl<T> EpochCache<T> {
         }
     }
 
-    /// The duties of an epoch, stale or not.
+    /// Returns the duties of `epoch`, even if they are stale.
     fn duties(&self, epoch: Epoch) -> Option<&T> {
         self.0.get(&epoch).map(|page| &page.duties)
     }
@@ -72,14 +75,15 @@ impl<T> EpochCache<T> {
         self.0.get(&epoch).filter(|page| !page.is_stale)
     }
 
-    /// Marks the page of an epoch unless it depends on one of `roots`. True if that made it stale.
+    /// Makes the epoch's entry stale unless its dependent root is one of `roots`. Returns `true` if it became
+    /// stale.
     fn invalidate(&mut self, epoch: Epoch, roots: &[Root]) -> bool {
         let page = self.0.get_mut(&epoch).filter(|page| !roots.contains(&page.dependent_root));
         page.is_some_and(|page| !std::mem::replace(&mut page.is_stale, true))
     }
 }
 
-/// Drops the first page, or the last if that is further away.
+/// Removes the first or the last entry, whichever has the greater `distance`.
 fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -> u64) {
     if cached.keys().next_back().map(&distance) > cached.keys().next().map(&distance) {
         cached.pop_last();
@@ -98,23 +102,23 @@ struct SyncPeriodEntry {
 struct CachedDuties {
     attesters: EpochCache<HashMap<Slot, Vec<AttesterDuty>>>,
     proposers: EpochCache<Vec<ProposerDuty>>,
-    /// The same with the root that preferences name, from Gloas on.
+    /// Proposer duties with the dependent root that proposer preferences must name, from Gloas on.
     preferences: EpochCache<Vec<ProposerDuty>>,
     payloads: EpochCache<Vec<PtcDuty>>,
-    /// The epoch of the last head, and its last block before that epoch.
+    /// The epoch of the last head event, and the root of the last block before that epoch.
     decisive: Option<(Epoch, Root)>,
-    /// Of our own validators.
+    /// The sync committee duties of our validators, by period.
     periods: BTreeMap<u64, SyncPeriodEntry>,
-    /// Of all that we hear.
+    /// The sync committee members among all validators on our subnets, by period.
     seated: BTreeMap<u64, BTreeSet<ValidatorIndex>>,
 }
 
-/// The duties that the beacon nodes have given.
+/// The duties fetched from the beacon nodes, by epoch and sync committee period.
 #[derive(Debug, Default)]
 pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
-    /// Whether the attester duties of an epoch are here for these validators, and not stale.
+    /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
     pub(crate) fn has_attesters(
         &self,
         epoch: Epoch,
@@ -124,12 +128,12 @@ impl DutyCache {
         self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
-    /// Whether the proposals of an epoch are here, and not stale.
+    /// Returns `true` if fresh proposer duties of `epoch` are cached.
     pub(crate) fn has_proposers(&self, epoch: Epoch) -> bool {
         self.read().proposers.fresh(epoch).is_some()
     }
 
-    /// Whether the sync committee duties of a period are here for these validators.
+    /// Returns `true` if the sync committee duties of `period` are cached for these validators.
     pub(crate) fn has_sync_duties(
         &self,
         period: u64,
@@ -139,8 +143,9 @@ impl DutyCache {
         self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
-    /// Marks the pages that depend on another chain than this head's, which is of `epoch`; returns the epochs of those that were not
-    /// marked before. A page that was asked for again after this head stays as it is: nodes that differ must not make us ask for ever.
+    /// Makes stale the entries whose dependent root differs from that of `head`, which is in `epoch`. Returns
+    /// the epochs that became stale. An entry refetched after this head is left alone, so that beacon nodes
+    /// on different branches cannot cause endless refetching.
     pub(crate) fn invalidate(&self, epoch: Epoch, head: &Head) -> BTreeSet<Epoch> {
         let (previous, current) = (head.previous_duty_dependent_root, head.current_duty_dependent_root);
         let next = epoch.saturating_add(1);
@@ -156,7 +161,8 @@ impl DutyCache {
                 stale.insert(epoch);
             }
         }
-        // The next epoch's proposals may name whatever block was the head when they were asked for. What decides them is `current`.
+        // The next epoch's proposers may name as dependent root whichever block was the head at the request.
+        // They really depend on `current`, so watch that for changes.
         let is_reorg = cached
             .decisive
             .replace((epoch, current))
@@ -164,14 +170,15 @@ impl DutyCache {
         if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
-        // From Fulu on a node may name the root that attestations depend on: proposals are known an epoch ahead.
+        // From Fulu on, proposers are known an epoch ahead, so a beacon node may name the attesters'
+        // dependent root.
         if cached.proposers.invalidate(epoch, &[previous, current]) {
             stale.insert(epoch);
         }
         stale
     }
 
-    /// Writes the page of an epoch.
+    /// Stores the attester duties of `epoch`.
     pub(crate) fn put_attesters(
         &self,
         epoch: Epoch,
@@ -185,18 +192,19 @@ impl DutyCache {
         self.write().attesters.put(epoch, duties.dependent_root, asked, by_slot);
     }
 
-    /// Writes the proposals of an epoch.
+    /// Stores the proposer duties of `epoch`.
     pub(crate) fn put_proposers(&self, epoch: Epoch, duties: ProposerDuties) {
         let ProposerDuties { dependent_root, duties, .. } = duties;
         self.write().proposers.put(epoch, dependent_root, BTreeSet::new(), duties);
     }
 
-    /// Whether the proposals that preferences are for are here, and not stale.
+    /// Returns `true` if fresh proposer duties for the proposer preferences of `epoch` are cached.
     pub(crate) fn has_preferences(&self, epoch: Epoch) -> bool {
         self.read().preferences.fresh(epoch).is_some()
     }
 
-    /// Whether a validator has a proposal in this slot to send preferences for; `None` if that is not known, or stale.
+    /// Returns whether the validator has a proposal in `slot` to send preferences for, or `None` if the
+    /// cached duties are missing or stale.
     pub(crate) fn may_send_preferences(
         &self,
         epoch: Epoch,
@@ -208,13 +216,13 @@ impl DutyCache {
         Some(page.duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
-    /// Writes the proposals that preferences are for.
+    /// Stores the proposer duties from which proposer preferences are built.
     pub(crate) fn put_preferences(&self, epoch: Epoch, duties: ProposerDuties) {
         let ProposerDuties { dependent_root, duties, .. } = duties;
         self.write().preferences.put(epoch, dependent_root, BTreeSet::new(), duties);
     }
 
-    /// The proposals after a slot, each with the root that its preferences name.
+    /// Returns the proposals after `slot`, each with the dependent root that its preferences must name.
     pub(crate) fn preferences_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
         let cached = self.read();
         let of = |page: &EpochEntry<Vec<ProposerDuty>>| {
@@ -225,7 +233,7 @@ impl DutyCache {
         all.filter(|(_, duty)| duty.slot > slot).collect()
     }
 
-    /// Whether the votes on payloads of an epoch are here for these validators, and not stale.
+    /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
     pub(crate) fn has_ptc_duties(
         &self,
         epoch: Epoch,
@@ -235,32 +243,33 @@ impl DutyCache {
         self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
-    /// Writes the votes on payloads of an epoch.
+    /// Stores the payload attestation (PTC) duties of `epoch`.
     pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: PtcDuties) {
         let PtcDuties { dependent_root, duties, .. } = duties;
         self.write().payloads.put(epoch, dependent_root, asked, duties);
     }
 
-    /// Who votes on the payload of a slot.
+    /// Returns the payload attestation (PTC) duties of `slot`.
     pub(crate) fn ptc_duties(&self, epoch: Epoch, slot: Slot) -> Vec<PtcDuty> {
         let cached = self.read();
         let duties = cached.payloads.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
-    /// Whether each of these validators has an attestation in the epoch, as every active one must.
+    /// Returns `true` if each of these validators has an attester duty in `epoch`, as every active validator
+    /// must.
     pub(crate) fn has_attester_duty_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
         let cached = self.read();
         let duties = cached.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         active.is_subset(&duties.map(|duty| duty.validator_index).collect())
     }
 
-    /// Whether anything is known of the sync committee of a period.
+    /// Returns `true` if any sync committee duties have been fetched for `period`.
     pub(crate) fn knows_sync_period(&self, period: u64) -> bool {
         self.read().periods.contains_key(&period)
     }
 
-    /// Writes the page of a sync committee period.
+    /// Stores our validators' sync committee duties of `period`.
     pub(crate) fn put_sync_duties(
         &self,
         period: u64,
@@ -275,7 +284,7 @@ impl DutyCache {
         }
     }
 
-    /// Notes some members of a period's sync committee.
+    /// Adds validators to the known members of the period's sync committee.
     pub(crate) fn add_sync_members(&self, period: u64, duties: &[SyncDuty]) {
         let mut cached = self.write();
         cached.seated.entry(period).or_default().extend(duties.iter().map(|duty| duty.validator_index));
@@ -284,7 +293,7 @@ impl DutyCache {
         }
     }
 
-    /// The attester duties of an epoch, in the order of their slots.
+    /// Returns the attester duties of `epoch`, ordered by slot.
     pub(crate) fn epoch_attesters(&self, epoch: Epoch) -> Vec<AttesterDuty> {
         let cached = self.read();
         let duties = cached.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
@@ -293,32 +302,32 @@ impl DutyCache {
         duties
     }
 
-    /// The attester duties of a slot.
+    /// Returns the attester duties of `slot`.
     pub(crate) fn attesters(&self, epoch: Epoch, slot: Slot) -> Vec<AttesterDuty> {
         let cached = self.read();
         cached.attesters.duties(epoch).and_then(|by_slot| by_slot.get(&slot)).cloned().unwrap_or_default()
     }
 
-    /// Who proposes in a slot: nobody if that is not known.
+    /// Returns the proposer duties of `slot`. Empty if they are unknown.
     pub(crate) fn proposers(&self, epoch: Epoch, slot: Slot) -> Vec<ProposerDuty> {
         let cached = self.read();
         let duties = cached.proposers.duties(epoch).into_iter().flatten();
         duties.filter(|duty| duty.slot == slot).copied().collect()
     }
 
-    /// Whether a validator proposes in a slot; `None` if the proposals of its epoch are not known.
+    /// Returns whether the validator proposes in `slot`, or `None` if the epoch's proposers are unknown.
     pub(crate) fn proposes(&self, epoch: Epoch, slot: Slot, validator: ValidatorIndex) -> Option<bool> {
         let cached = self.read();
         let duties = cached.proposers.duties(epoch)?;
         Some(duties.iter().any(|duty| duty.slot == slot && duty.validator_index == validator))
     }
 
-    /// Whether a validator sits in the sync committee of a period, as far as that is known.
+    /// Returns `true` if the validator is a known member of the period's sync committee.
     pub(crate) fn is_in_sync_committee(&self, period: u64, validator: ValidatorIndex) -> bool {
         self.read().seated.get(&period).is_some_and(|seated| seated.contains(&validator))
     }
 
-    /// The sync committee seats of our validators in a period.
+    /// Returns our validators' sync committee duties of `period`.
     pub(crate) fn sync_members(&self, period: u64) -> Vec<SyncDuty> {
         self.read().periods.get(&period).map(|page| page.duties.clone()).unwrap_or_default()
     }

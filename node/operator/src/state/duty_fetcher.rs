@@ -1,9 +1,9 @@
-//! Keeps the validators' status and their duties up to date: at start, ahead of each epoch and period, when the validator set changes, and
-//! when the chain reorganises under what duties depend on.
+//! Keeps validator statuses and duties up to date: at startup, ahead of each epoch and sync committee period,
+//! when the validator set changes, and when a reorg changes a dependent root.
 //!
-//! Everything here is idempotent: each round asks for what is missing. A question that fails is asked again after half a slot, and at the next. What the
-//! chain knows of validators takes many questions on a large network, so it is kept up to date beside the duties: these are asked for with
-//! what is known, and asked for again when more is.
+//! Each update is idempotent and requests only what is missing. A failed request is retried after half a
+//! slot, and in the next slot. On a large network, validator statuses take many requests, so they are
+//! refreshed concurrently: duties are fetched for the validators known so far, and again when more are known.
 
 mod statuses;
 
@@ -23,24 +23,24 @@ use crate::state::registry_view::DirectoryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
-/// The task that fetches duties and statuses, and where it stores them.
+/// The task that fetches duties and validator statuses from the beacon nodes, with the caches that it fills.
 pub(crate) struct DutyFetcher {
     pub clock: Arc<SlotClock>,
     pub beacon: BeaconNodes,
     pub directory: Arc<ArcSwap<Directory>>,
     pub statuses: ValidatorStatuses,
     pub duty_cache: Arc<DutyCache>,
-    /// What validation sees; it changes with the directory and the validators' status.
+    /// The registry as gossip validation sees it. Updated when the directory or a validator's status changes.
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
-    /// Rung when something has changed that duties depend on.
+    /// Notified when the registry changes or a reorg makes cached duties stale.
     pub wake_fetcher: Arc<Notify>,
 }
 
-/// What was last sent to the beacon nodes: in which epoch, the value of [`BeaconNodes::uninformed`] then, and the content. It is sent
-/// again when one of the three changes.
+/// The last request sent to the beacon nodes: its epoch, the value of [`BeaconNodes::uninformed`] at the
+/// time, and its content. It is sent again when any of the three changes.
 type Sent<T> = Option<(Epoch, u64, T)>;
 
-/// The fee recipients and subscriptions that were sent last.
+/// The fee recipients and subnet subscriptions that were last sent to the beacon nodes.
 #[derive(Default)]
 struct LastSent {
     recipients: Sent<Vec<(ValidatorIndex, Address)>>,
@@ -48,8 +48,7 @@ struct LastSent {
     seats: Sent<Vec<SyncSubscription>>,
 }
 
-/// One wake-up for each kind of request, so that none waits for the answer to another, and one that fails or is never answered costs
-/// no other duty.
+/// One wake-up signal per kind of request, so that a slow or failing request does not delay the other kinds.
 #[derive(Debug, Default)]
 struct Wakeups {
     statuses: Notify,
@@ -64,7 +63,7 @@ struct Wakeups {
     subscriptions: Notify,
 }
 
-/// What the beacon nodes are asked for or told ahead of duties.
+/// The kinds of beacon node request that prepare for duties.
 #[derive(Debug, Clone, Copy)]
 enum RequestKind {
     Attesters,
@@ -72,10 +71,10 @@ enum RequestKind {
     SyncCommittees,
     /// From Gloas on.
     PayloadVotes,
-    /// The proposals that preferences are for, from Gloas on.
+    /// The proposer duties needed for proposer preferences, from Gloas on.
     Preferences,
     Recipients,
-    /// The subnets on which the nodes are to collect votes for our duties.
+    /// Subscriptions to the attestation and sync committee subnets of our duties.
     Subscriptions,
 }
 
@@ -101,7 +100,7 @@ impl Wakeups {
 }
 
 impl DutyFetcher {
-    /// Runs for ever: a round at each slot, and whenever the bell rings.
+    /// Runs forever, updating in every slot and whenever `wake_fetcher` is notified.
     pub(crate) async fn run(self) {
         let due = Wakeups::default();
         tokio::join!(
@@ -120,7 +119,8 @@ impl DutyFetcher {
         );
     }
 
-    /// Begins the rounds. A directory that is new is shown to validation before anything is asked about it.
+    /// Wakes all requests in every slot and on `wake_fetcher`. A new registry snapshot is published to gossip
+    /// validation before any request about it is sent.
     async fn trigger_updates(&self, due: &Wakeups) {
         let mut shown = None;
         loop {
@@ -133,20 +133,20 @@ impl DutyFetcher {
             due.wake_requests();
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
-                // Also when the clock is set back: `next` may be hours away then.
+                // Also returns when the clock is set back, which could put `next` hours away.
                 _ = self.clock.try_sleep_until(next) => {}
                 () = self.wake_fetcher.notified() => {}
             }
         }
     }
 
-    /// Lets validation see what is known now.
+    /// Publishes the current registry and validator statuses to gossip validation.
     fn update_view(&self) {
         DirectoryView::update(&self.registry_view, &self.directory, &self.statuses);
     }
 
-    /// Waits for a round, and returns whether one has come. After one that failed it waits half a slot at most: an answer in the next round would
-    /// be too late for a block of that slot.
+    /// Waits for a wake-up, and returns `true` if one came. After a failure it waits at most half a slot,
+    /// because a retry in the next slot would be too late for a proposal in that slot.
     async fn wait(&self, round: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
@@ -156,7 +156,7 @@ impl DutyFetcher {
         true
     }
 
-    /// Keeps one page up to date whenever it is woken.
+    /// Sends one kind of request whenever it is woken, and retries after a failure.
     async fn keep_updated(&self, due: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
@@ -168,7 +168,8 @@ impl DutyFetcher {
                 RequestKind::SyncCommittees => self.sync_committees(epoch).await,
                 RequestKind::PayloadVotes => self.payload_attesters(epoch).await,
                 RequestKind::Preferences => self.preferences(epoch).await,
-                // An observer only asks: its beacon nodes build nothing for these validators.
+                // An observer only reads: its beacon nodes need not prepare duties for the observed
+                // validators.
                 RequestKind::Recipients | RequestKind::Subscriptions if self.directory.load().is_observer => {
                     Ok(())
                 }
@@ -188,13 +189,13 @@ impl DutyFetcher {
         }
     }
 
-    /// Tells the beacon nodes who receives the fees of the blocks they build, in each epoch, when something changes, and when one of them may
-    /// not know it: they forget it after two epochs, and when they are restarted.
+    /// Sends our fee recipients to the beacon nodes in every epoch, on a change, and when a node may have
+    /// lost them. Beacon nodes forget them after two epochs and on restart.
     async fn prepare_proposers(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let (directory, known) = (self.directory.load_full(), self.statuses.all());
         let now = (epoch, uninformed, recipients(&directory, &known, epoch));
-        // As with `Coverage::AtLeast`, a validator that leaves is no reason to tell all others again.
+        // As with `Coverage::AtLeast`, the removal of a validator is no reason to resend all the others.
         let has_all = |told: &[_]| now.2.iter().all(|one| told.binary_search(one).is_ok());
         let is_told = sent.recipients.as_ref().is_some_and(|told| {
             *told == now
@@ -207,9 +208,10 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Tells the beacon nodes on which subnets to collect for us, as often as they are told of fee recipients and for the same reasons.
+    /// Subscribes the beacon nodes to the subnets of our duties. Repeated on the same occasions as the fee
+    /// recipients.
     async fn subscribe(&self, epoch: Epoch, sent: &mut LastSent) -> Result<(), BeaconError> {
-        // One that is refused does not keep the other back.
+        // Send the second subscription even if the first one fails.
         let committees = self.subscribe_committees(epoch, &mut sent.committees).await;
         self.subscribe_sync_committees(epoch, &mut sent.seats).await.and(committees)
     }
@@ -243,7 +245,8 @@ impl DutyFetcher {
     ) -> Result<(), BeaconError> {
         let now = (epoch, *self.beacon.uninformed().borrow(), self.sync_subscriptions(epoch));
         if sent.as_ref() != Some(&now) {
-            // A validator keeps its seat after it has left, but Prysm refuses every list that names one.
+            // An exited validator stays in the sync committee, but Prysm refuses any list that contains one,
+            // so send those separately.
             let (leaving, active): (Vec<_>, Vec<_>) =
                 now.2.iter().cloned().partition(|seat| self.statuses.has_exit_epoch(seat.validator_index));
             ignore_final_error(self.beacon.subscribe_sync_committees(&active).await)?;
@@ -256,7 +259,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// The seats of our validators in the sync committee of this period, and of the next one when it is near.
+    /// Returns the subnet subscriptions for our validators in the current sync committee, and in the next one
+    /// when its period is near.
     fn sync_subscriptions(&self, epoch: Epoch) -> Vec<SyncSubscription> {
         let (directory, network) = (self.directory.load_full(), &self.clock.rules().network);
         let per_period = network.preset.epochs_per_sync_committee_period();
@@ -275,7 +279,7 @@ impl DutyFetcher {
         period_epochs(network, epoch).into_iter().flat_map(of_period).collect()
     }
 
-    /// The attesters of this epoch, and of the next one when it is near.
+    /// Fetches the attester duties of `epoch` and, in its second half, of the next epoch.
     async fn attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_attesters(epoch).await?;
         if self.is_in_second_half(epoch) {
@@ -285,7 +289,7 @@ impl DutyFetcher {
         }
     }
 
-    /// The proposers of this epoch, and of the next one when it is near.
+    /// Fetches the proposer duties of `epoch` and, in its second half, of the next epoch.
     async fn proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_proposers(epoch).await?;
         if self.is_in_second_half(epoch) {
@@ -294,7 +298,7 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// The sync committee of this period, and of the next one when it is near.
+    /// Fetches the sync committee duties of the current period, and of the next one when it is near.
     async fn sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
         for epoch in period_epochs(&self.clock.rules().network, epoch) {
             self.fetch_period_if_missing(epoch).await?;
@@ -302,14 +306,15 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// This epoch from Gloas on, and the next one when it is near.
+    /// Returns `epoch` and, in its second half, the next epoch, but only those in Gloas or later.
     fn gloas_epochs(&self, epoch: Epoch) -> impl Iterator<Item = Epoch> + use<> {
         let next = self.is_in_second_half(epoch).then(|| epoch.saturating_add(1));
         let rules = Arc::clone(self.clock.rules());
         std::iter::once(epoch).chain(next).filter(move |epoch| rules.beacon.fork_at(*epoch).is_gloas())
     }
 
-    /// Who votes on payloads. Not every node knows those of the fork's first epoch before it has begun.
+    /// Fetches the payload attestation duties. Errors before the fork are tolerated, because not every beacon
+    /// node serves the first Gloas epoch in advance.
     async fn payload_attesters(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
             match self.fetch_ptc_duties(epoch).await {
@@ -333,7 +338,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Who proposes, for the preferences that are sent ahead: in the epoch before the fork for its first one, too.
+    /// Fetches the proposer duties needed for proposer preferences. For the first Gloas epoch, this happens
+    /// in the epoch before the fork.
     async fn preferences(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
             if !self.duty_cache.has_preferences(epoch) {
@@ -348,7 +354,7 @@ impl DutyFetcher {
         Coverage::of(&self.directory.load())
     }
 
-    /// Whether half of the epoch is over.
+    /// Returns `true` if at least half of `epoch` has passed.
     fn is_in_second_half(&self, epoch: Epoch) -> bool {
         let network = &self.clock.rules().network;
         let into_epoch = self.clock.slot().saturating_sub(network.first_slot(epoch).get()).get();
@@ -363,8 +369,8 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// The proposers of the next epoch, so that its first slot needs no question. Not every node knows them before it has begun; those that
-    /// are told too early go stale with the first head of the epoch.
+    /// Prefetches the next epoch's proposers, so that its first slot needs no request. Not every beacon node
+    /// serves them in advance, and a premature response becomes stale with the epoch's first head event.
     async fn coming_proposers(&self, epoch: Epoch) {
         if let Err(error) = self.fetch_proposers(epoch).await {
             tracing::debug!(%epoch, %error, "the proposers of the next epoch are not known yet");
@@ -387,7 +393,7 @@ impl DutyFetcher {
         Ok(())
     }
 
-    /// Our validators that can sit in the sync committee of this epoch.
+    /// Returns our validators that are eligible for the sync committee of `epoch`.
     fn sync_committee_candidates(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
         let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
         self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
@@ -414,7 +420,8 @@ impl DutyFetcher {
     }
 }
 
-/// An announcement that every node finds fault with counts as made: it is made anew when it changes, and in the next epoch.
+/// Treats a request that every beacon node rejected for good as sent, so that it is repeated only when its
+/// content changes or in the next epoch.
 fn ignore_final_error(told: Result<(), BeaconError>) -> Result<(), BeaconError> {
     match told {
         Err(error) if error.is_final() => {
@@ -431,12 +438,12 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
         committee_index: duty.committee_index,
         committees_at_slot: duty.committees_at_slot,
         slot: duty.slot,
-        // Who is selected is known when the slot begins; until then each may be.
+        // Aggregators are not selected until the slot begins, so subscribe every attester as one.
         is_aggregator: true,
     }
 }
 
-/// Who receives the fees of our validators' blocks, in the order of the validators.
+/// Returns the fee recipient of each of our active validators, ordered by validator index.
 fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
     let running = directory.own_validators().filter(|own| !own.liquidated);
     let recipient = |own: &Arc<OwnValidator>| {
@@ -448,8 +455,9 @@ fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(Val
     recipients
 }
 
-/// Epochs by which sync committee duties are asked for: one of each period, so that no period is asked for twice with the validators of
-/// two epochs, in turns. Messages of the last slot before a period are already those of its members.
+/// Returns the epochs for which to request sync committee duties: the current one, and one in the next period
+/// when that is near. One epoch per period, so that a period is not fetched alternately for two different
+/// validator sets. The next period's members already sign in the last slot before it.
 fn period_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
     let ahead = epoch.saturating_add(PERIOD_AHEAD_EPOCHS);
     let next = (network.sync_period_of(ahead) != network.sync_period_of(epoch)).then_some(ahead);

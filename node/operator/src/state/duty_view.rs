@@ -1,4 +1,4 @@
-//! The beacon chain's duties as validation sees them, from the [`DutyCache`].
+//! Answers gossip validation's queries about beacon duties from the [`DutyCache`].
 
 use types::rules::NetworkRules;
 use types::{Epoch, PublicKeyBytes, Slot, ValidatorIndex};
@@ -7,10 +7,10 @@ use validation::{DutyKnowledge, DutyView};
 use crate::state::duty_cache::DutyCache;
 use crate::state::exits::Exits;
 
-/// The cached duties, and the exits that the registry announced.
+/// The cached duties and the exits announced on the contract, as gossip validation sees them.
 pub(crate) struct DutyCacheView<'a> {
     pub duty_cache: &'a DutyCache,
-    /// An observer knows of none, and ignores their messages.
+    /// `None` in an observer, which tracks no exits and ignores their messages.
     pub exits: Option<&'a Exits>,
     pub rules: &'a NetworkRules,
 }
@@ -24,7 +24,8 @@ impl DutyView for DutyCacheView<'_> {
         knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
 
-    /// Members of the next period have duties from the last slot of this one on.
+    /// Also checks the next epoch, because the next period's members sign from the last slot of this period
+    /// on.
     fn in_sync_committee(&self, epoch: Epoch, validator: ValidatorIndex) -> bool {
         let of = |epoch| self.duty_cache.is_in_sync_committee(self.rules.sync_period_of(epoch), validator);
         of(epoch) || of(epoch.saturating_add(1))

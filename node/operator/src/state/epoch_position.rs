@@ -1,27 +1,29 @@
-//! Where in its epoch a moment lies, for questions that can wait: they are spread over the slots, and asked when a slot's duties are done.
+//! The position of the current time within its epoch, for scheduling deferrable beacon node requests. These
+//! are spread over the epoch's slots and sent when a slot's duties are done.
 
 use types::{ChainRules, Epoch, Slot};
 
-/// Epochs over which a question about all strangers is spread. An activation is scheduled five epochs ahead, so it is known in time.
+/// The number of epochs over which one refresh of all other operators' validators is spread. An activation is
+/// scheduled five epochs ahead, so it is noticed in time.
 const PASS_EPOCHS: usize = 4;
-/// Fewer validators are not worth a request of their own.
+/// Minimum batch size: fewer validators are not worth a separate request.
 const MIN_BATCH_VALIDATORS: usize = 64;
 
-/// A moment, as those see it who spread their questions.
+/// A point in time, described by its position in the epoch and in the slot.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct EpochPosition {
     pub slot: Slot,
     pub epoch: Epoch,
-    /// Slots of the epoch before this one.
+    /// The zero-based index of the slot within its epoch.
     pub slot_index: u64,
-    /// Slots of an epoch.
+    /// The number of slots per epoch.
     pub slots: u64,
-    /// Whether the slot's last duty is past.
+    /// Whether all duties of the slot are past their due time.
     pub is_quiet: bool,
 }
 
 impl EpochPosition {
-    /// The moment of so many milliseconds since 1970.
+    /// Returns the position of the time `unix_millis`.
     pub(crate) fn at(rules: &ChainRules, unix_millis: u64) -> Self {
         let (network, slot) = (&rules.network, rules.slot_at(unix_millis).unwrap_or(Slot(0)));
         let epoch = network.epoch_of(slot);
@@ -34,23 +36,26 @@ impl EpochPosition {
         }
     }
 
-    /// When the last sixth of a slot begins. Aggregates are due at two thirds, and votes on payloads at three quarters.
+    /// Returns when the quiet last sixth of `slot` begins, in Unix milliseconds. Aggregates are due at two
+    /// thirds of the slot, and payload attestations at three quarters.
     pub(crate) fn quiet_from(rules: &ChainRules, slot: Slot) -> u64 {
         rules.slot_start_millis(slot).saturating_add(rules.network.slot_millis().saturating_mul(5) / 6)
     }
 
-    /// Whether a portion of a question about strangers may be asked.
+    /// Returns `true` if this is a good time to request data about other operators' validators.
     pub(crate) fn allows_background_requests(self) -> bool {
         self.is_quiet && self.is_calm_slot(self.slot_index)
     }
 
-    /// Not around an epoch's start, when beacon nodes are busiest, nor in its middle, when the next epoch's duties are asked for.
+    /// Returns `false` for the slots around an epoch's start, when beacon nodes are busiest, and for its
+    /// middle slot, when the next epoch's duties are fetched.
     fn is_calm_slot(self, slot_index: u64) -> bool {
         (self.slots.div_ceil(16)..self.slots.saturating_sub(1)).contains(&slot_index)
             && slot_index != self.slots / 2
     }
 
-    /// How many of so many strangers are asked about in a slot.
+    /// Returns how many validators to request per slot in order to cover all of them in [`PASS_EPOCHS`]
+    /// epochs.
     pub(crate) fn batch_size(self, strangers: usize) -> usize {
         let turns = (0..self.slots).filter(|slot_index| self.is_calm_slot(*slot_index)).count() * PASS_EPOCHS;
         strangers.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)

@@ -1,22 +1,23 @@
-//! Voluntary exits that owners asked for on the contract, from the event to the beacon chain.
+//! Tracks voluntary exits that owners request on the contract, from the event to the beacon chain.
 //!
-//! ```text
-//! registry's event ─> signing history (durable) ─> at its slot: a duty ─> signed by the committee ─> beacon nodes, until one takes it
-//!                                                                                             ─> removed from the history
-//! ```
+//! A request is stored in the slashing protection database and becomes a duty at its slot. The committee
+//! signs the exit, and it is submitted until a beacon node accepts it. Then the request is deleted.
 //!
-//! * The event is seen once, so the registry has a request written down before it goes past its block ([`crate::ShareArmer`]). What is told here
-//!   is a word to look there.
-//! * The duty's slot is the same at every operator: four slots after the block of the event (ssv `operator/duties/voluntary_exit.go`). A node that
-//!   restarts begins the duty anew under that slot.
-//! * A request is done when a beacon node took the exit, or when the chain knows of it by whatever way ([`crate::schedule::exits`]): the others may have
-//!   completed it without this node, which then waits for partial signatures that nobody sends again.
-//! * With the registration of its validator a request ends too: the history removes it, and what is pending here follows. So does one that a request
-//!   of a later epoch replaces.
-//! * Of foreign validators the requests are counted for [`KEPT_SLOTS`] slots: validation accepts messages of announced exits only.
+//! * The event is seen only once, so the registry has the request stored before it moves past the event's
+//!   block ([`crate::ShareArmer`]). The notification received here only prompts a read of the database.
+//! * All operators use the same duty slot: four slots after the event's block
+//!   (`operator/duties/voluntary_exit.go` of the Go node). After a restart, the duty starts again with that
+//!   slot.
+//! * A request is done when a beacon node accepts the exit, or when the exit appears on chain
+//!   ([`crate::schedule::exits`]). The other operators may have completed it without us, and will not resend
+//!   their partial signatures.
+//! * A request is cancelled when its validator is removed, or a request of a later epoch replaces it. The
+//!   database deletes it, and this module follows.
+//! * Requests for other operators' validators are remembered for [`KEPT_SLOTS`] slots, because gossip
+//!   validation accepts only messages of announced exits.
 //!
-//! **Bounds**: requests of our validators are bounded by the history ([`vault::MAX_PENDING`]), announcements by [`MAX_ANNOUNCEMENTS`]; beyond
-//! it the oldest leaves.
+//! **Bounds**: [`vault::MAX_PENDING`] requests for our validators, and [`MAX_ANNOUNCEMENTS`] announcements,
+//! beyond which the oldest is dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -31,28 +32,32 @@ use vault::{HistoryError, PendingExit, Vault};
 
 use crate::clock::{SlotClock, duty_slot_of_event};
 
-/// Slots for which announcements of foreign exits are kept.
+/// The number of slots for which exit requests of other operators' validators are remembered.
 const KEPT_SLOTS: u64 = 32;
-/// Announcements kept.
+/// Maximum number of exit announcements to remember.
 const MAX_ANNOUNCEMENTS: usize = 1 << 16;
 
-/// Exits that are offered at once. Hundreds of refused ones would otherwise take every connection, slot after slot.
+/// Maximum number of exits submitted concurrently. Hundreds of rejected exits would otherwise occupy every
+/// beacon node connection in every slot.
 const MAX_CONCURRENT_SUBMISSIONS: usize = 8;
-/// The time between two repeated partial signatures of this node, whatever their exits: a peer that penalises them after all sees few.
+/// Minimum interval between resent partial signatures, across all exits, so that a peer that penalises
+/// repeats sees few of them.
 const BETWEEN_REPETITIONS: Duration = Duration::from_mins(5);
 
-/// The exits that are asked for.
+/// The voluntary exits that have been requested on the contract and are not yet done.
 pub(crate) struct Exits {
     vault: Arc<Vault>,
     clock: Arc<SlotClock>,
     requests: Mutex<Requests>,
-    /// For requests to the beacon nodes: [`MAX_CONCURRENT_SUBMISSIONS`] at once.
+    /// Limits exit submissions to the beacon nodes to [`MAX_CONCURRENT_SUBMISSIONS`] at a time.
     pub offers: Semaphore,
-    /// One erasure at a time: thousands of commits would hold up every signature that needs the history.
+    /// Allows one batch of deletions at a time. Thousands of separate commits would delay every signature
+    /// that needs the slashing protection database.
     erasing: Semaphore,
 }
 
-/// The duty that was begun for a request. The directory no longer tells once the validator is removed.
+/// Identifies the duty started for an exit request. Stored because the registry no longer has this data once
+/// the validator is removed.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExitDuty {
     pub committee: CommitteeId,
@@ -61,22 +66,22 @@ pub(crate) struct ExitDuty {
 
 #[derive(Default)]
 struct Requests {
-    /// How often an exit was asked for, by the slot of its duty.
+    /// The number of exit requests on the contract, by duty slot and validator.
     announced: BTreeMap<(Slot, PublicKeyBytes), u64>,
-    /// Own requests, as in the history.
+    /// The requests for our validators, mirroring the slashing protection database.
     pending: BTreeSet<PendingExit>,
-    /// Own requests that were due in this process, with their duties once these are planned.
+    /// Our requests that have become due in this run, with their duties once those are planned.
     begun: BTreeMap<PendingExit, Option<ExitDuty>>,
-    /// Requests that are done and wait for the next erasure.
+    /// Completed requests that are waiting to be deleted from the database.
     to_erase: Vec<PendingExit>,
     last_repetition: Option<Instant>,
 }
 
 impl Exits {
-    /// The exits of this history: those that an earlier run left are pending.
+    /// Loads the pending exit requests that an earlier run left in the slashing protection database.
     ///
     /// # Errors
-    /// A failure of the history.
+    /// [`HistoryError`] if the database cannot be read.
     pub(crate) fn open(vault: Arc<Vault>, clock: Arc<SlotClock>) -> Result<Self, HistoryError> {
         let pending: BTreeSet<_> = vault.pending_exits()?.into_iter().collect();
         if !pending.is_empty() {
@@ -93,7 +98,7 @@ impl Exits {
         })
     }
 
-    /// Takes requests on until the registry ends.
+    /// Processes exit requests from the registry until its channel closes.
     pub(crate) async fn run(self: Arc<Self>, mut requests: broadcast::Receiver<ExitRequest>) {
         loop {
             match requests.recv().await {
@@ -118,7 +123,8 @@ impl Exits {
         }
     }
 
-    /// Takes on what `read` finds in the history, which may have refused a request, or hold a newer one of the same validator.
+    /// Adds the requests that `read` finds in the slashing protection database. The database is
+    /// authoritative: it may have refused a request, or hold a newer one for the same validator.
     async fn load_pending(
         self: &Arc<Self>,
         read: impl FnOnce(&Vault) -> Result<Vec<PendingExit>, HistoryError> + Send + 'static,
@@ -134,7 +140,7 @@ impl Exits {
         }
     }
 
-    /// Own requests whose time has come and whose duty this process has not begun; they count as begun from now on.
+    /// Returns our requests that are due and have not been started in this run, and records them as started.
     pub(crate) fn due(&self, now: Slot) -> Vec<PendingExit> {
         let mut requests = self.requests();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
@@ -144,24 +150,25 @@ impl Exits {
         fresh
     }
 
-    /// Notes the duty of a request that is due.
+    /// Records the duty that was planned for a due request.
     pub(crate) fn begun(&self, exit: PendingExit, duty: ExitDuty) {
         if let Some(noted) = self.requests().begun.get_mut(&exit) {
             *noted = Some(duty);
         }
     }
 
-    /// A duty that could not be made yet, because the chain does not know the validator, is due again.
+    /// Makes a request due again, after its duty could not be planned because the chain does not know the
+    /// validator yet.
     pub(crate) fn not_begun(&self, exit: PendingExit) {
         self.requests().begun.remove(&exit);
     }
 
-    /// Own requests that are not done.
+    /// Returns the exit requests of our validators that are not done yet.
     pub(crate) fn pending(&self) -> Vec<PendingExit> {
         self.requests().pending.iter().copied().collect()
     }
 
-    /// The pending request for which this duty was begun.
+    /// Returns the pending exit request for which this duty was started.
     pub(crate) fn request_of(&self, slot: Slot, validator: ValidatorIndex) -> Option<PendingExit> {
         let requests = self.requests();
         let mut begun = requests.begun.iter();
@@ -174,7 +181,7 @@ impl Exits {
         self.requests().pending.contains(&exit)
     }
 
-    /// Whether a partial signature may be sent again now; if so, it counts as sent.
+    /// Returns `true` if a partial signature may be resent now, and if so, restarts the interval.
     pub(crate) fn claim_repetition(&self) -> bool {
         let (mut requests, now) = (self.requests(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
@@ -184,8 +191,8 @@ impl Exits {
         is_time
     }
 
-    /// Forgets the requests that the history holds no more: their validators were removed, or newer requests took their place.
-    /// Returns those whose duties were begun.
+    /// Forgets the requests that the slashing protection database no longer holds, because their validators
+    /// were removed or newer requests replaced them. Returns those whose duties had been started.
     pub(crate) async fn drop_cancelled(self: &Arc<Self>) -> Vec<(PendingExit, ExitDuty)> {
         let known = self.pending();
         if known.is_empty() {
@@ -196,7 +203,7 @@ impl Exits {
             return Vec::new();
         };
         let mut begun = Vec::new();
-        // Only of what was known before the history was read: a new request is there first.
+        // Consider only the requests known before the read, since a newer one may be missing from `held`.
         for exit in known.into_iter().filter(|exit| held.binary_search(exit).is_err()) {
             tracing::info!(validator = %exit.validator, slot = %exit.slot, "exit request cancelled");
             begun.extend(self.forget(exit).map(|duty| (exit, duty)));
@@ -204,20 +211,21 @@ impl Exits {
         begun
     }
 
-    /// Removes a request whose duty has submitted the exit, and ends by itself.
+    /// Removes a request after its duty has submitted the exit. The caller ends the duty itself.
     pub(crate) async fn done(self: &Arc<Self>, exit: PendingExit) {
         let _duty = self.forget(exit);
         self.erase(vec![exit]).await;
     }
 
-    /// Takes a request off the list; returns its duty, if one was begun.
+    /// Removes a request from memory, and returns its duty if one was started.
     pub(crate) fn forget(&self, exit: PendingExit) -> Option<ExitDuty> {
         let mut requests = self.requests();
         requests.pending.remove(&exit);
         requests.begun.remove(&exit).flatten()
     }
 
-    /// Removes requests from the history, together with all that come while another erasure runs.
+    /// Deletes requests from the slashing protection database, in one batch with all that arrive while an
+    /// earlier deletion is running.
     pub(crate) async fn erase(self: &Arc<Self>, done: Vec<PendingExit>) {
         self.requests().to_erase.extend(done);
         let _turn = self.erasing.acquire().await;
@@ -231,10 +239,11 @@ impl Exits {
         }
     }
 
-    /// How often an exit was asked for.
+    /// Returns how many times the validator's exit was requested for this duty slot.
     pub(crate) fn announced(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
         let requests = self.requests();
-        // The announcement of an own exit may have been lost in a burst, or pushed out by foreign ones.
+        // The announcement of our own exit may have been lost in a burst, or evicted by other validators'
+        // exits.
         let is_pending = requests.pending.contains(&PendingExit { slot, validator: *validator });
         requests.announced.get(&(slot, *validator)).copied().unwrap_or(u64::from(is_pending))
     }
@@ -262,7 +271,7 @@ impl Requests {
     }
 }
 
-/// The exit that a request asks for.
+/// Converts a contract event's exit request to a pending exit with its duty slot.
 pub(crate) fn pending(clock: &SlotClock, request: &ExitRequest) -> PendingExit {
     PendingExit { slot: duty_slot_of_event(clock.rules(), request.timestamp), validator: request.validator }
 }

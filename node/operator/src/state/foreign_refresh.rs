@@ -1,8 +1,9 @@
-//! When the beacon chain is asked about the other validators on our subnets: at once about those of whom nothing is known, as their messages
-//! cannot be judged, and about the rest in passes, a portion in a slot.
+//! Decides when to refresh the beacon chain status of other operators' validators on our subnets. Unknown
+//! validators are requested at once, since their messages cannot be validated. The rest are refreshed in
+//! passes, one batch per slot.
 //!
-//! **Bound**: the keys of those that were never asked for. A status is forgotten with its registration, or by the next pass when its committee is
-//! not heard any more.
+//! **Bound**: the keys that have never been requested. A status is dropped when its validator is removed, or
+//! by the next pass when its committee is no longer on our subnets.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -14,30 +15,31 @@ use crate::state::directory::Directory;
 use crate::state::epoch_position::EpochPosition;
 use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, ValidatorStatuses};
 
-/// Validators to ask for together.
+/// A batch of validators whose statuses are requested together.
 #[derive(Debug)]
 pub(crate) struct StatusBatch {
     pub keys: Vec<PublicKeyBytes>,
-    /// If it is a turn of the pass: when, and the key after which the pass goes on, unless it ends.
+    /// For a batch of the periodic pass: its time, and the key after which the pass continues (`None` at the
+    /// end).
     turn: Option<(EpochPosition, Option<PublicKeyBytes>)>,
 }
 
-/// Whom we hear, and how far the questions about them have come.
+/// Tracks the other operators' validators on our subnets, and the progress of refreshing their statuses.
 #[derive(Default)]
 pub(crate) struct ForeignStatusRefresh {
     directory: Arc<Directory>,
     subnets: Vec<(SsvFork, BTreeSet<SubnetId>)>,
     on_our_subnets: HashSet<CommitteeId>,
     never_asked: BTreeSet<PublicKeyBytes>,
-    /// The last key of the last turn, while a pass is under way.
+    /// The last key of the previous batch, while a pass is under way.
     passed: Option<PublicKeyBytes>,
-    /// When the last pass began: a few strangers are not asked for more than once in an epoch.
+    /// The epoch in which the last pass began. At most one pass begins per epoch.
     begun: Option<Epoch>,
     last_turn: Option<Slot>,
 }
 
 impl ForeignStatusRefresh {
-    /// Takes note of what has changed in the registry. Looks at every validator only when our subnets are others than before.
+    /// Applies changes of the registry. Scans all validators only if our subnets have changed.
     pub(crate) fn follow(
         &mut self,
         directory: &Arc<Directory>,
@@ -70,7 +72,7 @@ impl ForeignStatusRefresh {
         self.directory.validators.get(key).is_some_and(|of| self.on_our_subnets.contains(&of.committee))
     }
 
-    /// For whom to ask now, if for anybody; the same again until [`Self::note`] is told.
+    /// Returns the batch to request now, if any. It is returned again until [`Self::note`] confirms it.
     pub(crate) fn next(&self, now: EpochPosition, statuses: &ValidatorStatuses) -> Option<StatusBatch> {
         if !self.never_asked.is_empty() {
             return Some(StatusBatch {
@@ -95,7 +97,7 @@ impl ForeignStatusRefresh {
         Some(StatusBatch { keys, turn: Some((now, last)) })
     }
 
-    /// Those of a turn's stretch of keys that do not matter any more.
+    /// Returns the keys in the current batch's range whose validators are no longer on our subnets.
     fn off_our_subnets<V: Clone>(
         &self,
         known: &SharedMap<PublicKeyBytes, V>,
@@ -107,7 +109,7 @@ impl ForeignStatusRefresh {
             .collect()
     }
 
-    /// A portion was asked for.
+    /// Records that the request for this batch succeeded.
     pub(crate) fn note(&mut self, batch: &StatusBatch) {
         for key in &batch.keys {
             self.never_asked.remove(key);

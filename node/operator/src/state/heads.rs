@@ -1,9 +1,9 @@
-//! The newest head of the chain.
+//! The newest head block reported by the beacon nodes.
 
 use beacon::NodeId;
 use types::{Root, Slot};
 
-/// The newest head, and who told of it.
+/// A head event, with its arrival time and the beacon node that sent it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct SeenHead {
     pub slot: Slot,

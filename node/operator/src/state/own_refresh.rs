@@ -1,6 +1,7 @@
-//! When the beacon chain is asked about our own validators: each once in an epoch, spread over its slots.
+//! Decides when to refresh the beacon chain status of our validators: each once per epoch, spread over its
+//! slots.
 //!
-//! **Bound**: one entry for each validator of ours.
+//! **Bound**: one entry for each of our validators.
 
 use std::collections::HashMap;
 
@@ -12,19 +13,25 @@ use crate::state::epoch_position::EpochPosition;
 use crate::state::registrations::slot_offset_of;
 use crate::state::validator_statuses::Statuses;
 
-/// Validators of one turn, if there are not more than an epoch has room for. So few are not spread at all.
+/// Validators are refreshed in groups of this size, one group per slot. Groups grow if there would be more of
+/// them than slots in an epoch.
 const VALIDATORS_PER_GROUP: usize = 32;
 
-/// In which epoch each validator of ours was last asked for.
+/// The epoch in which the status of each of our validators was last fetched.
 #[derive(Default)]
 pub(crate) struct OwnStatusRefresh(HashMap<PublicKeyBytes, Epoch>);
 
 impl OwnStatusRefresh {
-    /// For whom to ask now. At once for those that are new, and in every round for those that the chain does not know, as a deposit may take
-    /// days. When an epoch begins for those whose duties may begin or end with it. For the others in their turn, at a quiet moment.
+    /// Returns the validators whose status should be fetched now:
     ///
-    /// Among several owners the new ones wait for a quiet moment too. Everybody's duties are fetched anew with them, and their block comes when
-    /// the others vote; their own duties begin more than an epoch later.
+    /// * new validators, at once;
+    /// * validators unknown to the chain, in every slot, since a deposit may be processed at any time;
+    /// * validators whose duties may begin or end, at the start of each epoch;
+    /// * all others once per epoch, in the quiet end of their group's slot.
+    ///
+    /// With several owners, new validators also wait for the quiet end of the slot. They cause a refetch of
+    /// everyone's duties, and their registration arrives just when others attest; their own duties begin more
+    /// than an epoch later.
     pub(crate) fn due(
         &mut self,
         directory: &Directory,
@@ -50,13 +57,14 @@ impl OwnStatusRefresh {
         running.map(|own| own.public_key).filter(is_due).collect()
     }
 
-    /// These were asked for.
+    /// Records that the status of these validators was fetched in `epoch`.
     pub(crate) fn note(&mut self, asked: &[PublicKeyBytes], epoch: Epoch) {
         self.0.extend(asked.iter().map(|key| (*key, epoch)));
     }
 }
 
-/// Whether the next epoch is sure to be as this one: an exit is scheduled five epochs ahead.
+/// Returns `true` if the validator's duties cannot begin or end with the next epoch. An exit is scheduled
+/// five epochs ahead, so an active validator qualifies.
 const fn is_settled(validator: &Validator) -> bool {
     match validator.status {
         ValidatorStatus::ActiveOngoing

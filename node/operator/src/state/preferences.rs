@@ -1,7 +1,8 @@
-//! Signed proposer preferences, until their slot. From Gloas on a beacon node has the fee recipient from them alone, and keeps them in
-//! memory. The committee signs them once, so they are kept here for [`crate::schedule::reminders`], and over a restart in their duties' records.
+//! Keeps signed proposer preferences until their slot. From Gloas on they are a beacon node's only source of
+//! the fee recipient, and it holds them in memory only. The committee signs them once, so they are kept here
+//! for [`crate::schedule::reminders`], and in their duty records across a restart.
 //!
-//! **Bound**: the proposals of two epochs, each with the few versions that peers take.
+//! **Bound**: the proposals of two epochs, each with the few versions that peers accept.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,23 +11,25 @@ use journal::DutyRecord;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
 
-/// The preferences of this operator's validators.
+/// The signed proposer preferences of our validators' upcoming proposals.
 #[derive(Debug, Default)]
 pub(crate) struct Preferences {
     held: Mutex<Vec<SignedProposerPreferences>>,
-    /// Some were offered, and no beacon node took them.
+    /// Set when preferences were submitted and no beacon node accepted them.
     are_untaken: AtomicBool,
 }
 
 impl Preferences {
-    /// Those that an earlier process has left in these records. The beacon nodes may have restarted with it.
+    /// Restores the preferences in an earlier run's duty records. They are flagged for resending, since the
+    /// beacon nodes may have restarted too.
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         let held: Vec<_> =
             records.iter().flat_map(|record| record.signed_preferences.iter().copied()).collect();
         Self { are_untaken: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
     }
 
-    /// Keeps them beside other versions: after a reorg the beacon nodes know which of them hold. True if they are new.
+    /// Stores preferences, and returns `true` if they are new. Other versions for the same proposal are kept,
+    /// because after a reorg only the beacon nodes know which one is valid.
     pub(crate) fn hold(&self, preferences: SignedProposerPreferences) -> bool {
         let mut held = self.lock();
         let is_new = held.iter().all(|known| known.message != preferences.message);
@@ -36,19 +39,19 @@ impl Preferences {
         is_new
     }
 
-    /// Those for this slot and later ones; the others leave.
+    /// Drops the preferences for earlier slots, and returns those for `slot` and later.
     pub(crate) fn from(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
         let mut held = self.lock();
         held.retain(|one| one.message.proposal_slot >= slot);
         held.clone()
     }
 
-    /// They are to be offered again.
+    /// Flags the preferences to be submitted to the beacon nodes again.
     pub(crate) fn note_untaken(&self) {
         self.are_untaken.store(true, Ordering::Relaxed);
     }
 
-    /// Whether [`Self::note_untaken`] was called since the last call of this.
+    /// Returns `true` if the preferences were flagged by [`Self::note_untaken`], and clears the flag.
     pub(crate) fn take_untaken(&self) -> bool {
         self.are_untaken.swap(false, Ordering::Relaxed)
     }

@@ -1,9 +1,11 @@
-//! Whose work goes first where a node serves several owners (`decisions/0151-owners-are-served-by-rank.md`).
+//! Ranks decide whose work goes first on a node that serves several owners
+//! (`decisions/0151-owners-are-served-by-rank.md`).
 //!
-//! A rank belongs to a cluster, not to a committee or an owner: anybody can join a committee that works, and an owner with one good cluster can
-//! add hundreds of dead ones. It orders work, and drops none.
+//! A rank belongs to a cluster, not to a committee or an owner: anyone can register with a working committee,
+//! and an owner with one good cluster can add hundreds of dead ones. Ranks only reorder work; none is
+//! dropped.
 //!
-//! **Bound**: one entry for each cluster of ours, and one for each committee.
+//! **Bound**: one entry for each of our clusters and committees.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -15,26 +17,26 @@ use types::{Address, CommitteeId, MessageId, PublicKeyBytes, RunnerRole, Slot};
 use crate::pool::Priority;
 use crate::state::directory::Directory;
 
-/// Warnings about committees that are not established, until the budget is renewed.
+/// Maximum number of warnings logged about lower-ranked committees before the budget is renewed.
 const MAX_WARNINGS: u64 = 32;
 
 /// One owner's validators in one committee.
 pub(crate) type Cluster = (CommitteeId, Address);
 
-/// Where a cluster's work stands in the queues. The better rank is the lesser.
+/// The priority of a cluster's work in the queues. A better rank compares as less.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rank {
-    /// Its votes are completed.
+    /// The cluster's attestation duties are succeeding.
     #[default]
     Established,
-    /// It is new, or its votes have failed.
+    /// The cluster is new, or its attestation duties have been failing.
     Unproven,
-    /// The operator has named its owner.
+    /// The operator has configured the cluster's owner to be served last.
     Last,
 }
 
 impl Rank {
-    /// Its name in answers and metrics.
+    /// Returns the rank's name in API responses and metrics.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -44,7 +46,7 @@ impl Rank {
         }
     }
 
-    /// The priority of work that an established cluster does at `usual`.
+    /// Returns the crypto pool priority of this rank, for work that an established cluster runs at `usual`.
     pub(crate) const fn priority(self, usual: Priority) -> Priority {
         match self {
             Self::Established => usual,
@@ -53,21 +55,22 @@ impl Rank {
         }
     }
 
-    /// The rank of a duty of this role. A block is never put behind: a slot has one at most, and nobody can cause it at will.
+    /// Returns the rank for a duty of `role`. Proposals are never demoted: there is at most one per slot, and
+    /// an owner cannot cause one at will.
     pub(crate) fn for_role(self, role: RunnerRole) -> Self {
         if role == RunnerRole::Proposer { Self::Established } else { self }
     }
 }
 
-/// The ranks of one moment.
+/// A snapshot of the ranks of all our clusters and committees.
 #[derive(Debug, Default)]
 pub(crate) struct RankTable {
-    /// With one owner there is no stranger, and everything is established.
+    /// `false` if the node serves a single owner, in which case every cluster counts as established.
     is_ranked: bool,
     clusters: HashMap<Cluster, Rank>,
-    /// The best of each committee's clusters.
+    /// For each committee, the best rank among its clusters.
     committees: HashMap<CommitteeId, Rank>,
-    /// The latest slot of which a vote was completed.
+    /// The latest slot in which any committee duty succeeded.
     last_completed: Option<Slot>,
 }
 
@@ -80,7 +83,8 @@ impl RankTable {
         self.or_unknown(self.clusters.get(&cluster))
     }
 
-    /// Of what the owners in a committee share: its task, and the messages of its votes.
+    /// Returns the rank of the work that a committee's owners share: its task and its committee duty
+    /// messages.
     pub(crate) fn of_committee(&self, committee: CommitteeId) -> Rank {
         self.or_unknown(self.committees.get(&committee))
     }
@@ -89,7 +93,7 @@ impl RankTable {
         self.or_unknown(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
 
-    /// Of a message about a duty of ours.
+    /// Returns the rank of a message for one of our duties.
     pub(crate) fn of_message(&self, directory: &Directory, id: &MessageId) -> Rank {
         if id.role().is_committee_role() {
             self.of_committee(id.committee_id())
@@ -98,24 +102,26 @@ impl RankTable {
         }
     }
 
-    /// Whether this node serves several owners and has completed a vote of a later slot. Then what has failed since that slot says nothing of
-    /// the node.
+    /// Returns `true` if this node serves several owners and a committee duty succeeded after `slot`. A
+    /// cluster that has been failing since `slot` is then no sign of a fault in this node.
     pub(crate) fn has_worked_after(&self, slot: Slot) -> bool {
         self.is_ranked && self.last_completed > Some(slot)
     }
 }
 
-/// How the votes of a cluster went. Two in a row change its rank: one may be luck.
+/// The recent committee duty results of one cluster. It takes two results in a row to change the rank, since
+/// one may be chance.
 #[derive(Debug, Clone, Copy)]
 struct TrackRecord {
     is_established: bool,
-    /// Its last vote spoke against its rank.
+    /// The last result contradicted the current rank.
     is_in_doubt: bool,
     judged: Option<Slot>,
 }
 
 impl TrackRecord {
-    /// A cluster that was there when the node started is taken to work, until one vote fails.
+    /// A cluster that existed when the node started begins as established, but loses that rank on its first
+    /// failure.
     const fn new(was_there: bool) -> Self {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
     }
@@ -129,7 +135,7 @@ impl TrackRecord {
     }
 }
 
-/// How the votes of all clusters went.
+/// The recent committee duty results of all our clusters.
 #[derive(Debug, Default)]
 pub(crate) struct TrackRecords {
     clusters: HashMap<Cluster, TrackRecord>,
@@ -137,8 +143,9 @@ pub(crate) struct TrackRecords {
 }
 
 impl TrackRecords {
-    /// Notes for each cluster that voted in a slot whether any of its votes was completed. A failure counts only if another vote was completed
-    /// since the cluster's last one: an outage of this node costs nobody a rank.
+    /// Records, for each cluster with a committee duty in `slot`, whether any of its validators succeeded. A
+    /// failure counts only if some duty has succeeded since the cluster's previous one, so that an outage of
+    /// this node demotes no cluster.
     pub(crate) fn score_slot(&mut self, slot: Slot, completed: &HashMap<Cluster, bool>) {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
@@ -154,7 +161,8 @@ impl TrackRecords {
         }
     }
 
-    /// The ranks of this directory's clusters. Those that have left are forgotten, so who registers anew begins anew.
+    /// Computes the ranks of the directory's clusters. Removed clusters are forgotten, so one that registers
+    /// again starts as new.
     pub(crate) fn order(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
@@ -174,11 +182,11 @@ impl TrackRecords {
     }
 }
 
-/// The present ranks, shared.
+/// The current cluster ranks, shared between tasks.
 #[derive(Debug, Default)]
 pub(crate) struct Ranks {
     order: ArcSwap<RankTable>,
-    /// Warnings that were asked for since the budget was renewed.
+    /// The number of warnings attempted since the budget was renewed.
     warnings: AtomicU64,
 }
 
@@ -191,12 +199,13 @@ impl Ranks {
         self.order.store(Arc::new(order));
     }
 
-    /// Whether a warning about work of this rank goes into the log: hundreds of dead committees would bury those about the others.
+    /// Returns `true` if a warning about work of this rank may be logged. Lower ranks are rate limited, or
+    /// hundreds of dead committees would bury the other warnings.
     pub(crate) fn may_warn(&self, rank: Rank) -> bool {
         rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }
 
-    /// Renews the budget of warnings; returns how many were left out.
+    /// Renews the budget of warnings, and returns how many were suppressed.
     pub(crate) fn renew_warnings(&self) -> u64 {
         self.warnings.swap(0, Ordering::Relaxed).saturating_sub(MAX_WARNINGS)
     }

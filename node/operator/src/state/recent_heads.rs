@@ -1,45 +1,50 @@
-//! The last verified heads of the own beacon nodes, and what they say of the parent that a leader has chosen.
+//! The recent verified heads of our beacon nodes, used to check the parent of a block that a QBFT leader
+//! proposes.
 //!
-//! A proposer may reorg one block that came late. Any other block that it leaves out has more attestations than the proposer boost outweighs.
+//! A proposer may reorg out one block that arrived late. Any other block has more attestations than proposer
+//! boost can outweigh, so a proposal that skips it would be lost.
 //!
-//! **Bound**: [`MAX_HEADS`] heads; the oldest leaves.
+//! **Bound**: [`MAX_HEADS`] heads; the oldest is dropped first.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use types::{Root, Slot};
 
-/// Two epochs of the public networks.
+/// The number of heads kept: two epochs on the public networks.
 const MAX_HEADS: usize = 64;
-/// Slots by which a reorg is taken to set the head back at most. An older head is that of a beacon node that is catching up.
+/// Maximum number of slots by which a reorg is assumed to move the head back. An older head comes from a
+/// beacon node that is catching up.
 const MAX_REORG_SLOTS: u64 = 8;
 
-/// A block that was the head.
+/// A block that one of our beacon nodes reported as its head.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct RecentHead {
     pub slot: Slot,
     pub root: Root,
-    /// It came well before the attestations of its slot were due.
+    /// Whether the block arrived well before its slot's attestations were due.
     pub is_timely: bool,
 }
 
-/// How a parent stands to the heads.
+/// The result of checking a proposed block's parent against our recent heads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Parent {
-    /// Nothing is known against it.
+    /// Our recent heads give no reason to reject the parent.
     Plausible,
-    /// A timely block has come after it, or two of any kind.
+    /// The parent is outdated: one timely block, or any two blocks, have been built after it.
     Old,
-    /// It is not among them, and cannot be newer: the slot before has a block.
+    /// The parent is not among our heads, and cannot be newer than them, because we have a block for the
+    /// previous slot.
     Unknown,
 }
 
-/// The heads, in the order of their slots.
+/// The recent head blocks of our beacon nodes, ordered by slot.
 #[derive(Debug, Default)]
 pub(crate) struct RecentHeads(Mutex<VecDeque<RecentHead>>);
 
 impl RecentHeads {
-    /// A new head displaces those of its slot and of later ones. One that is known comes from a beacon node that is catching up.
+    /// Adds a head, replacing those of the same and later slots. A known or much older head is ignored, since
+    /// it comes from a beacon node that is catching up.
     pub(crate) fn note(&self, head: RecentHead) {
         let mut heads = self.lock();
         if heads
@@ -55,7 +60,8 @@ impl RecentHeads {
         heads.push_back(head);
     }
 
-    /// A reorg has made this block the head. If it was that before, no head event tells of it again.
+    /// Handles a reorg to `root` by dropping the heads after it. No new head event is sent for a block that
+    /// was the head before.
     pub(crate) fn return_to(&self, root: Root) {
         let mut heads = self.lock();
         if let Some(place) = heads.iter().position(|head| head.root == root) {
@@ -63,16 +69,16 @@ impl RecentHeads {
         }
     }
 
-    /// Whether a block of this slot was seen.
+    /// Returns `true` if a head block of `slot` was seen.
     pub(crate) fn has_block_of(&self, slot: Slot) -> bool {
         self.lock().iter().any(|head| head.slot == slot)
     }
 
-    /// Judges the parent of a block of `slot`.
+    /// Checks the parent of a block proposed for `slot` against our recent heads.
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> Parent {
         let heads = self.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
-        // The parent of a late block is the only other one to build on.
+        // Besides the head, a proposer may only build on the parent of a late head.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
             Some(newer) if newer > 1 || newest_first().take(newer).any(|head| head.is_timely) => Parent::Old,

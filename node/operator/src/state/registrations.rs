@@ -1,7 +1,9 @@
-//! Builder registrations that are whole: builders and beacon nodes forget them, so each is sent again in every epoch.
+//! Keeps fully signed validator registrations and resends each in every epoch, because builders and beacon
+//! nodes expire them.
 //!
-//! **Bound**: the newest registration of each validator of ours; those of validators that are not ours any more leave, and those that pay
-//! somebody else than the owner wishes now. What the owner wishes is registered four slots after the event ([`crate::schedule::fee_recipient_changes`]).
+//! **Bound**: the newest registration of each of our validators. A registration is dropped when its validator
+//! is removed or the owner changes the fee recipient. The new recipient is registered four slots after the
+//! event ([`crate::schedule::fee_recipient_changes`]).
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,12 +13,12 @@ use types::{PublicKeyBytes, Slot};
 
 use crate::state::directory::Directory;
 
-/// The registrations of this operator's validators.
+/// The newest signed builder registration of each of our validators.
 #[derive(Debug, Default)]
 pub(crate) struct Registrations(Mutex<BTreeMap<PublicKeyBytes, SignedValidatorRegistration>>);
 
 impl Registrations {
-    /// Keeps a registration in the place of an older one.
+    /// Stores a registration, unless a newer one of the same validator is stored.
     pub(crate) fn hold(&self, registration: SignedValidatorRegistration) {
         let key = registration.message.pubkey;
         let mut held = self.lock();
@@ -26,7 +28,8 @@ impl Registrations {
         }
     }
 
-    /// Those that are to be sent again in this slot: each once in an epoch. Those that are not `wanted` any more leave.
+    /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. Drops those that
+    /// are no longer `wanted`.
     pub(crate) fn due(
         &self,
         slot: Slot,
@@ -47,14 +50,16 @@ impl Registrations {
     }
 }
 
-/// Whether a registration is of a validator that runs, and pays whom its owner wishes now.
+/// Returns `true` if the registration is for a non-liquidated validator of ours and names its current fee
+/// recipient.
 pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistration) -> bool {
     directory
         .own(&registration.pubkey)
         .is_some_and(|own| !own.liquidated && own.fee_recipient == registration.fee_recipient)
 }
 
-/// Keys are as good as random, so their last bytes spread the load over the epoch.
+/// Maps a key to a slot offset within the epoch. Keys are effectively random, so this spreads the load
+/// evenly.
 pub(super) fn slot_offset_of(key: &PublicKeyBytes, slots_per_epoch: u64) -> Option<u64> {
     let [.., a, b] = key.0;
     u64::from(u16::from_be_bytes([a, b])).checked_rem(slots_per_epoch)

@@ -1,7 +1,9 @@
-//! The registry and the beacon chain as validation sees them: the directory and the statuses of one moment, and two indexes that follow their changes.
+//! The registry as gossip validation sees it: a snapshot of the directory and the validator statuses, with
+//! two indexes that are updated incrementally.
 //!
-//! A committee is shown with the registry, before the beacon nodes know a single validator of it: what bounds its messages is how many
-//! validators are registered, and nobody is punished for what we do not know.
+//! A committee is visible as soon as it is registered, before the beacon nodes have reported any of its
+//! validators. Its message limits depend on the number of registered validators, so no peer is penalised for
+//! data that we lack.
 
 use std::sync::Arc;
 
@@ -14,7 +16,7 @@ use validation::{CommitteeView, RegistryView, ValidatorStanding, ValidatorView};
 use crate::state::directory::{Directory, Registered};
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 
-/// What validation sees.
+/// A snapshot of the registry and the validator statuses for gossip validation.
 #[derive(Debug, Default)]
 pub(crate) struct DirectoryView {
     directory: Arc<Directory>,
@@ -23,8 +25,9 @@ pub(crate) struct DirectoryView {
     lookup: ValidatorLookup,
 }
 
-/// What both the directory and the statuses have of a validator, by eight bytes of its key. Most messages are of a validator that was not looked
-/// up for minutes, and this misses the processor's cache far less often. Of two with the same bytes, one at most is here.
+/// An index of each validator's registration and status, keyed by an 8-byte hash of its public key. Most
+/// messages concern a validator that has not been looked up for minutes, and this index causes far fewer CPU
+/// cache misses than two map lookups. If two keys collide, at most one of them is stored.
 #[derive(Debug, Default, Clone)]
 struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
@@ -48,11 +51,11 @@ impl ValidatorLookup {
     }
 }
 
-/// The indices that are known of each committee's validators, ascending.
+/// The known validator indices of each committee, in ascending order.
 #[derive(Debug, Default, Clone)]
 struct Indices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 
-/// Where a validator stands in [`Indices`].
+/// A validator's committee and index in [`Indices`], if both are known.
 type Place = Option<(CommitteeId, ValidatorIndex)>;
 
 fn place(registered: Option<&Registered>, known: Option<&Validator>) -> Place {
@@ -93,15 +96,16 @@ impl DirectoryView {
         Self::default().followed_by(Arc::new(directory.clone()), statuses.all())
     }
 
-    /// Lets validation see what is known now. Of two that do so at once, the later does not bring back what is older.
+    /// Publishes the current directory and statuses to `view`. Concurrent updates never restore older data.
     pub(crate) fn update(view: &ArcSwap<Self>, directory: &ArcSwap<Directory>, statuses: &ValidatorStatuses) {
         view.rcu(|view| view.followed_by(directory.load_full(), statuses.all()));
     }
 
-    /// The view of another moment. It costs as much as has changed.
+    /// Returns the view for a newer directory and statuses, in time proportional to the changes.
     fn followed_by(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
-        // The first directory is all new, and comes before any status.
+        // Skip the diff while no status is known, as with the first directory, in which every validator is
+        // new.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);

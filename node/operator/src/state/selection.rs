@@ -1,4 +1,4 @@
-//! Which validators of the contract a node looks after.
+//! Selects the validators of the SSV contract that a node operates or observes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -6,13 +6,13 @@ use std::sync::Arc;
 use registry::{SharedMap, ValidatorRow, ValidatorSet};
 use types::{Address, OperatorId, PublicKeyBytes};
 
-/// Which validators a node looks after.
+/// The rule that selects the validators which a node operates or observes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Selection {
-    /// An operator's node: those that it has a share of.
+    /// An operator's node: the validators of which it holds a share.
     #[default]
     OwnShares,
-    /// An observer: those that any of these lists names.
+    /// An observer: the validators that match any of these lists.
     Observed {
         /// All validators of these owners.
         owners: BTreeSet<Address>,
@@ -24,19 +24,20 @@ pub enum Selection {
 }
 
 impl Selection {
-    /// Whether this is an observer's.
+    /// Returns `true` if this is an observer's selection.
     #[must_use]
     pub const fn is_observer(&self) -> bool {
         matches!(self, Self::Observed { .. })
     }
 
-    /// This node's operator. An observer has none, whatever is registered under its registry's name.
+    /// Returns this node's operator id. Always `None` for an observer, even if its registry names an
+    /// operator.
     #[must_use]
     pub fn operator(&self, set: &ValidatorSet) -> Option<OperatorId> {
         set.own_operator.filter(|_| !self.is_observer())
     }
 
-    /// Whether the node looks after this validator.
+    /// Returns `true` if the node operates or observes this validator.
     #[must_use]
     pub fn contains(&self, set: &ValidatorSet, row: &ValidatorRow) -> bool {
         let members = || row.committee.iter().map(|member| member.operator);
@@ -51,7 +52,8 @@ impl Selection {
     }
 }
 
-/// The validators of one selection, kept up to date from set to set at the cost of what has changed between them.
+/// A cache of the validators that match a [`Selection`], updated incrementally from one validator set to the
+/// next.
 #[derive(Default)]
 pub struct Selected {
     operator: Option<OperatorId>,
@@ -60,7 +62,7 @@ pub struct Selected {
 }
 
 impl Selected {
-    /// Those of this set, in the order of their keys. The selection is the same in every call.
+    /// Returns the selected validators of `set`, ordered by key. `selection` must be the same in every call.
     pub fn of(
         &mut self,
         selection: &Selection,

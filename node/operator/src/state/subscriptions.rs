@@ -1,4 +1,5 @@
-//! What this node listens to: the topics of its subnets, in the fork in force and around a fork in the other one too.
+//! The gossip topics that this node subscribes to: those of its subnets in the current SSV fork and, around a
+//! fork transition, in the other fork too.
 
 use std::collections::BTreeMap;
 
@@ -8,14 +9,14 @@ use types::{Epoch, OperatorId, SsvFork, SubnetId};
 
 use crate::state::directory::Directory;
 
-/// What follows from the forks at a slot. When it changes, topics and announcement are due again; it changes with each epoch, because
-/// the score parameters are due then.
+/// The SSV fork state that determines our gossip subscriptions. When it changes, topics and the announced
+/// fork are sent to the network again. It includes the epoch, so that peer scoring is refreshed every epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Subscriptions {
     epoch: Epoch,
-    /// The fork in force, whose domain is announced.
+    /// The current SSV fork, whose domain is announced to peers.
     pub announced: SsvFork,
-    /// The forks whose topics are joined, the one in force first.
+    /// The forks whose topics are joined, the current one first.
     pub forks: Vec<SsvFork>,
 }
 
@@ -27,7 +28,7 @@ impl Subscriptions {
         Self { epoch, announced, forks: std::iter::once(announced).chain(others).collect() }
     }
 
-    /// Joins the topics, and announces the fork if it is another than before.
+    /// Subscribes to the topics, and announces the fork if it differs from `before`.
     pub(crate) async fn join(
         &self,
         network: &NetworkHandle,
@@ -43,7 +44,7 @@ impl Subscriptions {
         Ok(())
     }
 
-    /// The topics of our subnets, with the committees that use each.
+    /// Returns the topics of our subnets, each with the sizes of the committees that use it.
     pub(crate) fn topics(&self, directory: &Directory) -> BTreeMap<Topic, Vec<CommitteeLoad>> {
         let mut topics = BTreeMap::<_, Vec<_>>::new();
         for fork in &self.forks {

@@ -1,8 +1,10 @@
-//! Who of all that we hear sits in a sync committee: validation has to know. A committee never changes, so each validator is named once for a
-//! period: ahead of it in portions, and at once when it is near or the validator is new. What an answer leaves out is found by the duty fetcher,
-//! which reads the list of all members once in an epoch.
+//! Finds the sync committee members among the validators on our subnets, which gossip validation needs.
 //!
-//! **Bound**: the indices that were not yet named, for this period and the next.
+//! A period's committee never changes, so each validator is requested once per period: in batches ahead of
+//! the period, or at once if the period is near or the validator is new. The duty fetcher catches omissions
+//! by reading the full member list once per epoch.
+//!
+//! **Bound**: the indices not yet requested, for this period and the next.
 
 use std::collections::BTreeMap;
 
@@ -12,28 +14,28 @@ use types::{Epoch, NetworkRules, Slot, ValidatorIndex};
 use crate::state::epoch_position::EpochPosition;
 use crate::state::validator_statuses::{MAX_BATCH_VALIDATORS, Statuses};
 
-/// How long before a sync committee period all its seats are to be known, in epochs.
+/// All members of a sync committee must be known this many epochs before its period.
 pub(crate) const PERIOD_AHEAD_EPOCHS: u64 = 2;
-/// How long before it the portions begin: a pass, and time to spare.
+/// Batched requests begin this many epochs before a period: enough for one pass, with time to spare.
 const BATCHES_AHEAD_EPOCHS: u64 = 8;
 
-/// The question for the seats of some validators.
+/// A request for the sync committee duties of some validators.
 #[derive(Debug)]
 pub(crate) struct SyncDutiesRequest {
     pub period: u64,
-    /// One of the period's.
+    /// An epoch within `period`.
     pub epoch: Epoch,
     pub indices: Vec<ValidatorIndex>,
 }
 
 #[derive(Default)]
 struct Period {
-    /// The validators that were named, or are in `open`.
+    /// The validators that have been requested or are queued in `open`.
     listed: Statuses,
     open: Vec<ValidatorIndex>,
 }
 
-/// How far the questions for each period have come.
+/// Tracks which validators' sync committee duties remain to be requested for each period.
 #[derive(Default)]
 pub(crate) struct SyncMembership {
     periods: BTreeMap<u64, Period>,
@@ -41,7 +43,7 @@ pub(crate) struct SyncMembership {
 }
 
 impl SyncMembership {
-    /// What to ask now, if anything; the same again until [`Self::note`] is told.
+    /// Returns the request to send now, if any. It is returned again until [`Self::note`] confirms it.
     pub(crate) fn next(
         &mut self,
         network: &NetworkRules,
@@ -78,7 +80,7 @@ impl SyncMembership {
         None
     }
 
-    /// The last question was answered.
+    /// Records that the request last returned by [`Self::next`] succeeded.
     pub(crate) fn note(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
         if let Some(Period { open, .. }) = self.periods.get_mut(&question.period) {
             open.truncate(open.len().saturating_sub(question.indices.len()));

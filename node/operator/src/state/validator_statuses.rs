@@ -1,5 +1,5 @@
-//! What the beacon chain knows of validators: their indices and whether they take part. Asked for our own, and for those whose
-//! committees we hear on our subnets.
+//! Caches the beacon chain's index and status of our validators, and of all validators whose committees use
+//! our subnets.
 
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
@@ -11,18 +11,19 @@ use types::{Epoch, PublicKeyBytes, ValidatorIndex};
 
 use crate::state::directory::Directory;
 
-/// Validators asked for before what was learned of them is seen; the beacon nodes are asked in smaller batches.
+/// Maximum number of validators to fetch before the results are published. The beacon client splits this into
+/// smaller requests.
 pub(crate) const MAX_BATCH_VALIDATORS: usize = 4_096;
 
-/// What the beacon chain knows of validators, by their keys.
+/// The beacon chain's index and status of validators, by public key.
 pub type Statuses = SharedMap<PublicKeyBytes, Validator>;
 
 #[derive(Clone, Default)]
 struct KnownStatuses {
     found: Statuses,
-    /// Those that were asked for and that the chain does not know.
+    /// Validators that were requested but are unknown to the beacon chain.
     absent: SharedMap<PublicKeyBytes, ()>,
-    /// Those of `found` that have an exit epoch.
+    /// The validators in `found` that have an exit epoch.
     leaving: SharedMap<ValidatorIndex, ()>,
 }
 
@@ -46,28 +47,28 @@ impl KnownStatuses {
     }
 }
 
-/// The last answers of the beacon nodes.
+/// A shared cache of the validator statuses last reported by the beacon nodes.
 #[derive(Clone, Default)]
 pub(crate) struct ValidatorStatuses {
     answers: Arc<ArcSwap<KnownStatuses>>,
-    /// Since which epoch the question for our own validators fails, and with what.
+    /// The epoch since which the status request for our validators has been failing, and its latest error.
     failure: Arc<ArcSwapOption<(Epoch, String)>>,
 }
 
 impl ValidatorStatuses {
-    /// Notes how the question for our own validators went.
+    /// Records the result of a status request for our validators; `None` means success.
     pub(crate) fn note_failure(&self, epoch: Epoch, failure: Option<String>) {
         let since = self.failure.load().as_deref().map_or(epoch, |(since, _)| epoch.min(*since));
         self.failure.store(failure.map(|failure| Arc::new((since, failure))));
     }
 
-    /// Why the last question for our own validators failed.
+    /// Returns the error of the last status request for our validators, if it failed.
     pub(crate) fn failure(&self) -> Option<String> {
         self.failure.load().as_deref().map(|(_, failure)| failure.clone())
     }
 
-    /// How many of our validators may have duties that nobody asks for: no beacon node has told about them, or they were not active yet, and the question
-    /// has failed for more than an epoch since.
+    /// Counts our validators that may have duties which we do not fetch: their status was never reported, or
+    /// they were not yet active and status requests have since failed for more than an epoch.
     pub(crate) fn unknown(&self, directory: &Directory, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
@@ -78,37 +79,38 @@ impl ValidatorStatuses {
         directory.own_validators().filter(|own| !own.liquidated && is_unknown(&own.public_key)).count()
     }
 
-    /// All that is known, as of now.
+    /// Returns a snapshot of all known statuses.
     pub(crate) fn all(&self) -> Statuses {
         self.answers.load().found.clone()
     }
 
-    /// All that the chain was asked for and does not know, as of now.
+    /// Returns a snapshot of the requested validators that the beacon chain does not know.
     pub(crate) fn absent(&self) -> SharedMap<PublicKeyBytes, ()> {
         self.answers.load().absent.clone()
     }
 
-    /// What the chain knows of a validator.
+    /// Returns the cached status of a validator.
     pub(crate) fn get(&self, key: &PublicKeyBytes) -> Option<Validator> {
         self.answers.load().found.get(key).copied()
     }
 
-    /// Whether the chain knows that a validator leaves or has left.
+    /// Returns `true` if the validator is exiting or has exited.
     pub(crate) fn has_exit_epoch(&self, index: ValidatorIndex) -> bool {
         self.answers.load().leaving.contains_key(&index)
     }
 
-    /// Whether the chain was asked for a validator and does not know it.
+    /// Returns `true` if the validator was requested and the beacon chain does not know it.
     pub(crate) fn is_absent(&self, key: &PublicKeyBytes) -> bool {
         self.answers.load().absent.contains_key(key)
     }
 
-    /// Whether there is an answer about a validator, whichever.
+    /// Returns `true` if a beacon node has responded about this validator, whether it was found or not.
     pub(crate) fn was_asked_for(&self, key: &PublicKeyBytes) -> bool {
         self.get(key).is_some() || self.is_absent(key)
     }
 
-    /// Takes over the answer to a question: those that the chain does not know are forgotten. True if any status is another than before.
+    /// Stores the response to a status request. Validators in `asked` but not in `found` are recorded as
+    /// absent. Returns `true` if any status changed.
     pub(crate) fn apply_response(&self, asked: &[PublicKeyBytes], found: &[Validator]) -> bool {
         let answered: HashSet<_> = found.iter().map(|validator| validator.public_key).collect();
         self.change(|answers| {
@@ -120,20 +122,21 @@ impl ValidatorStatuses {
         })
     }
 
-    /// Takes over what was found; true if anything is another than before.
+    /// Stores these statuses. Returns `true` if any changed.
     #[cfg(test)]
     pub(crate) fn add(&self, found: &[Validator]) -> bool {
         self.apply_response(&[], found)
     }
 
-    /// Forgets that these were ever asked for.
+    /// Removes these validators from the cache, as if they had never been requested.
     pub(crate) fn forget(&self, keys: &[PublicKeyBytes]) {
         if !keys.is_empty() {
             self.change(|answers| keys.iter().for_each(|key| answers.forget(key)));
         }
     }
 
-    /// Nobody waits for another: a change that was overtaken is made again. True if any status is another than before.
+    /// Applies `change` without locking, and repeats it if a concurrent update came first. Returns `true` if
+    /// any status changed.
     fn change(&self, change: impl Fn(&mut KnownStatuses)) -> bool {
         let mut is_news = false;
         self.answers.rcu(|before| {
@@ -145,7 +148,7 @@ impl ValidatorStatuses {
         is_news
     }
 
-    /// Our own validators of which `takes_part` is true.
+    /// Returns the indices of our non-liquidated validators whose status satisfies `takes_part`.
     pub(crate) fn own(
         &self,
         directory: &Directory,
@@ -158,8 +161,9 @@ impl ValidatorStatuses {
         active.map(|validator| validator.index).collect()
     }
 
-    /// Our own validators that must have an attester duty in `epoch`. One that exits may still be known as exiting in its exit epoch: it is looked
-    /// up when that epoch begins, and the head is then in the one before.
+    /// Returns our validators that must have an attester duty in `epoch`. The exit epoch is checked
+    /// explicitly: a validator may still be reported as exiting in it, because it is looked up when the head
+    /// is still in the epoch before.
     pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
         self.own(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
     }

@@ -1,6 +1,7 @@
-//! Whether an own block that is in the chain has paid its owner. Only its payload shows that, which nobody sees before signing a builder's block.
+//! Checks that a canonical block of our validator paid the owner's fee recipient. Only the execution payload
+//! shows this, and a builder's payload is hidden until the block is signed.
 //!
-//! **Bound**: one block for each slot, asked for [`MAX_ATTEMPTS`] times.
+//! **Bound**: one block per slot, fetched at most [`MAX_ATTEMPTS`] times.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +13,10 @@ use super::{BlockSource, InclusionTracker};
 use crate::ledger::inclusion::Block;
 use crate::ledger::scope::Scope;
 
-/// How often a payment is looked for: when its block is seen, and then once in a slot.
+/// Maximum number of attempts to check a payment: one when the block is seen, then one per slot.
 pub(super) const MAX_ATTEMPTS: u64 = 8;
 
-/// An own block whose payment is not known yet.
+/// A block of our validator whose payment has not been checked yet.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct UncheckedPayment {
     root: Root,
@@ -24,20 +25,21 @@ pub(super) struct UncheckedPayment {
     attempts: u64,
 }
 
-/// Those by their slot.
+/// The blocks with unchecked payments, by slot.
 pub(super) type UncheckedPayments = BTreeMap<Slot, UncheckedPayment>;
 
-/// What one look has brought.
+/// The result of one attempt to check a block's payment.
 enum PaymentCheck {
-    /// Paid, reported before signing, or not to be judged by this node.
+    /// Nothing to report: the block paid, was already reported before signing, or cannot be checked by this
+    /// node.
     Nothing,
     NotKnown,
-    /// Its fees went to this address.
+    /// The owner was not paid; the fees went to this address.
     Unpaid(Address),
 }
 
 impl<B: BlockSource> InclusionTracker<B> {
-    /// Checks a block that has joined the chain, if it is of a validator of ours.
+    /// Checks the payment of a new canonical block, if one of our validators proposed it.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
         self.ledger.visit_slot(block.slot, |entry, _| {
@@ -55,7 +57,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Looks again for the payments that are not known, of blocks that are still in the chain.
+    /// Retries the unchecked payments of blocks that are still canonical.
     pub(super) async fn recheck_payments(&mut self) {
         for (slot, open) in std::mem::take(&mut self.unchecked) {
             if self.window.contains(open.root) {
@@ -64,7 +66,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Whether these records wait for a check: the journal is not to have a block's inclusion without its fault.
+    /// Returns `true` if these records await a payment check. They are held back so that the journal never
+    /// shows a block as included without its payment fault.
     pub(super) fn awaits_payment(&self, slot: Slot, committee: CommitteeId) -> bool {
         self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
     }
@@ -83,7 +86,8 @@ impl<B: BlockSource> InclusionTracker<B> {
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
             PaymentCheck::Unpaid(paid) => {
-                // The second round's leader stands in where this node has heard only its decision.
+                // If we saw only the decision of a round and not its proposal, blame that round's scheduled
+                // leader.
                 let (fork, round) =
                     (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
                 let by_turn = types::leader(fork, &record.operators, slot, round);
@@ -103,7 +107,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     async fn find(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
-        // The other operators may have published the block before this one has heard of the decision.
+        // The other operators may have published the block before we received the decision.
         let undecided =
             if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
         let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
@@ -118,12 +122,12 @@ impl<B: BlockSource> InclusionTracker<B> {
         let is_owed = block.fee_recipient.is_some_and(|named| block.owed_to.contains(&named));
         match (has_bid, block.origin) {
             (false, _) | (true, Some(Origin::Builder)) if is_owed => return PaymentCheck::Nothing,
-            // The protocol pays whom a builder's bid names.
+            // With a builder's bid, the protocol pays the fee recipient that the bid names.
             (true, Some(Origin::Builder)) => {
                 return PaymentCheck::Unpaid(block.fee_recipient.unwrap_or_default());
             }
             (true, None) => return undecided,
-            // Nothing holds a self-built payload to what its bid names.
+            // Nothing forces a self-built payload to match its bid, so inspect the payload.
             (false, _) | (true, Some(Origin::Local)) => {}
         }
         match self.blocks.payout(root, record.slot, &block.owed_to).await {

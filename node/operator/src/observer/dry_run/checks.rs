@@ -1,4 +1,5 @@
-//! Would this be signed? The checks of values are those of `duty`, and the guards those that [`crate::committee::signing::signer`] asks.
+//! Checks whether a decided value would be signed, using the value checks of the `duty` crate and the same
+//! guards as the real signer.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use crate::safety::registration_mismatch::Difference;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::Plan;
 
-/// What a validator would have signed last.
+/// The slashing watermarks that a validator would have if the dry run signed.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Watermarks {
     vote: Option<Watermark>,
@@ -34,11 +35,11 @@ pub(super) struct Watermarks {
 }
 
 impl DryRunTask {
-    /// Ends the duties that a decision is about.
+    /// Checks a decided value, and records the outcome of the duties that it covers.
     pub(super) async fn check(&self, state: &SlotState, decision: Decision) {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
-            // What is not planned shows in the running node's signatures.
+            // Unplanned duties are detected separately, from the signatures of the operator's real node.
             if let Some(plan) = plan.filter(|plan| !plan.committee_duties.is_empty()) {
                 self.check_committee_duty(state, plan, &decision).await;
             }
@@ -74,7 +75,7 @@ impl DryRunTask {
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
             Some(vote) => self.wait_until_verified([vote.block_root, vote.target.root]).await,
-            // The check of the value tells.
+            // The value check below reports a value that does not decode.
             None => Ok(()),
         };
         let view = self.check_slot_guards(slot).and(verified).and_then(|()| own.view.clone());
@@ -100,7 +101,7 @@ impl DryRunTask {
         }
     }
 
-    /// What would be signed of a decided block, aggregate or contribution.
+    /// Checks a decided block, aggregate or contribution, and returns the objects that would be signed.
     fn tasks_of(
         &self,
         state: &SlotState,
@@ -144,7 +145,7 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// The guards that stop all duties of a slot.
+    /// Applies the guards that stop all duties of a slot: an unknown fork, and a clock ahead of the chain.
     pub(super) fn check_slot_guards(&self, slot: Slot) -> DutyResult {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
@@ -162,7 +163,7 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// The guards of what can be slashed.
+    /// Applies the guards for slashable messages: the validator's waiting period and the registry's age.
     fn check_slashable_guards(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
@@ -175,7 +176,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Waits for the blocks of a vote to be verified, as long as a signer does.
+    /// Waits until an attestation's head and target blocks are no longer optimistic, with the real signer's
+    /// timeout.
     async fn wait_until_verified(&self, blocks: [Root; 2]) -> DutyResult {
         let pause = Duration::from_millis(
             self.node.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT,
@@ -189,7 +191,8 @@ impl DryRunTask {
         Err(DutyFailure::guard(FailureReason::HeadUnverified))
     }
 
-    /// When a round ends, after the start of the slot. Those of a block are timed from a moment that only a participant has, so its slot counts.
+    /// Returns when a QBFT round ends, in milliseconds into the slot. A proposal's rounds are timed from a
+    /// start that only participants know, so the end of the slot is used instead.
     pub(super) fn round_end_ms(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
         let rules = self.node.clock.rules();
         match rules.round_end(slot, role, round) {
@@ -208,7 +211,8 @@ impl DryRunTask {
         Err(DutyFailure::new(Outcome::Late, "decision_late", detail))
     }
 
-    /// Registrations and preferences have no consensus, and a quorum must sign the same: so they are held against the running node's.
+    /// Compares our validator registrations and proposer preferences with those that the operator's real node
+    /// signed. These duties have no consensus, so a quorum must produce identical messages on its own.
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
             let own = state.directory.own(&duty.public_key);
@@ -244,7 +248,8 @@ fn check_value(view: &LocalAttestationData, value: &[u8]) -> DutyResult {
     BeaconVoteCheck::new(view).check(value).map_err(|refusal| DutyFailure::value_refused(refusal.reason))
 }
 
-/// A node without a gas limit of its own takes the committee's.
+/// Fails if the real node signs another message. A different gas limit alone is fine if ours is not
+/// configured, since we would adopt the committee's.
 fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
@@ -261,7 +266,8 @@ fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> 
     }
 }
 
-/// The duty of a consensus that is not a vote's. A committee's aggregation counts as an aggregate until its value is read.
+/// Returns the beacon role of a runner with consensus, other than the committee runner. The aggregator
+/// committee counts as an aggregator until its value is decoded.
 fn role_of(role: RunnerRole) -> Option<BeaconRole> {
     let roles = [
         (RunnerRole::Proposer, BeaconRole::Proposer),

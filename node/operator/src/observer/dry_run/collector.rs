@@ -1,7 +1,9 @@
-//! From accepted messages to what a committee decided, and to what the running node signed.
+//! Extracts from accepted gossip messages the values that committees decided, and what the operator's real
+//! node signed.
 //!
-//! **Bound**: a slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`]; [`MAX_SIGNING_ROOTS`] are kept in all. What is beyond is
-//! dropped and counted. Validation accepts few commits of each operator, and signatures for the validators of a committee alone.
+//! **Bound**: each slot holds [`MAX_VALUE_BYTES`] of values and queues [`MAX_DECISIONS`] decisions;
+//! [`MAX_SIGNING_ROOTS`] roots are kept in total. The excess is dropped and counted. Validation already
+//! limits each operator's commits, and allows signatures only for the committee's validators.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,14 +27,14 @@ pub(super) struct Decision {
     pub committee: CommitteeId,
     pub round: Round,
     pub value: Vec<u8>,
-    /// When this node had both quorum and value, after the start of the slot.
+    /// When this node had both the commit quorum and the value, in milliseconds into the slot.
     pub millis: u64,
 }
 
-/// The signing roots of registrations and preferences.
+/// The signing roots of validator registrations and proposer preferences.
 pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
-/// What the running node signed for a slot.
+/// What the operator's real node signed in one slot of a dry run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunningNodeSignatures {
     pub voters: BTreeSet<ValidatorIndex>,
@@ -56,7 +58,7 @@ struct OpenSlot {
 pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, OpenSlot>,
-    /// Preferences come up to two epochs before their slot.
+    /// Kept outside `slots`, because proposer preferences arrive up to two epochs before their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }
@@ -70,7 +72,7 @@ impl DecisionCollector {
         self.dropped
     }
 
-    /// Listens for the decisions of a slot, until it is closed.
+    /// Starts collecting the decided values of `slot`, until [`Self::close`] is called.
     pub(super) fn open(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
         let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
         self.slots.insert(
@@ -90,7 +92,8 @@ impl DecisionCollector {
         RunningNodeSignatures { voters, signing_roots }
     }
 
-    /// Takes a message whose signatures hold, of a committee with this quorum, `millis` into its slot.
+    /// Processes a verified message, received `millis` into its slot, of a committee with the given quorum
+    /// size.
     pub(super) fn on_message(
         &mut self,
         (message, content): (&SignedSsvMessage, &Content),

@@ -1,8 +1,11 @@
-//! What a dry run asks the beacon nodes, and when: never before the running node needs the same.
+//! The beacon node requests of a dry run. None is sent before the operator's real node needs the same data.
 //!
-//! * Attestation data at the moment at which a node asks: on the head of the slot, or when votes are due.
-//! * Aggregates and contributions once they are decided. The running node has subscribed to their subnets, and has had its answer.
-//! * One block, far from every proposal of an SSV validator: an execution client stops improving a payload when it is fetched.
+//! * Attestation data is requested when a real node would: on the slot's head event, or when attestations are
+//!   due.
+//! * Aggregates and contributions are requested once they are decided. By then the real node has subscribed
+//!   to their subnets and received its response.
+//! * One block is requested, away from any SSV validator's proposal, because an execution client stops
+//!   improving a payload once it is fetched.
 
 use std::time::Duration;
 
@@ -22,20 +25,22 @@ use crate::committee::duties::deadlines;
 use crate::schedule::plan::Plan;
 use crate::schedule::wait_for_head;
 
-/// How often a block is asked for at most. The first answer ends it.
+/// Maximum number of block requests. No more are sent after the first success.
 const BLOCK_ATTEMPTS: u64 = 3;
-/// The part of a slot for which attestation data are waited for after its end: by then the last failure is known.
+/// Attestation data is awaited for `slot length / divisor` after the slot's end, so that the last request's
+/// error is known.
 const GRACE_SLOT_DIVISOR: u64 = 2;
 
-/// What the own beacon nodes would vote for.
+/// The beacon vote that our own beacon nodes would attest to.
 pub(super) struct OwnBeaconVote {
-    /// Without their answer, that of an earlier slot of the epoch, as for a node that does not lead.
+    /// If the request failed, the data of an earlier slot of the epoch, which a real non-leader also falls
+    /// back to.
     pub view: Result<LocalAttestationData, DutyFailure>,
-    /// Whether the answer came before the first round ended.
+    /// Whether the response arrived before the first QBFT round ended.
     pub in_time: DutyResult,
 }
 
-/// An aggregate by the root of its data, or a contribution by its head.
+/// Identifies a requested aggregate by its data root, or a sync contribution by its head block root.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum AggregateRequest {
     Aggregate(Root, CommitteeIndex),
@@ -43,7 +48,7 @@ pub(super) enum AggregateRequest {
 }
 
 impl DryRunTask {
-    /// Asked once for all committees.
+    /// Returns our beacon vote for the slot. It is fetched once and shared by all committees.
     pub(super) async fn own_beacon_vote<'a>(&self, state: &'a SlotState) -> &'a OwnBeaconVote {
         state.own_beacon_vote.get_or_init(|| Box::pin(self.fetch_beacon_vote(state.slot))).await
     }
@@ -94,7 +99,8 @@ impl DryRunTask {
         }
     }
 
-    /// Asks for what these decided tasks aggregate, as their leader did. Beacon nodes keep it for the slot alone.
+    /// Requests the aggregates and contributions of these decided tasks, as their QBFT leader did. Only
+    /// during the slot itself, since beacon nodes do not keep the data longer.
     pub(super) async fn request_aggregates(
         &self,
         state: &SlotState,
@@ -121,7 +127,8 @@ impl DryRunTask {
         }
     }
 
-    /// Votes on the payload have no consensus: each operator signs what its own beacon node saw.
+    /// Simulates the slot's payload attestations. They have no consensus: each operator signs what its own
+    /// beacon node saw.
     pub(super) async fn check_payload_attestations(&self, state: &SlotState) {
         let (slot, clock) = (state.slot, &self.node.clock);
         if state.plans.values().all(|plan| plan.payload_attestations.is_empty()) {
@@ -152,7 +159,8 @@ impl DryRunTask {
         }
     }
 
-    /// Whether the proposers of a slot and its neighbours are known, and none is on the contract: one beacon node may serve several operators.
+    /// Returns `true` if the proposers of the slot and both neighbours are known and none is an SSV
+    /// validator. Other operators count too, because they may share our beacon node.
     pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
             let proposers =

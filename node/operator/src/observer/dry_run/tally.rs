@@ -1,6 +1,6 @@
-//! What a dry run has found.
+//! The results of a dry run.
 //!
-//! **Bound**: roles, outcomes, reasons and questions are closed sets, and of each one example is kept.
+//! **Bound**: roles, outcomes, reasons and request kinds are finite sets, and one example of each is kept.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,29 +10,29 @@ use journal::DutyRole;
 use types::text::printable;
 use types::{Slot, ValidatorIndex};
 
-/// Characters of an example.
+/// Maximum length of a stored example message.
 const MAX_DETAIL_CHARS: usize = 400;
 
-/// What would have become of a duty.
+/// The outcome that a duty would have had if the dry run had signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outcome {
-    /// It would have been signed in time.
+    /// The duty would have been signed in time.
     Done,
-    /// It would have been signed, but a round of consensus was over before this node had what it needs.
+    /// The duty would have been signed, but this node got the data only after a QBFT round had ended.
     Late,
-    /// A check of the value or a guard would have kept it from being signed.
+    /// A value check or a safety guard would have prevented signing.
     Refused,
-    /// The others did it, and this node lacked something for it.
+    /// The other operators performed the duty, but this node lacked data for it.
     Missed,
-    /// Nobody could have done it, or it is left out by design.
+    /// No operator could have performed the duty, or it is skipped by design.
     Excused,
 }
 
 impl Outcome {
-    /// All of them, the best first.
+    /// All outcomes, the best first.
     pub const ALL: [Self; 5] = [Self::Done, Self::Late, Self::Refused, Self::Missed, Self::Excused];
 
-    /// Its name in reports.
+    /// Returns the outcome's name in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -45,23 +45,23 @@ impl Outcome {
     }
 }
 
-/// What the beacon nodes are asked for a duty.
+/// The kinds of request that a dry run sends to the beacon nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Question {
-    /// The vote of a slot.
+    /// The attestation data of a slot.
     AttestationData,
-    /// The aggregate of a beacon committee.
+    /// The aggregate attestation of a beacon committee.
     Aggregate,
-    /// That of a sync subcommittee.
+    /// The contribution of a sync subcommittee.
     Contribution,
-    /// Whether the payload of a slot came, from Gloas on.
+    /// Payload attestation data (from Gloas on).
     Payload,
-    /// A block.
+    /// Production of an unsigned block.
     Block,
 }
 
 impl Question {
-    /// Its name in reports.
+    /// Returns the request's name in reports.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -74,52 +74,52 @@ impl Question {
     }
 }
 
-/// How one kind of question was answered.
+/// Statistics of the beacon nodes' responses to one kind of request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Answers {
-    /// How often it was asked.
+    /// The number of requests sent.
     pub asked: u64,
-    /// How often no beacon node gave it.
+    /// The number of requests that no beacon node served.
     pub failed: u64,
-    /// The longest that an answer took.
+    /// The longest response time of a successful request.
     pub slowest: Duration,
-    /// What they said the last time that they failed.
+    /// The error of the last failed request.
     pub last_failure: Option<String>,
 }
 
-/// The duties of one role that were not done for one reason, and the first of them.
+/// The number of duties of one role that failed for one reason, with the first as an example.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
-    /// How many.
+    /// The number of affected duties.
     pub count: u64,
-    /// The slot of the first.
+    /// The slot of the first affected duty.
     pub slot: Slot,
-    /// Its validator, where that is known.
+    /// The validator of the first affected duty, if known.
     pub validator: Option<ValidatorIndex>,
-    /// What happened to it.
+    /// A description of what happened to the first affected duty.
     pub detail: String,
 }
 
-/// What a dry run has found.
+/// The accumulated results of a dry run.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Slots that are judged to their end.
+    /// The number of slots that have been simulated completely.
     pub slots: u64,
-    /// Duties by role and outcome.
+    /// The number of duties, by role and outcome.
     pub duties: BTreeMap<(DutyRole, Outcome), u64>,
-    /// Those that are not [`Outcome::Done`], by the name of the reason.
+    /// The duties whose outcome is not [`Outcome::Done`], grouped by role, outcome and reason.
     pub causes: BTreeMap<(DutyRole, Outcome, &'static str), Cause>,
-    /// What the beacon nodes answered.
+    /// Statistics of the beacon nodes' responses, by kind of request.
     pub questions: BTreeMap<Question, Answers>,
-    /// Validators with an attestation or a sync committee message, summed over the slots.
+    /// Validators with an attestation or sync committee duty, summed over all slots.
     pub voters: usize,
-    /// Of those, how many the running node was heard to sign for.
+    /// How many of `voters` the operator's real node was seen to sign for.
     pub voters_signed: usize,
-    /// Values and decisions that were not looked at for lack of room.
+    /// Values and decisions that were not checked because a buffer was full.
     pub dropped: u64,
 }
 
-/// Why a duty would not have been done in time.
+/// The reason why a simulated duty would not have been performed in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct DutyFailure {
     pub outcome: Outcome,
@@ -134,7 +134,7 @@ impl DutyFailure {
         Self { outcome, reason, detail: detail.into() }
     }
 
-    /// A guard, in the words of the ledger.
+    /// A refusal by a safety guard, named as in the duty ledger.
     pub(super) fn guard(reason: FailureReason) -> Self {
         Self::new(Outcome::Refused, reason.name(), reason.meaning())
     }
@@ -153,7 +153,7 @@ impl DutyFailure {
 }
 
 impl Tally {
-    /// How many duties of a role had this outcome.
+    /// Returns the number of duties of `role` with this outcome.
     #[must_use]
     pub fn count(&self, role: DutyRole, outcome: Outcome) -> u64 {
         self.duties.get(&(role, outcome)).copied().unwrap_or_default()

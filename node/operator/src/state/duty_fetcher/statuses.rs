@@ -1,5 +1,6 @@
-//! The questions about validators: the status of our own, that of strangers, and the seats of all. None waits for another kind's answer but
-//! the strangers' for our own, and what grows with the registry is worked out off the runtime's threads.
+//! Refreshes the status of our validators, the status of other operators' validators, and sync committee
+//! membership. The three run independently, except that other validators wait for ours. Work that grows with
+//! the registry runs on blocking threads.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,7 +18,8 @@ use crate::state::registry_view::DirectoryView;
 use crate::state::sync_membership::SyncMembership;
 use crate::state::validator_statuses::MAX_BATCH_VALIDATORS;
 
-/// Does some work on a state, off the runtime's threads. Work that is lost takes the state with it, which then begins anew.
+/// Runs `work` on `state` on a blocking thread. If the work panics or is cancelled, `state` is reset to its
+/// default and `None` is returned.
 async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
     state: &mut S,
     work: impl FnOnce(&mut S) -> T + Send + 'static,
@@ -33,7 +35,7 @@ impl DutyFetcher {
         EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
-    /// Wakes the questions that can wait, when a slot's duties are done.
+    /// Wakes the deferrable requests near the end of each slot, when its duties are done.
     pub(super) async fn trigger_quiet_updates(&self, due: &Wakeups) {
         loop {
             let now = self.now();
@@ -61,7 +63,8 @@ impl DutyFetcher {
         }
     }
 
-    /// Asks the chain for our own validators; what is learned is seen at once, and duties are asked for with it.
+    /// Fetches the status of our validators that are due. Each batch that changes a status is published at
+    /// once and triggers a refetch of duties.
     async fn refresh_own_statuses(
         &self,
         refresh: &mut OwnStatusRefresh,
@@ -96,7 +99,7 @@ impl DutyFetcher {
         }
     }
 
-    /// Asks for what is due, portion by portion; what is learned is seen at once.
+    /// Fetches the status of other operators' validators that are due, and publishes each batch at once.
     async fn refresh_foreign_statuses(
         &self,
         foreign: &mut ForeignStatusRefresh,
@@ -132,7 +135,8 @@ impl DutyFetcher {
         loop {
             due.seats.notified().await;
             if let Err(error) = self.fetch_sync_members(&mut seats).await {
-                // Our own are asked for apart, and their failure is a warning.
+                // Debug level is enough: our own validators' sync duties are fetched separately, with a
+                // warning on failure.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
             let now = self.now();
@@ -145,7 +149,8 @@ impl DutyFetcher {
         }
     }
 
-    /// Adds the members of the sync committee that earlier answers have left out, ours too: each validator is named only once for a period.
+    /// Fetches the full sync committee, and adds any members that earlier responses omitted, including ours.
+    /// This is needed because each validator is requested only once per period.
     async fn verify_sync_members(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let period = self.clock.rules().network.sync_period_of(epoch);
         let members = self.beacon.sync_committee(epoch).await?;
