@@ -467,7 +467,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "far-record-honoured",
         rule: "clock",
         file: "vault/src/history.rs",
-        sound: " reach=last <= max_slot= reach",
+        sound: "last <= max_slot",
         broken: "true",
         // No such record is made any more.
         is_masked: true,
