@@ -5,6 +5,7 @@ pub(crate) mod single_flight;
 pub(crate) mod slot_batcher;
 pub(crate) mod submissions;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::sync::mpsc;
@@ -24,4 +25,18 @@ async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, pause: Duration) -> Opt
         batch.push(request);
     }
     Some(batch)
+}
+
+/// Groups items by their key. Groups, and the items within them, keep the order of their first appearance.
+pub(crate) fn group_by<T, K: Ord>(items: Vec<T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
+    let mut positions = BTreeMap::new();
+    let mut groups: Vec<Vec<T>> = Vec::new();
+    for item in items {
+        let position = *positions.entry(key(&item)).or_insert(groups.len());
+        match groups.get_mut(position) {
+            Some(group) => group.push(item),
+            None => groups.push(vec![item]),
+        }
+    }
+    groups
 }

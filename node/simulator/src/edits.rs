@@ -34,7 +34,7 @@ pub struct Switch {
 /// The Go node's rounds of a block last 2 s, and it takes no part in them before it has its own block.
 pub const GO_SWITCHES: &[Switch] = &[
     Switch {
-        file: "operator/src/committee/effects.rs",
+        file: "operator/src/committee/consensus/timers.rs",
         capstan: "self.context.clock.rules().round_end(id.slot, id.role(), round)",
         go: "self.context.clock.rules().round_end(id.slot, id.role(), round).map(crate::probes::go_round)",
     },
@@ -410,7 +410,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "exits-repeated-together",
         rule: "gossip",
-        file: "operator/src/committee.rs",
+        file: "operator/src/committee/messages/unfinished_exits.rs",
         sound: "self.context.exits.claim_repetition()",
         broken: "true",
         is_masked: false,
@@ -418,7 +418,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "exit-repeated-after-quorum",
         rule: "gossip",
-        file: "operator/src/committee.rs",
+        file: "operator/src/committee/effects.rs",
         sound: "self.exits.finished(&id)",
         broken: "()",
         is_masked: false,
@@ -573,7 +573,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "refused-exit-not-signed-again",
         rule: "liveness",
-        file: "operator/src/committee/effects.rs",
+        file: "operator/src/committee/signing/requests.rs",
         sound: "signatures.iter().all(Result::is_ok)",
         broken: "true",
         is_masked: false,
@@ -669,7 +669,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "last-round-times-out",
         rule: "blocks",
-        file: "operator/src/committee.rs",
+        file: "operator/src/committee/consensus/timers.rs",
         sound: "!is_last",
         broken: "true",
         is_masked: false,
@@ -677,7 +677,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "first-round-left-by-the-timer",
         rule: "blocks",
-        file: "operator/src/committee.rs",
+        file: "operator/src/committee/duties/lifecycle.rs",
         sound: "BlockWatch::new(&self.context, run.scope, run.id.message_id.validator_key())",
         broken: "None",
         is_masked: false,
@@ -717,7 +717,7 @@ pub const DEFECTS: &[Defect] = &[
     Defect {
         name: "second-request-outwaits-go-nodes",
         rule: "blocks",
-        file: "operator/src/committee/fetch.rs",
+        file: "operator/src/committee/blocks/fetch.rs",
         sound: "times.last_proposal_for_go_nodes()",
         broken: "u64::MAX",
         is_masked: false,
@@ -726,7 +726,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "stranger-in-a-bid-signed",
         rule: "blocks",
         file: "operator/src/committee/blocks/watch.rs",
-        sound: "claims.unexpected_payee(&context.enforceable_fee_recipients(&self.validator, slot))",
+        sound: "claims.unexpected_payee(&owed_to)",
         broken: "None",
         is_masked: false,
     },

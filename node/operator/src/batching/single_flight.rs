@@ -3,8 +3,9 @@
 //! **Bound**: the newest [`CAPACITY`] requests; a request that failed is forgotten, so that a later one asks again.
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
@@ -47,13 +48,13 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         let cell = self.cell(request, since);
         let answer = cell.get_or_init(|| ask).await.clone();
         if answer.is_err() {
-            self.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
+            self.0.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
         }
         answer
     }
 
     fn cell(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
-        let mut kept = self.lock();
+        let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == request);
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {
             return Arc::clone(cell);
@@ -64,10 +65,6 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         let cell = SharedResult::default();
         kept.push_back((request, Instant::now(), Arc::clone(&cell)));
         cell
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Entries<K, V, E>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -95,6 +92,6 @@ mod tests {
         for other in 2..2 + CAPACITY as u64 {
             assert_eq!(memo.get(other, ask(Ok(other))).await, Ok(other));
         }
-        assert_eq!((memo.get(1, ask(Ok(9))).await, memo.lock().len()), (Ok(9), CAPACITY));
+        assert_eq!((memo.get(1, ask(Ok(9))).await, memo.0.lock().len()), (Ok(9), CAPACITY));
     }
 }

@@ -6,9 +6,10 @@
 //! **Bound**: [`QUEUE_CAPACITY`] requests wait to be seen; who comes then waits for a place. A batch that has [`MAX_BATCH_SIZE`] of them waits for no more.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::{Instant, timeout, timeout_at};
 use types::Slot;
@@ -35,7 +36,14 @@ pub(crate) struct SlotBatcher<Q, A> {
 
 /// Who is expected, by slot. Shared by its clones.
 #[derive(Clone, Default)]
-pub(crate) struct Reservations(Arc<(Mutex<BTreeMap<Slot, Outstanding>>, Notify)>);
+pub(crate) struct Reservations(Arc<Shared>);
+
+#[derive(Default)]
+struct Shared {
+    by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
+    /// Wakes the batching task when a reservation is dropped.
+    released: Notify,
+}
 
 #[derive(Clone, Copy)]
 struct Outstanding {
@@ -54,16 +62,11 @@ pub(crate) struct Reservation {
 impl Reservations {
     /// Says that a request of this slot is outstanding, and until when it is worth waiting for.
     pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
-        let mut all = self.lock();
+        let mut all = self.0.by_slot.lock();
         let outstanding = all.entry(slot).or_insert(Outstanding { count: 0, until });
         *outstanding =
             Outstanding { count: outstanding.count.saturating_add(1), until: outstanding.until.max(until) };
         Reservation { list: self.clone(), slot, until }
-    }
-
-    // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, Outstanding>> {
-        self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -75,14 +78,14 @@ impl Clone for Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        let mut all = self.list.lock();
+        let mut all = self.list.0.by_slot.lock();
         if let Some(outstanding) = all.get_mut(&self.slot) {
             outstanding.count = outstanding.count.saturating_sub(1);
             if outstanding.count == 0 {
                 all.remove(&self.slot);
             }
         }
-        self.list.0.1.notify_one();
+        self.list.0.released.notify_one();
     }
 }
 
@@ -153,7 +156,7 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
     let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
     loop {
         // In this order: who is not expected any more has asked.
-        let (outstanding, now) = (list.lock().clone(), Instant::now());
+        let (outstanding, now) = (list.0.by_slot.lock().clone(), Instant::now());
         let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
         for (slot, request) in first.take().into_iter().chain(more) {
             let waiting =
@@ -172,7 +175,7 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
             Some((due, _)) => tokio::select! {
                 biased;
                 Some(request) = asked.recv() => first = Some(request),
-                _ = timeout_at(due, list.0.1.notified()) => {}
+                _ = timeout_at(due, list.0.released.notified()) => {}
             },
             None => match asked.recv().await {
                 Some(request) => first = Some(request),
@@ -203,7 +206,7 @@ mod tests {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);
         let cohort = SlotBatcher::start(MAX_WAIT, move |batch: Vec<PendingRequest<u64, u64>>| {
-            noted.lock().unwrap().push((start.elapsed().as_millis(), batch.len()));
+            noted.lock().push((start.elapsed().as_millis(), batch.len()));
             answer_in_order(batch, move |requests| async move {
                 sleep(millis(work)).await;
                 requests
@@ -219,7 +222,7 @@ mod tests {
             }
         };
         join_all(times.iter().map(ask)).await;
-        begun.lock().unwrap().clone()
+        begun.lock().clone()
     }
 
     #[tokio::test(start_paused = true)]
@@ -264,6 +267,6 @@ mod tests {
         };
         let (answer, ()) = tokio::join!(cohort.ask(SLOT, 2, None), leave);
         assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
-        assert!(cohort.reservations().lock().is_empty());
+        assert!(cohort.reservations().0.by_slot.lock().is_empty());
     }
 }

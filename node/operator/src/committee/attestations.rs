@@ -3,3 +3,5 @@
 pub(crate) mod batches;
 pub(crate) mod data;
 pub(crate) mod decided;
+pub(crate) mod fetch;
+pub(crate) mod submit;

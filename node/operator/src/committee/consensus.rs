@@ -2,3 +2,4 @@
 
 pub(crate) mod silent_leaders;
 pub(crate) mod starts;
+pub(crate) mod timers;

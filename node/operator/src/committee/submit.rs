@@ -1,257 +1,84 @@
-//! Signed objects, in the form of the beacon fork, to the beacon nodes.
+//! Submits the signed objects of every duty other than the committee duty to the beacon nodes.
 
-use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::time::Duration;
 
-use beacon::{Attestations, BeaconError, BeaconNodes, Call, PayloadFacts};
+use beacon::{BeaconError, Call, PayloadFacts};
 use duty::collector::SignatureId;
-use duty::runner::{AggregateObject, ShareObject, SignedShareObject};
-use duty::{SignedObject, SigningObject, SubmitError};
-use futures::future::join_all;
-use ssz::BitList;
+use duty::runner::{AggregateObject, ShareObject, SignedShareObject, Submission};
+use duty::{Input, SubmitError};
+use types::beacon::SignedVoluntaryExit;
 use types::beacon::gloas::payload_attestation::PayloadAttestationMessage;
-use types::beacon::gloas::proposal::SignedEnvelopeContents;
-use types::beacon::{
-    AnySignedProposal, Attestation, SignedVoluntaryExit, SingleAttestation, SyncCommitteeMessage,
-};
-use types::{BeaconRole, ChainRules, Root, RunnerRole, Slot, ValidatorIndex};
+use types::{BeaconRole, Slot};
 
-use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
-use crate::batching::submissions::{self, Refused};
-use crate::clock::{SlotClock, unix_millis};
+use crate::batching::submissions::Refused;
+use crate::committee::blocks::publish::{publish_block, publish_payload};
 use crate::committee::blocks::record::note_signed;
-use crate::committee::context::Context;
-use crate::committee::duties::deadlines;
+use crate::committee::{Context, Interpreter, Run};
 use crate::ledger::scope::Scope;
 
-/// Milliseconds between two checks whether the chain has a block or a payload.
-const POLL_MILLIS: u64 = 100;
-
-/// What the record of a registration says that no beacon node has a use for.
+/// The note in a registration's record when no beacon node can forward the registration.
 const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 
-/// Which objects, and what became of them.
+/// The keys of some submitted objects, and the result that they share.
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
-/// The name of a vote or sync committee message in its duty.
-type Entry = (ValidatorIndex, BeaconRole);
-
-/// Gathers the requests of committees: each has all its attestations, or all its sync committee messages.
-pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
-type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
-
-/// Submits all votes or all sync committee messages, with those of other committees; the answer says for each what became of it.
-pub(crate) async fn submit_votes(
-    context: &Arc<Context>,
-    submission: duty::CommitteeSubmission,
-    place: Option<Reservation>,
-) -> Vec<SubmitResult<Entry>> {
-    let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
-    let stopping = BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
-    let result =
-        context.batches.submitting.ask(slot, Arc::clone(&objects), place).await.unwrap_or(Err(stopping));
-    let all: Vec<_> = objects.iter().map(|object| (object.duty.validator_index, object.duty.role)).collect();
-    if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_unanswered) {
-        tokio::spawn(retry_attestations(Arc::clone(context), slot, objects));
-    }
-    record_results(all, result, |entry, said| {
-        context.ledger.update_record(slot, entry, |record| record.note_answer(said));
-    })
-}
-
-/// Starts one request for each kind of vote and each head: a beacon node may hold a request back until it knows the head.
-pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
-    let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for (number, request) in batch.into_iter().enumerate() {
-        let Some(first) = request.0.first() else { continue };
-        let key = match first.object {
-            SigningObject::SyncMessage(head) => (true, head, None),
-            SigningObject::Attestation(data) => {
-                // Before Electra a vote whose duty is malformed is left out, which would shift the places of all after it.
-                let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
-                (false, data.beacon_block_root, (!is_single).then_some(number))
+impl Interpreter {
+    /// Submits a block, a payload or other signed objects in the background, and sends the results to the runner.
+    pub(crate) fn submit(&self, run: &Run, submission: Submission) {
+        let Run { id, scope, .. } = *run;
+        let now = Some(self.context.micros_since(id.slot));
+        let note_start = |signed: &SignatureId| {
+            let scope = Scope { validator: Some(signed.validator), ..scope };
+            self.context.ledger.update_records(scope, |record| record.micros.submit_start = now);
+        };
+        match &submission {
+            Submission::Block { id, .. } | Submission::Envelope { id, .. } => note_start(id),
+            Submission::Objects(objects) => objects.iter().for_each(|object| note_start(&object.id)),
+        }
+        self.context.guards.watch.saw_block(&submission);
+        let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
+        tokio::spawn(async move {
+            for (ids, result) in submit(&context, scope, submission).await {
+                mailbox.answer(id, Input::Submitted { ids, result }).await;
             }
-        };
-        groups.entry(key).or_default().push(request);
-    }
-    for group in groups.into_values() {
-        tokio::spawn(submit_group(beacon.clone(), Arc::clone(rules), group));
+        });
     }
 }
 
-async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
-    let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
-    let result = send_objects(&beacon, &rules, &all).await;
-    if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
-        // No node said which vote is at fault, so each committee gets an answer of its own.
-        let (beacon, rules) = (&beacon, &rules);
-        let alone = |(objects, asker): SubmitRequest| async move {
-            // The duty may be over.
-            let _ = asker.send(send_objects(beacon, rules, &objects).await);
-        };
-        join_all(group.into_iter().map(alone)).await;
-    } else {
-        submissions::answer(
-            group.into_iter().map(|(objects, asker)| (objects.len(), asker)).collect(),
-            &result,
-        );
-    }
-}
-
-fn are_sync_messages(objects: &[SignedObject]) -> bool {
-    objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee)
-}
-
-async fn send_objects(
-    beacon: &BeaconNodes,
-    rules: &ChainRules,
-    objects: &[SignedObject],
-) -> Result<Refused, BeaconError> {
-    if are_sync_messages(objects) {
-        send_sync_messages(beacon, objects).await
-    } else {
-        send_attestations(beacon, rules, objects).await
-    }
-}
-
-/// Offers attestations once a slot until a beacon node answers, for an epoch at most: the other operators' nodes may have been down too.
-/// Their duty does not wait for this.
-async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
-    let network = &context.clock.rules().network;
-    for _ in 0..network.slots_per_epoch() {
-        tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
-        let is_replaced = context.identity.own_slots().is_some_and(|own| !own.lease.is_held());
-        if is_replaced || deadlines::is_over(network, RunnerRole::Committee, slot, context.clock.slot()) {
-            return;
-        }
-        if context.beacon.status().is_ready()
-            && !send_attestations(&context.beacon, context.clock.rules(), &objects)
-                .await
-                .as_ref()
-                .is_err_and(is_unanswered)
-        {
-            tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
-            return;
-        }
-    }
-}
-
-/// Submits a block, or objects of one kind; the answer says for each what became of it.
+/// Submits a block, a payload, or objects of one kind, and returns the result for each object.
 pub(crate) async fn submit(
     context: &Context,
     scope: Scope,
-    submission: duty::runner::Submission,
+    submission: Submission,
 ) -> Vec<SubmitResult<SignatureId>> {
-    let note = |slot: SignatureId, said: &str| {
-        let one = Scope { validator: Some(slot.validator), ..scope };
-        context.ledger.update_records(one, |record| record.note_answer(said));
+    let note = |id: SignatureId, error: &str| {
+        context.note_beacon_error(Scope { validator: Some(id.validator), ..scope }, error);
     };
-    match submission {
-        duty::runner::Submission::Block { id: slot, proposal, decided } => {
+    let (ids, result) = match submission {
+        Submission::Block { id, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
             context.ledger.update_records(scope, |record| note_signed(record, root, facts));
-            record_results(
-                vec![slot],
-                publish_block(context, (scope.slot, slot.validator), root, &proposal).await,
-                note,
-            )
+            (vec![id], publish_block(context, (scope.slot, id.validator), root, &proposal).await)
         }
-        duty::runner::Submission::Envelope { id: slot, contents } => {
-            record_results(vec![slot], publish_payload(context, scope.slot, &contents).await, note)
+        Submission::Envelope { id, contents } => {
+            (vec![id], publish_payload(context, scope.slot, &contents).await)
         }
-        duty::runner::Submission::Objects(objects) => {
-            let all: Vec<_> = objects.iter().map(|object| object.id).collect();
-            match submit_objects(context, scope.slot, objects).await {
-                // This operator's part is done: the others' nodes may have a relay, and the registration is kept for when ours gets one.
-                Err(error) if error.is_without_relay() => {
-                    all.iter().for_each(|object| note(*object, NO_RELAY));
-                    vec![(all, Ok(()))]
-                }
-                result => record_results(all, result, note),
+        Submission::Objects(objects) => {
+            let ids: Vec<_> = objects.iter().map(|object| object.id).collect();
+            let result = submit_objects(context, scope.slot, objects).await;
+            // This operator has done its part: other operators' beacon nodes may have a relay, and the
+            // registration is kept in case ours gets one.
+            if result.as_ref().is_err_and(BeaconError::is_without_relay) {
+                ids.iter().for_each(|id| note(*id, NO_RELAY));
+                return vec![(ids, Ok(()))];
             }
+            (ids, result)
         }
-    }
-}
-
-/// Publishes a block. All operators do, and a node may refuse it: because it has it from another operator already, or because it was made by
-/// another operator's node, which alone has what a blinded block leaves out. So what counts is whether the chain has it by the end of
-/// its slot. Until then it is offered again, ever more seldom, to nodes that did not answer: this operator may be the only one with the payload.
-async fn publish_block(
-    context: &Context,
-    (slot, validator): (Slot, ValidatorIndex),
-    root: Root,
-    proposal: &AnySignedProposal,
-) -> Result<Refused, BeaconError> {
-    let (polls, was_unanswered) = (AtomicU32::new(0), AtomicBool::new(false));
-    let publish = || async {
-        let answer = context.beacon.publish_block(proposal).await;
-        was_unanswered.store(answer.as_ref().is_err_and(is_unanswered), Ordering::Relaxed);
-        answer
     };
-    let knows = || async {
-        let may_retry = is_retry_due(&polls) && was_unanswered.load(Ordering::Relaxed);
-        context.beacon.block_votes(root).await.is_ok() || may_retry && publish().await.is_ok()
-    };
-    let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(publish(), knows, wait).await?;
-    tracing::info!(%slot, %validator, %root, blinded = proposal.is_blinded(), "block published");
-    Ok(Refused::new())
+    record_results(ids, result, note)
 }
 
-/// Counts a look; true at the first, the second, the fourth, the eighth and so on.
-fn is_retry_due(polls: &AtomicU32) -> bool {
-    polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
-}
-
-/// Waits for [`POLL_MILLIS`], at most until the end of the slot. True if the slot is not over then.
-async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
-    let end = clock.start_of(slot.next());
-    clock.sleep_until(unix_millis().saturating_add(POLL_MILLIS).min(end)).await;
-    unix_millis() < end
-}
-
-/// Whether a block or a payload is out: it was taken, or some node `knows` it while `wait` says that there is time.
-async fn published<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
-    publish: impl Future<Output = Result<(), E>>,
-    knows: impl Fn() -> K,
-    wait: impl Fn() -> W,
-) -> Result<(), E> {
-    let Err(error) = publish.await else { return Ok(()) };
-    tracing::debug!(%error, "the beacon nodes did not accept the block; checking whether another operator published it");
-    loop {
-        if knows().await {
-            return Ok(());
-        }
-        if !wait().await {
-            return Err(error);
-        }
-    }
-}
-
-/// Publishes the payload of an own block. Several operators may have it, when their beacon nodes are the same, and a node refuses one that it has
-/// already; so what counts is whether some node has it by the end of the slot.
-async fn publish_payload(
-    context: &Context,
-    slot: Slot,
-    contents: &SignedEnvelopeContents,
-) -> Result<Refused, BeaconError> {
-    let root = contents.signed_execution_payload_envelope.message.beacon_block_root;
-    // A node that did not have the block yet takes the payload later. It may have megabytes, so it is offered ever more seldom.
-    let polls = AtomicU32::new(0);
-    let knows = || async {
-        let may_retry = is_retry_due(&polls);
-        context.beacon.has_payload(root).await
-            || may_retry && context.beacon.publish_payload(contents.clone()).await.is_ok()
-    };
-    let wait = || wait_for_next_poll(&context.clock, slot);
-    publish_or_confirm(context.beacon.publish_payload(contents.clone()), knows, wait).await?;
-    tracing::info!(%slot, %root, "payload published");
-    Ok(Refused::new())
-}
-
+/// Submits signed objects, which are all of one kind, to the beacon API endpoint for that kind.
 async fn submit_objects(
     context: &Context,
     slot: Slot,
@@ -260,7 +87,8 @@ async fn submit_objects(
     let rules = context.clock.rules();
     let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
     let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
-    let (mut votes, mut preferences, mut registrations) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut preferences, mut registrations) = (Vec::new(), Vec::new());
+    let mut payload_attestations = Vec::new();
     for SignedShareObject { id: SignatureId { validator, .. }, object, signature } in objects {
         match object {
             ShareObject::Aggregate(AggregateObject::Phase0(message)) => {
@@ -279,7 +107,11 @@ async fn submit_objects(
                 registrations.push(signed);
             }
             ShareObject::PayloadAttestation(data) => {
-                votes.push(PayloadAttestationMessage { validator_index: validator, data, signature });
+                payload_attestations.push(PayloadAttestationMessage {
+                    validator_index: validator,
+                    data,
+                    signature,
+                });
             }
             ShareObject::Preferences(message) => {
                 let signed = message.sign(signature);
@@ -291,7 +123,7 @@ async fn submit_objects(
             }
             ShareObject::RequestAuth(message) => context.authorise(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
-            // Nobody submits these: they are for the way to a block or an aggregate.
+            // These are never submitted here: they only become part of a block, a payload or an aggregate.
             ShareObject::Randao(_)
             | ShareObject::Block(_)
             | ShareObject::SlotSelection(_)
@@ -300,7 +132,8 @@ async fn submit_objects(
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
-        // A leader named another fork. Nobody takes these, nor what goes with them: they go alone.
+        // The leader proposed aggregates of another fork. A beacon node refuses the whole request that contains
+        // them, so they are not batched with other duties' aggregates.
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
@@ -309,8 +142,12 @@ async fn submit_objects(
     if !registrations.is_empty() {
         return context.registering.submit(fork, registrations).await;
     }
-    if !votes.is_empty() {
-        return context.beacon.submit_payload_attestations(&votes).await.map(|done| done.refused);
+    if !payload_attestations.is_empty() {
+        return context
+            .beacon
+            .submit_payload_attestations(&payload_attestations)
+            .await
+            .map(|done| done.refused);
     }
     if !preferences.is_empty() {
         let done = context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);
@@ -325,13 +162,14 @@ async fn submit_objects(
     Ok(Refused::new())
 }
 
-/// Offers an exit in every slot until a beacon node takes it or the chain knows of it: it is asked for once, and it may come too early for a
-/// young validator. Then the request is removed. Once a request is cancelled, its exit is not offered: it could not be taken back.
+/// Submits a voluntary exit in every slot until a beacon node accepts it or it is on chain, then removes the exit
+/// request. An exit is requested only once, and may be too early for a young validator. The exit of a cancelled
+/// request is not submitted, because it could not be undone.
 async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
     let validator = exit.message.validator_index;
     let request = context.exits.request_of(slot, validator);
     loop {
-        // Behind a beacon node that hangs, this wait lasts minutes.
+        // This wait can take minutes if a beacon node hangs, so the request is checked after it.
         let turn = context.exits.offers.acquire().await;
         let Some(request) = request.filter(|request| context.exits.is_pending(*request)) else {
             let cancelled =
@@ -347,7 +185,7 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
             }
             Err(error) => {
                 tracing::warn!(%validator, %error, "voluntary exit not accepted; retrying in the next slot");
-                // Blocks and votes come first in a slot.
+                // Leave the start of the slot to blocks and attestations.
                 context.clock.sleep_into_next_slot().await;
                 continue;
             }
@@ -357,36 +195,24 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
     }
 }
 
-/// What became of each object; what the beacon nodes said of those that failed is noted.
-fn record_results<K: Copy + PartialEq>(
+/// Groups the submitted objects by their result, and passes the beacon node's error for each failed one to `note`.
+pub(crate) fn record_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,
     note: impl Fn(K, &str),
 ) -> Vec<SubmitResult<K>> {
-    match result {
-        Ok(failures) => split_by_refusal(&all, &failures, note),
+    let failures = match result {
+        Ok(failures) => failures,
         Err(error) => {
-            let said = error.to_string();
-            all.iter().for_each(|object| note(*object, &said));
+            let message = error.to_string();
+            all.iter().for_each(|object| note(*object, &message));
             tracing::warn!(count = all.len(), %error, "submission failed");
             let refused = error.is_refused();
-            vec![(all, Err(if refused { SubmitError::Refused } else { SubmitError::Unanswered }))]
+            return vec![(all, Err(if refused { SubmitError::Refused } else { SubmitError::Unanswered }))];
         }
-    }
-}
-
-/// Whether the same request may succeed later.
-fn is_unanswered(error: &BeaconError) -> bool {
-    !error.is_refused() && !matches!(error, BeaconError::Unsendable { .. })
-}
-
-fn split_by_refusal<K: Copy + PartialEq>(
-    all: &[K],
-    failures: &Refused,
-    note: impl Fn(K, &str),
-) -> Vec<SubmitResult<K>> {
+    };
     let mut refused = Vec::new();
-    for failure in failures {
+    for failure in &failures {
         if let Some(object) = all.get(failure.index) {
             note(*object, &failure.message);
             refused.push(*object);
@@ -400,81 +226,7 @@ fn split_by_refusal<K: Copy + PartialEq>(
     answers.into_iter().filter(|(objects, _)| !objects.is_empty()).collect()
 }
 
-async fn send_attestations(
-    beacon: &BeaconNodes,
-    rules: &ChainRules,
-    objects: &[SignedObject],
-) -> Result<Refused, BeaconError> {
-    let slot = objects.first().map_or_else(Default::default, |object| object.duty.slot);
-    let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
-    if fork.has_electra_attestations() {
-        let single: Vec<_> = objects.iter().filter_map(to_single_attestation).collect();
-        let done = beacon.submit_attestations(fork, Attestations::Single(&single)).await;
-        return done.map(|done| done.refused);
-    }
-    let committee: Vec<_> = objects.iter().filter_map(to_pre_electra_attestation).collect();
-    let done = beacon.submit_attestations(fork, Attestations::Committee(&committee)).await;
-    done.map(|done| done.refused)
-}
-
-fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
-    let SigningObject::Attestation(data) = &object.object else { return None };
-    Some(SingleAttestation {
-        committee_index: object.duty.committee_index,
-        attester_index: object.duty.validator_index,
-        data: *data,
-        signature: object.signature,
-    })
-}
-
-fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
-    let SigningObject::Attestation(data) = &object.object else { return None };
-    let length = usize::try_from(object.duty.committee_length).ok()?;
-    let mut aggregation_bits = BitList::with_capacity(length).ok()?;
-    aggregation_bits.set(usize::try_from(object.duty.validator_committee_index).ok()?, true).ok()?;
-    Some(Attestation { aggregation_bits, data: *data, signature: object.signature })
-}
-
-async fn send_sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
-    let message = |object: &SignedObject| {
-        let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
-        Some(SyncCommitteeMessage {
-            slot: object.duty.slot,
-            beacon_block_root: *beacon_block_root,
-            validator_index: object.duty.validator_index,
-            signature: object.signature,
-        })
-    };
-    let messages: Vec<_> = objects.iter().filter_map(message).collect();
-    beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::Cell;
-    use std::future::ready;
-
-    use super::*;
-
-    /// How a block ends whose publication is answered so, which the chain has at the look with number `known`, where there is time for
-    /// `looks`; and how often it was looked.
-    async fn round_end_millis(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
-        let count = Cell::new(0);
-        let knows = || {
-            count.set(count.get() + 1);
-            ready(count.get() >= known)
-        };
-        let is_out = publish_or_confirm(ready(answer), knows, || ready(count.get() < polls)).await;
-        assert!(is_out.is_ok() || is_out == answer);
-        (is_out.is_ok(), count.get())
-    }
-
-    /// Only the leader's beacon node has the rest of a local block that was decided in its blinded form; it takes a moment to come round.
-    #[tokio::test]
-    async fn a_refused_block_that_the_chain_has_by_the_end_of_the_slot_is_out() {
-        assert_eq!(end_of(Ok(()), 1, 9).await, (true, 0), "taken");
-        assert_eq!(end_of(Err("known"), 1, 9).await, (true, 1), "there already");
-        assert_eq!(end_of(Err("no payload"), 4, 9).await, (true, 4), "there a moment later");
-        assert_eq!(end_of(Err("no payload"), 10, 9).await, (false, 9), "not there when the slot ends");
-    }
+/// Returns `true` if no beacon node answered, so that the same request may succeed later.
+pub(crate) fn is_unanswered(error: &BeaconError) -> bool {
+    !error.is_refused() && !matches!(error, BeaconError::Unsendable { .. })
 }

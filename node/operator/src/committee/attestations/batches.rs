@@ -1,7 +1,6 @@
 //! The steps that the votes of all committees of a slot share: one commit of the signing history, one verification and one request for those
 //! that are ready together (`decisions/0121-committees-share-their-steps.md`).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,15 +8,18 @@ use beacon::BeaconNodes;
 use duty::{Recombined, Signed, Watermark};
 use futures::future::join_all;
 use tokio::time::Instant;
-use types::{PublicKeyBytes, Root, RunnerRole, Slot};
+use types::{PublicKeyBytes, RunnerRole, Slot};
 
+use crate::batching::group_by;
 use crate::batching::slot_batcher::{MaxWait, PendingRequest, Reservation, SlotBatcher, answer_in_order};
 use crate::clock::{SlotClock, unix_millis};
+use crate::committee::attestations::submit::{SubmissionBatcher, submit_batch};
 use crate::committee::duties::deadlines;
 use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob, RecombineWorker};
 use crate::committee::signing::signer::{AttestationJob, Signer};
-use crate::committee::submit::{SubmissionBatcher, submit_batch};
+use crate::committee::{Interpreter, Run};
 use crate::pool::Priority;
+use crate::state::ranks::Rank;
 
 /// How long votes wait for each other at each step.
 #[derive(Debug, Clone, Copy)]
@@ -90,7 +92,8 @@ impl AttestationBatches {
                     let places = slots.into_iter().map(|slot| submitters.reserve(slot, until));
                     results.into_iter().zip(places).collect()
                 };
-                join_all(by_root(batch).into_iter().map(|group| answer_in_order(group, recombine))).await;
+                join_all(split_by_root(batch).into_iter().map(|group| answer_in_order(group, recombine)))
+                    .await;
             }
         });
         Self { watermarks, signing, recombining, submitting, clock }
@@ -109,18 +112,20 @@ impl AttestationBatches {
 }
 
 /// Each of few roots is worked on by itself, so that attestations do not wait for sync committee messages. Many roots share one batch.
-fn by_root<A>(
+fn split_by_root<A>(
     batch: Vec<PendingRequest<(Slot, RecombineJob), A>>,
 ) -> Vec<Vec<PendingRequest<(Slot, RecombineJob), A>>> {
-    let mut groups: Vec<Vec<_>> = Vec::new();
-    let mut places: BTreeMap<Option<Root>, usize> = BTreeMap::new();
-    for asked in batch {
-        let ((_, parts), _) = &asked;
-        let place = *places.entry(parts.tasks.first().map(|task| task.slot.root)).or_insert(groups.len());
-        match groups.get_mut(place) {
-            Some(group) => group.push(asked),
-            None => groups.push(vec![asked]),
-        }
-    }
+    let groups = group_by(batch, |((_, job), _)| job.tasks.first().map(|task| task.id.root));
     if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
+}
+
+impl Interpreter {
+    /// Announces a committee duty that begins, so that aggregators, the outbox and the shared batches wait for it.
+    pub(crate) fn announce_committee_duty(&self, run: &mut Run) {
+        self.decided.begin(run.id.slot);
+        if run.duty.rank == Rank::Established {
+            run.reservations = self.context.batches.reserve(run.id.slot);
+        }
+        run.reservations.recombining.take_if(|_| run.id.slot < self.isolated_until);
+    }
 }

@@ -7,9 +7,9 @@
 //! aggregators wait a while for the votes of their own committee.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use common::sync::Mutex;
 use duty::{SignRequest, SigningObject};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -33,19 +33,19 @@ pub(crate) struct DecidedAttestation {
 /// The last votes of one committee.
 #[derive(Debug, Default)]
 pub(crate) struct DecidedAttestations {
-    votes: Mutex<BTreeMap<Slot, DecidedAttestation>>,
+    by_slot: Mutex<BTreeMap<Slot, DecidedAttestation>>,
     /// Slots whose votes are on their way to the beacon nodes, and since when.
     in_flight: watch::Sender<BTreeMap<Slot, Instant>>,
 }
 
 impl DecidedAttestations {
     /// Notes the decision that is about to be signed.
-    pub(crate) fn note(&self, request: &SignRequest) {
-        let mut cast = None;
+    pub(crate) fn record(&self, request: &SignRequest) {
+        let mut decided = None;
         for task in &request.tasks {
             match task.object {
                 SigningObject::Attestation(data) => {
-                    cast = Some(DecidedAttestation {
+                    decided = Some(DecidedAttestation {
                         attestation: Some(data),
                         head: data.beacon_block_root,
                         ended: None,
@@ -53,15 +53,15 @@ impl DecidedAttestations {
                     break;
                 }
                 SigningObject::SyncMessage(head) => {
-                    cast = Some(DecidedAttestation { attestation: None, head, ended: None });
+                    decided = Some(DecidedAttestation { attestation: None, head, ended: None });
                 }
             }
         }
-        let Some(cast) = cast else { return };
-        let mut votes = self.lock();
-        votes.insert(request.slot, cast);
-        while votes.len() > SLOTS {
-            votes.pop_first();
+        let Some(decided) = decided else { return };
+        let mut by_slot = self.by_slot.lock();
+        by_slot.insert(request.slot, decided);
+        while by_slot.len() > SLOTS {
+            by_slot.pop_first();
         }
     }
 
@@ -77,14 +77,14 @@ impl DecidedAttestations {
 
     /// The beacon nodes have the votes of this slot, or will not get any.
     pub(crate) fn end(&self, slot: Slot) {
-        if let Some(cast) = self.lock().get_mut(&slot) {
-            cast.ended.get_or_insert_with(Instant::now);
+        if let Some(decided) = self.by_slot.lock().get_mut(&slot) {
+            decided.ended.get_or_insert_with(Instant::now);
         }
         self.in_flight.send_if_modified(|slots| slots.remove(&slot).is_some());
     }
 
     /// Waits until no votes of this slot are under way.
-    pub(crate) async fn ended(&self, slot: Slot) {
+    pub(crate) async fn wait_until_ended(&self, slot: Slot) {
         // It fails when the sender is gone, which is here.
         let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
@@ -96,22 +96,18 @@ impl DecidedAttestations {
             && let Some(rest) = longest.checked_sub(age)
         {
             // Votes that take longer wait for something else than the processor.
-            let _ = timeout(rest, self.ended(slot)).await;
+            let _ = timeout(rest, self.wait_until_ended(slot)).await;
         }
     }
 
     /// What was decided for this slot, if anything was.
-    pub(crate) fn of(&self, slot: Slot) -> Option<DecidedAttestation> {
-        self.lock().get(&slot).copied()
+    pub(crate) fn get(&self, slot: Slot) -> Option<DecidedAttestation> {
+        self.by_slot.lock().get(&slot).copied()
     }
 
     /// The head that was decided for each of the last slots.
     pub(crate) fn heads(&self) -> Vec<(Slot, Root)> {
-        self.lock().iter().map(|(slot, cast)| (*slot, cast.head)).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Slot, DecidedAttestation>> {
-        self.votes.lock().unwrap_or_else(PoisonError::into_inner)
+        self.by_slot.lock().iter().map(|(slot, decided)| (*slot, decided.head)).collect()
     }
 }
 
@@ -123,11 +119,11 @@ mod tests {
     #[tokio::test]
     async fn aggregators_wait_for_votes_that_are_under_way_and_for_no_others() {
         let votes = DecidedAttestations::default();
-        assert_eq!(votes.ended(Slot(1)).now_or_never(), Some(()), "nobody votes");
+        assert_eq!(votes.wait_until_ended(Slot(1)).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));
-        assert_eq!(votes.ended(Slot(2)).now_or_never(), Some(()));
-        assert_eq!(votes.ended(Slot(1)).now_or_never(), None);
-        let (waited, ()) = tokio::join!(votes.ended(Slot(1)), async { votes.end(Slot(1)) });
+        assert_eq!(votes.wait_until_ended(Slot(2)).now_or_never(), Some(()));
+        assert_eq!(votes.wait_until_ended(Slot(1)).now_or_never(), None);
+        let (waited, ()) = tokio::join!(votes.wait_until_ended(Slot(1)), async { votes.end(Slot(1)) });
         assert_eq!(waited, ());
         (1..100).for_each(|slot| votes.begin(Slot(slot)));
         assert_eq!(votes.in_flight.borrow().len(), SLOTS);

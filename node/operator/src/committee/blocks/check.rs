@@ -10,9 +10,9 @@ use types::beacon::AnyProposedBlock;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{Address, OperatorId, Root, Round, Slot, Thresholds};
 
+use crate::committee::Context;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
-use crate::committee::context::Context;
 use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::Parent;

@@ -4,14 +4,15 @@
 //! **Bound**: one authorisation for each configured builder and proposal to come; those of past slots leave when the next is kept.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use beacon::{BuilderConfig, BuilderEntry, BuilderPreferences};
+use common::sync::Mutex;
 use types::beacon::gloas::preferences::SignedBuilderRequestAuth;
 use types::{Slot, ValidatorIndex};
 
+use crate::committee::Context;
 use crate::committee::blocks::settings::Proposals;
-use crate::committee::context::Context;
 use crate::ledger::scope::Scope;
 
 /// By proposal. A reorganisation can give its slot to another validator.
@@ -23,7 +24,7 @@ pub(crate) struct Authorisations(Mutex<Held>);
 
 impl Authorisations {
     fn keep(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         held.retain(|(slot, _), _| *slot >= now);
         let of_proposal = held.entry((auth.message.slot, validator)).or_default();
         if !of_proposal.iter().any(|known| known.message == auth.message) {
@@ -33,7 +34,7 @@ impl Authorisations {
 
     /// What the request for this validator's block says of builders.
     fn config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
-        let held = self.lock().get(&(slot, validator)).cloned().unwrap_or_default();
+        let held = self.0.lock().get(&(slot, validator)).cloned().unwrap_or_default();
         let mut builders = Vec::new();
         for builder in &settings.builders {
             let Some(auth) = held.iter().find(|auth| auth.message.data == builder.auth_data) else {
@@ -53,10 +54,6 @@ impl Authorisations {
             });
         }
         BuilderConfig { min_bid: settings.min_bid, builders }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Held> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -147,7 +144,7 @@ mod tests {
         assert_eq!((config.min_bid, terms), (5, vec![("a", 5, 90), ("c", 0, 120)]));
         held.keep(Slot(10), proposer, &auth(2, 10));
         assert_eq!(
-            held.lock().values().flatten().count(),
+            held.0.lock().values().flatten().count(),
             1,
             "past slots have left, and nothing is kept twice"
         );

@@ -12,12 +12,12 @@ use qbft::Value;
 use types::consensus_data::ProposerConsensusData;
 use types::{Decode, MsgType, OperatorId, QbftMessage, QbftMessageType, Root, Round, SignedSsvMessage};
 
+use crate::committee::Context;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::check::{BlockSummary, Objection};
 use crate::committee::blocks::first_round::{FirstRound, Heard, Held, OwnBlock, Verdict};
 use crate::committee::blocks::round_times::RoundTimes;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
-use crate::committee::context::Context;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 
@@ -260,9 +260,8 @@ impl BlockWatch {
             .block(context.clock.rules().network.preset)
             .ok()?;
         let claims = BlockSummary::of(&block, None);
-        let payee = claims
-            .unexpected_payee(&context.enforceable_fee_recipients(&self.validator, slot))
-            .map(|_| Objection::Payee);
+        let owed_to = context.enforceable_fee_recipients(&self.validator, slot);
+        let payee = claims.unexpected_payee(&owed_to).map(|_| Objection::Payee);
         let objection = match context.parent_objection(claims.parent, slot) {
             Some(Objection::OldParent) => Some(Objection::OldParent),
             parent => payee.or(parent),

@@ -4,12 +4,14 @@
 
 use std::sync::Arc;
 
+use duty::Input;
 use qbft::Instance;
 use types::rules::{ChainRules, RoundEnd};
 use types::{CommitteeId, OperatorId, Round, RunnerRole, Slot, SsvFork};
 
-use crate::committee::context::Context;
+use crate::clock::unix_millis;
 use crate::committee::duties::deadlines::cut_off;
+use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
 use crate::state::directory::Committee;
 
 /// The part of a quick round by which two operators' clocks may differ: 1 s of 2 s.
@@ -110,6 +112,47 @@ impl SlotLeaders {
         match rules.round_end(self.slot, role, round)? {
             RoundEnd::SinceSlotStart(millis) => Some(millis),
             RoundEnd::SinceRoundEntry(_) => None,
+        }
+    }
+}
+
+impl Interpreter {
+    /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be skipped.
+    pub(crate) fn skippable_round(&self, run: &Run) -> Option<Skip> {
+        let instance = run.duty.runner.instance()?;
+        if instance.state().decided || instance.state().accepted_proposal.is_some() {
+            return None;
+        }
+        let leaders = SlotLeaders::with_silent(&self.context, self.committee, run.id.slot)?;
+        leaders.skip(self.context.clock.rules(), run.id.role(), instance)
+    }
+
+    /// Returns the timeout that ends a silent leader's round, if the round may be skipped at once. If it may be
+    /// skipped only later, schedules a [`CommitteeEvent::MaySkip`] for that time.
+    pub(crate) fn skip_silent_leader(&self, run: &mut Run) -> Option<Input> {
+        let Skip { round, leader, from } =
+            self.skippable_round(run).filter(|skip| skip.round > run.skipped)?;
+        run.skipped = round;
+        let id = run.id;
+        tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.committee, %round, %leader, "skipping a silent leader");
+        let Some(millis) = from else { return Some(Input::Timeout { round }) };
+        let at = self.context.clock.start_of(id.slot).saturating_add(millis);
+        self.send_at(at, CommitteeEvent::MaySkip { id, round });
+        None
+    }
+
+    /// Reports a committee duty's decision to the quorum watch, which learns from it which operators are silent
+    /// and whether the other operators skip silent leaders too.
+    pub(crate) fn note_decided_round(&self, run: &Run, round: Round) {
+        if run.id.role() != RunnerRole::Committee {
+            return;
+        }
+        let (clock, quorums, slot) = (&self.context.clock, &self.context.guards.quorums, run.id.slot);
+        quorums.record_decision(self.committee, slot);
+        if run.skipped >= Round::FIRST {
+            let millis = unix_millis().saturating_sub(clock.start_of(slot));
+            let together = round > Round::FIRST && is_before_first_timeout(clock.rules(), slot, millis);
+            quorums.record_leader_skip(self.committee, slot, together);
         }
     }
 }

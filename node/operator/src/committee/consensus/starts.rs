@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use duty::{End, FailureReason, Input};
 use sha2::{Digest, Sha256};
 use tokio::sync::{mpsc, oneshot};
 use types::{CommitteeId, MessageId, RunnerRole, Slot};
 use vault::ConsensusStart;
 
-use crate::committee::duties::run::Assignment;
 use crate::committee::signing::signer::Signer;
+use crate::committee::{Assignment, Interpreter, Run};
 
 /// Requests that wait.
 const QUEUE: usize = 1024;
@@ -108,6 +109,22 @@ async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
                 let _ = answer.send(begun == Some(ConsensusStart::Started));
             }
         }
+    }
+}
+
+impl Interpreter {
+    /// Records the start of a duty's consensus in the background, and tells the runner whether it may take part.
+    pub(crate) fn record_consensus_start(&self, run: &Run) {
+        let committee = self.committee;
+        let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);
+        self.answer_later(run.id, |context| async move {
+            let may_participate = context.starts.may_participate(key).await;
+            if !may_participate && key.role == RunnerRole::Committee {
+                let refused = End::Failed(FailureReason::SigningRefused);
+                context.record_committee_duty_result(key.slot, committee, refused);
+            }
+            Some(Input::ConsensusPermitted(may_participate))
+        });
     }
 }
 

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use duty::{End, FailureReason};
+use duty::{DutyPhase, End, FailureReason, Outcome};
 use journal::{DutyRecord, Waited};
 use types::{CommitteeId, OperatorId, RunnerRole, Slot, ValidatorIndex};
 
-use crate::clock::unix_micros;
-use crate::committee::context::Context;
-use crate::committee::duties::run::Run;
+use crate::committee::duties::run::DataStatus;
+use crate::committee::{Context, Interpreter, Run};
 use crate::safety::results::Failure;
 use crate::safety::slowness::SlowParty;
 use crate::state::ranks::Rank;
@@ -49,7 +48,8 @@ impl Context {
             self.guards.quorums.record_no_decision(committee, slot);
         }
         if end == End::Submitted
-            || (self.counts_as_node_failure(run.rank, run.id.slot) && !run.waits_for_riders())
+            || (self.counts_as_node_failure(run.duty.rank, run.id.slot)
+                && !run.is_submitted_with_lower_ranks())
         {
             self.record_committee_duty_result(slot, committee, end);
         }
@@ -128,7 +128,7 @@ impl Context {
         // them no speed would have helped.
         let is_hopeless = !reason.is_own() && missing.len() > tolerated;
         let slow = self.slow_dependency(reason, slot, Some(&vote), is_hopeless);
-        let since_the_slot = Duration::from_micros(self.clock.micros_into(slot, unix_micros()));
+        let since_the_slot = Duration::from_micros(self.micros_since(slot));
         if reason.is_own() || slow.is_some() || (!is_hopeless && self.signer.is_slow(since_the_slot)) {
             return Failure { slow, ..Failure::own(reason) };
         }
@@ -143,7 +143,7 @@ impl Context {
         vote: Option<&DutyRecord>,
         is_hopeless: bool,
     ) -> Option<SlowParty> {
-        let (now, lag) = (self.clock.micros_into(slot, unix_micros()), self.guards.lag());
+        let (now, lag) = (self.micros_since(slot), self.guards.lag());
         let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
         // Once a beacon node has answered with an error, it is not slow but failing.
         if let Some(vote) = vote.filter(|vote| vote.beacon_answer.is_none() || vote.micros.data.is_some()) {
@@ -158,6 +158,37 @@ impl Context {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
         SlowParty::of(reason, waited, lag, self.clock.rules().network.slot_millis())
+    }
+}
+
+impl Interpreter {
+    /// Records the outcome of one validator's duty in the ledger and the log. The first success and the first
+    /// failure of a committee duty are also reported to the node's health checks.
+    pub(crate) fn note_outcome(&mut self, run: &mut Run, outcome: Outcome, data: DataStatus) {
+        let Outcome { validator, role, mut end } = outcome;
+        let (ledger, slot) = (&self.context.ledger, run.id.slot);
+        let now = Some(self.context.micros_since(slot));
+        if let End::Failed(reason) = &mut end {
+            *reason = data.root_cause(*reason);
+        }
+        if end == End::Submitted {
+            ledger.update_record(slot, (validator, role), |record| record.micros.submitted = now);
+        } else if matches!(end, End::Failed(reason) if reason.phase() == DutyPhase::Submission) {
+            ledger.update_record(slot, (validator, role), |record| record.micros.failed = now);
+        }
+        ledger.end(slot, validator, role, end);
+        match end {
+            End::Submitted => tracing::debug!(%slot, %validator, ?role, "duty submitted"),
+            End::NotSelected => tracing::trace!(%slot, %validator, ?role, "not selected"),
+            End::Failed(reason) => {
+                tracing::debug!(%slot, %validator, ?role, %reason, "not submitted");
+                self.failed.add(slot, run.id.role(), reason, validator);
+            }
+        }
+        if run.take_first_result(end) {
+            self.context.precedence.end(slot, self.committee);
+            self.context.record_run_result(run, end);
+        }
     }
 }
 

@@ -25,6 +25,7 @@ struct Attesting {
 }
 
 /// Who may go on, and when.
+#[derive(Default)]
 pub(crate) struct Precedence {
     attesting: watch::Sender<Option<Attesting>>,
     for_attestations: RankPermits,
@@ -37,19 +38,9 @@ struct RankPermits {
     last: Semaphore,
 }
 
-impl RankPermits {
-    fn new() -> Self {
-        Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
-    }
-}
-
-impl Default for Precedence {
+impl Default for RankPermits {
     fn default() -> Self {
-        Self {
-            attesting: watch::Sender::new(None),
-            for_attestations: RankPermits::new(),
-            for_other_duties: RankPermits::new(),
-        }
+        Self { unproven: Semaphore::new(MAX_CONCURRENT_JOBS), last: Semaphore::new(MAX_CONCURRENT_JOBS) }
     }
 }
 

@@ -1,19 +1,20 @@
-//! The duty machines as one: a committee's vote ([`CommitteeRunner`]), what a validator only signs ([`SignOnly`]), and every other duty ([`Runner`]).
+//! One interface to the three kinds of duty runner: [`CommitteeRunner`], [`SignOnly`] and [`Runner`].
 
 use duty::runner::Plan;
 use duty::sign_only::SignOnly;
 use duty::{CommitteeRunner, Input, Runner, Step};
 use types::beacon::ValidatorRegistration;
+use types::beacon::gloas::preferences::ProposerPreferences;
 use types::{MessageId, Slot, ValidatorDuty};
 
-/// The runner of one duty.
+/// The state machine of one duty.
 pub(crate) enum DutyRunner {
     /// Attestations and sync committee messages of a committee.
-    Vote(Box<CommitteeRunner>),
-    /// What a validator only signs, from Gloas on.
+    Committee(Box<CommitteeRunner>),
+    /// Gloas duties without consensus: payload attestations and proposer preferences.
     SignOnly(Box<SignOnly>),
-    /// Any other duty.
-    Runner(Box<Runner>),
+    /// Block proposals, aggregations, sync committee contributions, validator registrations and exits.
+    Other(Box<Runner>),
 }
 
 impl DutyRunner {
@@ -25,7 +26,7 @@ impl DutyRunner {
         }
     }
 
-    /// The name that messages of this duty carry.
+    /// Returns the ID that the duty's SSV messages carry.
     pub(crate) fn message_id(&self) -> MessageId {
         match self {
             Self::Vote(runner) => runner.controller().id(),
@@ -34,7 +35,7 @@ impl DutyRunner {
         }
     }
 
-    /// Its consensus, once that has begun.
+    /// Returns the duty's QBFT instance, once consensus has begun.
     pub(crate) fn instance(&self) -> Option<&qbft::Instance> {
         let controller = match self {
             Self::Vote(runner) => runner.controller(),
@@ -44,7 +45,7 @@ impl DutyRunner {
         controller.instance(self.slot())
     }
 
-    /// The entries that end with an outcome each.
+    /// Returns the validator duties that this runner performs. Each ends with its own outcome.
     pub(crate) fn entries(&self) -> &[ValidatorDuty] {
         match self {
             Self::Vote(runner) => &runner.duty().validator_duties,
@@ -53,7 +54,7 @@ impl DutyRunner {
         }
     }
 
-    /// Whether the operators have to agree on something.
+    /// Returns `true` if the duty runs QBFT consensus.
     pub(crate) const fn has_consensus(&self) -> bool {
         match self {
             Self::Vote(_) => true,
@@ -62,29 +63,32 @@ impl DutyRunner {
         }
     }
 
-    /// What is registered with builders, if that is the duty.
+    /// Returns `true` for payload attestations and proposer preferences.
+    pub(crate) const fn is_sign_only(&self) -> bool {
+        matches!(self, Self::SignOnly(_))
+    }
+
+    /// Returns the validator registration to be signed, if this is a registration duty.
     pub(crate) const fn registration(&self) -> Option<&ValidatorRegistration> {
+        let Self::Other(runner) = self else { return None };
+        if let Plan::Registration(_, registration) = runner.plan() { Some(registration) } else { None }
+    }
+
+    /// Returns the proposer preferences to be signed, if this is a preferences duty.
+    pub(crate) fn preferences(&self) -> Option<&ProposerPreferences> {
+        if let Self::SignOnly(runner) = self { runner.preferences() } else { None }
+    }
+
+    /// Replaces the gas limit in the duty's validator registration or proposer preferences.
+    pub(crate) fn set_gas_limit(&mut self, gas_limit: u64) {
         match self {
-            Self::Runner(runner) => match runner.plan() {
-                Plan::Registration(_, registration) => Some(registration),
-                Plan::Proposal(_)
-                | Plan::Aggregation(_)
-                | Plan::Contribution(_)
-                | Plan::AggregatorCommittee(_)
-                | Plan::Exit(..) => None,
-            },
-            Self::Vote(_) | Self::SignOnly(_) => None,
+            Self::Committee(_) => {}
+            Self::SignOnly(runner) => runner.set_gas_limit(gas_limit),
+            Self::Other(runner) => runner.set_gas_limit(gas_limit),
         }
     }
 
-    /// Takes over what a newer runner of the same duty knows better.
-    pub(crate) fn renew(&mut self, newer: &Self) {
-        if let (Self::SignOnly(runner), Self::SignOnly(newer)) = (self, newer) {
-            runner.renew(newer);
-        }
-    }
-
-    /// Whether every entry has its outcome, and nothing more is to come.
+    /// Returns `true` if every validator duty has its outcome and the runner has nothing left to do.
     pub(crate) fn has_ended(&self) -> bool {
         match self {
             Self::Vote(runner) => runner.is_finished(),
@@ -93,7 +97,7 @@ impl DutyRunner {
         }
     }
 
-    /// Messages that found no place to wait.
+    /// Returns how many messages the runner dropped because its queue of waiting messages was full.
     pub(crate) const fn dropped_messages(&self) -> u64 {
         match self {
             Self::Vote(runner) => runner.dropped_messages(),
@@ -102,7 +106,7 @@ impl DutyRunner {
         }
     }
 
-    /// Feeds one input.
+    /// Feeds one input to the runner and returns its effects.
     pub(crate) fn step(&mut self, input: Input) -> Step {
         match self {
             Self::Vote(runner) => runner.step(input),

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use types::RunnerRole;
 
-use crate::committee::duties::run::RunId;
-use crate::committee::{CommitteeEvent, Mailbox, Start};
+use crate::committee::{CommitteeEvent, Mailbox, RunId, Start};
 
 /// Duties that begin together.
 const BATCH_SIZE: usize = 64;

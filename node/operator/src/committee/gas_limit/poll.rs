@@ -115,7 +115,7 @@ impl GasPoll {
     }
 
     /// Counts a message of this duty. The operator's signature is enough: it says what its operator wants.
-    pub(crate) fn hear(&mut self, message: &SignedSsvMessage) {
+    pub(crate) fn receive(&mut self, message: &SignedSsvMessage) {
         if let [signer] = message.operator_ids.as_slice()
             && message.ssv_message.msg_type == MsgType::PartialSignature
             && let Ok(bundle) = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)

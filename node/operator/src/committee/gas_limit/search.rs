@@ -8,7 +8,7 @@ use std::sync::Arc;
 use tokio::sync::Mutex;
 use types::{Root, Slot};
 
-use crate::committee::context::Context;
+use crate::committee::Context;
 use crate::committee::gas_limit::poll::Draft;
 use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;

@@ -8,10 +8,7 @@ use journal::Party;
 use network::{PublishError, Topic};
 use types::{CommitteeId, Decode, MsgType, QbftMessage, Round, RunnerRole, SignedSsvMessage, Slot, Wire};
 
-use crate::clock::unix_micros;
-use crate::committee::context::Context;
-use crate::committee::duties::run::{Run, RunId, warn};
-use crate::ledger::Ledger;
+use crate::committee::{Context, Run, RunId};
 use crate::ledger::scope::Scope;
 use crate::pool::Priority;
 use crate::safety::waits::CallTimer;
@@ -33,12 +30,12 @@ pub(crate) struct Outgoing {
 
 impl Outgoing {
     pub(crate) const fn of(run: &Run, message: qbft::Unsigned, can_wait: bool) -> Self {
-        Self { id: run.id, scope: run.scope, message, can_wait, rank: run.rank }
+        Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
     /// Says in the record of its duty that it was given up: the duty's reason alone would blame the other operators.
-    pub(crate) fn note_unsent(&self, ledger: &Ledger) {
-        ledger.update_records(self.scope, |record| warn(record, Warning::NotPublished));
+    pub(crate) fn note_unsent(&self, context: &Context) {
+        context.note_warning(self.scope, Warning::NotPublished);
     }
 
     /// The round of a consensus message; `None` for partial signatures.
@@ -73,10 +70,9 @@ impl Broadcaster {
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
             if is_out {
-                let micros = self.context.clock.micros_into(id.slot, unix_micros());
-                ledger.record_message(id.slot, self.committee, message, micros);
+                ledger.record_message(id.slot, self.committee, message, self.context.micros_since(id.slot));
             } else {
-                ledger.update_records(*scope, |record| warn(record, Warning::NotPublished));
+                self.context.note_warning(*scope, Warning::NotPublished);
             }
         }
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
@@ -113,7 +109,7 @@ impl Broadcaster {
                 Ok(message) => signed.push((id, scope, message)),
                 Err(error) => {
                     tracing::error!(slot = %id.slot, committee = %self.committee, %error, "cannot sign outgoing message");
-                    self.context.ledger.update_records(scope, |record| warn(record, Warning::NotPublished));
+                    self.context.note_warning(scope, Warning::NotPublished);
                 }
             }
         }

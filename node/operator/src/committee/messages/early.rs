@@ -13,7 +13,7 @@ use std::collections::{BTreeSet, VecDeque};
 use duty::{Quota, Quotas};
 use types::{SignedSsvMessage, Slot};
 
-use crate::committee::duties::run::RunId;
+use crate::committee::RunId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
 /// What is held of one operator: the first messages of a slot, which come before its duties are prepared, have one bundle of the largest size

@@ -12,11 +12,10 @@ use tokio::task::JoinHandle;
 use types::Round;
 
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::context::Context;
 use crate::committee::duties::deadlines::is_over;
-use crate::committee::duties::run::RunId;
 use crate::committee::messages::broadcast::{Broadcaster, JOB, Outgoing, Sent};
 use crate::committee::messages::early::MAX_VALIDATORS;
+use crate::committee::{Context, RunId};
 use crate::drops::DropReason;
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
@@ -60,7 +59,7 @@ impl Outbox {
         if queue.len() >= QUEUE_CAPACITY
             && let Some(oldest) = queue.pop_front()
         {
-            oldest.note_unsent(&self.context.ledger);
+            oldest.note_unsent(&self.context);
             self.context.drops.count(DropReason::OutboxFull, 1);
         }
         queue.push_back(message);
@@ -117,7 +116,7 @@ fn give_up(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(
     queue.retain(|one| {
         let is_stale = is_stale(one);
         if is_stale {
-            one.note_unsent(&context.ledger);
+            one.note_unsent(context);
             context.drops.count(DropReason::OutboxLate, 1);
         }
         !is_stale

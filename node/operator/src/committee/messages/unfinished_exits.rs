@@ -13,7 +13,8 @@ use qbft::Unsigned;
 use tokio::time::Instant;
 use types::RunnerRole;
 
-use crate::committee::duties::run::RunId;
+use crate::committee::messages::broadcast::Outgoing;
+use crate::committee::{Committee, RunId};
 
 /// 100 slots of 12 s. The Go node remembers 34, Anchor 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
@@ -45,7 +46,7 @@ impl UnfinishedExits {
     }
 
     /// A message of a duty was accepted, and so relayed.
-    pub(crate) fn heard(&mut self, id: &RunId) {
+    pub(crate) fn note_received(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
             exit.is_prompted |= exit.last + PEER_MEMORY <= now;
@@ -67,5 +68,23 @@ impl UnfinishedExits {
         let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
         let (id, exit) = self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_prompted, due_at(exit)))?;
         (exit.is_prompted || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
+    }
+}
+
+impl Committee {
+    /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide limit allows it.
+    pub(crate) fn repeat_exits(&mut self) {
+        let is_wanted = |id: &RunId| {
+            let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
+            self.runs.contains_key(id) && self.context.exits.is_pending(request)
+        };
+        if let Some((id, message)) = self.interpreter.exits.due(is_wanted)
+            && self.context.exits.claim_repetition()
+        {
+            self.interpreter.exits.sent(id, message.clone());
+            if let Some(run) = self.runs.get(&id) {
+                self.interpreter.outbox.push(Outgoing::of(run, message, true));
+            }
+        }
     }
 }

@@ -1,9 +1,10 @@
 //! From partial signatures to whole ones, on the crypto pool.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use crypto::threshold::CoefficientCache;
 use duty::{CommitteeKeys, RecombineTask, Recombined, recombine_each};
 use types::CommitteeId;
@@ -106,7 +107,7 @@ impl RecombineWorker {
         let tasks: Vec<_> =
             all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
         #[cfg(test)]
-        self.batches.lock().unwrap_or_else(PoisonError::into_inner).push(tasks.len());
+        self.batches.lock().push(tasks.len());
         let mut cache = self.coefficients.take();
         let mut made = recombine_each(&tasks, &mut cache, &mut rand::rng()).into_iter();
         self.coefficients.give_back(cache);
@@ -129,11 +130,11 @@ impl CoefficientCaches {
     const CAPACITY: usize = 8;
 
     fn take(&self) -> CoefficientCache {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop().unwrap_or_default()
+        self.0.lock().pop().unwrap_or_default()
     }
 
     fn give_back(&self, cache: CoefficientCache) {
-        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.0.lock();
         if kept.len() < Self::CAPACITY {
             kept.push(cache);
         }

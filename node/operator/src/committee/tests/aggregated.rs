@@ -1,4 +1,4 @@
-//! Aggregates are of the votes that the committee cast.
+//! Aggregates are of the votes that the committee decided.
 
 use test_support::until;
 use types::TreeHash;
@@ -6,8 +6,8 @@ use types::beacon::{AnyContribution, AttestationData};
 
 use super::promise::run;
 use super::*;
+use crate::committee::aggregates::WantedAggregates;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::committee::fetch::aggregates;
 use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
 
 /// A block that comes close to the votes is the head for some beacon nodes, and not yet for others.
@@ -18,17 +18,17 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
     world.context.beacon.chain().await.unwrap();
     run(&mut world).await;
     let (slot, vote) = (world.slot, world.vote());
-    let cast = world.committee.interpreter.decided().of(slot);
+    let decided = world.committee.interpreter.decided.get(slot);
     let before = node.seen("/").len();
     let questions = || -> Vec<String> {
         let seen = node.seen("/").into_iter().skip(before).filter(|seen| VOTES.contains(&seen.path.as_str()));
         seen.map(|seen| format!("{}?{}", seen.path, seen.query)).collect()
     };
 
-    let wanted = (&[CommitteeIndex(3)][..], &[2][..]);
+    let wanted = WantedAggregates { slot, committees: vec![CommitteeIndex(3)], subcommittees: vec![2] };
     let asked = until("three questions", async || questions().len() >= 3);
     tokio::select! {
-        found = aggregates(&world.context, slot, wanted, cast, &|_| ()) => panic!("the node has none: {found:?}"),
+        found = wanted.fetch(&world.context, decided, &|_| ()) => panic!("the node has none: {found:?}"),
         () = asked => {}
     }
     let data = AttestationData::of_vote(&vote, slot, CommitteeIndex(0));
@@ -42,7 +42,7 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
     assert!(
         asked[1].contains("aggregate_attestation") && asked[1].contains(&data.tree_hash_root().to_string())
     );
-    assert_eq!(DecidedAttestations::default().of(slot), None);
+    assert_eq!(DecidedAttestations::default().get(slot), None);
 }
 
 /// What another committee was given before these votes were submitted cannot contain them.
@@ -62,11 +62,12 @@ async fn an_answer_from_before_the_own_votes_is_not_shared() {
     };
     given(1).await;
     run(&mut world).await;
-    world.committee.interpreter.decided().end(slot);
+    world.committee.interpreter.decided.end(slot);
     given(2).await;
 
-    let cast = world.committee.interpreter.decided().of(slot);
-    let found = aggregates(&context, slot, (&[], &[1, 2]), cast, &|_| ()).await;
+    let decided = world.committee.interpreter.decided.get(slot);
+    let wanted = WantedAggregates { slot, committees: Vec::new(), subcommittees: vec![1, 2] };
+    let found = wanted.fetch(&context, decided, &|_| ()).await;
     let Some(duty::runner::Fetched::Aggregates { contributions, .. }) = found else { panic!("{found:?}") };
     assert_eq!(contributions.len(), 1, "the later answer is shared, and the node itself has none");
     let asked = node.seen("/").into_iter().filter(|seen| seen.path.ends_with("sync_committee_contribution"));

@@ -8,7 +8,7 @@ use vault::{Awaited, Stopwatch};
 
 use super::promise::run;
 use super::*;
-use crate::committee::fetch::{Asking, fetch};
+use crate::committee::aggregates::WantedAggregates;
 use crate::ledger::scope::Scope;
 use crate::safety::lag::Lag;
 use crate::safety::results::Results;
@@ -112,20 +112,17 @@ async fn the_vault_tells_its_time_and_that_of_no_party_that_it_lacks() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_wait_until_aggregates_are_due_is_not_the_beacon_nodes() {
-    let world = heard(0).await;
-    let (context, slot, never) = (&world.context, world.slot, AtomicBool::new(false));
-    let question =
-        duty::runner::Fetch::Aggregates { slot, committees: Vec::new(), subcommittees: Vec::new() };
-    let asking = Asking { is_decided: &never, is_only_leader: &never, on_again: &|| () };
-    let (role, votes) = (RunnerRole::Aggregator, world.committee.interpreter.decided());
-    let asked = async {
-        while record(&world).micros.asked.is_none() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::select! {
-        _ = Box::pin(fetch(context, role, (scope(&world), None), question, votes, asking, &|_| ())) => {}
-        () = asked => {}
+    let mut world = heard(0).await;
+    let (id, slot, role) = (world.id(), world.slot, RunnerRole::Aggregator);
+    let context = Arc::clone(&world.context);
+    let run = world.committee.runs.get_mut(&id).unwrap();
+    // This makes the duty an aggregation: the interpreter reads the role from the message id.
+    run.id.message_id =
+        MessageId::validator(context.clock.rules().network.domain_at(slot), role, &public(50));
+    let wanted = WantedAggregates { slot, committees: Vec::new(), subcommittees: Vec::new() };
+    world.committee.interpreter.fetch_aggregates(run, wanted);
+    while record(&world).micros.asked.is_none() {
+        tokio::time::sleep(Duration::from_millis(10)).await;
     }
     assert!(
         record(&world).micros.asked >= Some(deadlines::due_millis(context.clock.rules(), role, slot) * 1_000)

@@ -37,10 +37,10 @@ async fn a_flood_of_messages_leaves_room_for_duties_and_answers() {
         (0..MAILBOX_CAPACITY).filter(|_| world.mailbox.offer(world.id(), message.clone())).count()
     };
     for operator in MEMBERS.map(OperatorId) {
-        assert_eq!(offered(read(world.prepare_of(operator))), QUOTA.messages, "its quota");
+        assert_eq!(offered(read(world.prepare_of(operator))), mailbox::QUOTA.messages, "its quota");
     }
     let send = || unconstrained(world.mailbox.send(world.begin())).now_or_never();
-    for _ in 0..RESERVED {
+    for _ in 0..mailbox::RESERVED {
         assert_eq!(send(), Some(()), "a duty finds a place");
     }
     assert_eq!(send(), None, "then it waits: the mailbox is bounded");
@@ -72,10 +72,10 @@ async fn early_messages_are_held_up_to_their_bound_and_then_counted() {
     let mut world = World::new().await;
     let (message, later) = (message(&world), Slot(world.slot.get() + 100));
     let id = RunId { slot: later, ..world.id() };
-    for _ in 0..early::QUOTA.messages + 3 {
+    for _ in 0..messages::early::QUOTA.messages + 3 {
         world.committee.open(CommitteeEvent::Message { id, message: message.clone() }).await;
     }
-    assert_eq!(world.committee.early.len(), early::QUOTA.messages);
+    assert_eq!(world.committee.early.len(), messages::early::QUOTA.messages);
     assert_eq!(dropped(&world, "too_many_early"), 3);
 }
 

@@ -30,7 +30,8 @@ fn others(world: &World) -> Vec<OperatorId> {
 
 /// These operators sign what we would, but with this gas limit.
 async fn hear(world: &mut World, run: RunId, signers: &[OperatorId], gas_limit: u64) {
-    let signing_root = world.committee.runs[&run].gas_poll.as_ref().unwrap().draft().root_with(gas_limit);
+    let signing_root =
+        world.committee.runs[&run].duty.gas_poll.as_ref().unwrap().draft().root_with(gas_limit);
     let msg_type = if run.role() == RunnerRole::ValidatorRegistration {
         PartialSignatureType::ValidatorRegistration
     } else {
@@ -54,9 +55,11 @@ async fn signed(world: &mut World, run: RunId) -> u64 {
     };
     tokio::time::timeout(Duration::from_secs(120), signing).await.unwrap();
     let run = &world.committee.runs[&run];
-    run.registration()
+    run.duty
+        .runner
+        .registration()
         .map(|ours| ours.gas_limit)
-        .or(run.preferences().map(|ours| ours.target_gas_limit))
+        .or(run.duty.runner.preferences().map(|ours| ours.target_gas_limit))
         .unwrap()
 }
 
@@ -80,7 +83,7 @@ async fn what_was_followed_in_one_duty_does_not_help_a_liar_in_the_next() {
 async fn an_unusual_gas_limit_is_found_and_a_search_in_vain_is_not_repeated_at_once() {
     let mut world = World::new().await;
     let run = register(&mut world, 0).await;
-    let draft = world.committee.runs[&run].gas_poll.as_ref().unwrap().draft();
+    let draft = world.committee.runs[&run].duty.gas_poll.as_ref().unwrap().draft();
     let search = crate::committee::gas_limit::search::GasSearch::default();
     let find = |gas_limit| search.find(&world.context, draft, draft.root_with(gas_limit), Default::default());
     for gas_limit in [1 << 25, 1_000_000_000, 42_500_000, 12_340_000] {

@@ -8,7 +8,7 @@ use test_support::beacon_node::{Answer, FakeNode, Seen};
 use types::SignatureBytes;
 
 use super::*;
-use crate::committee::fetch::block;
+use crate::committee::blocks::fetch::BlockFetch;
 use crate::state::duty_fetcher::tests::beacon_node;
 
 const BLOCKS: &str = "/eth/v3/validator/blocks/";
@@ -37,8 +37,12 @@ async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
     let run = runs.get_mut(&id).unwrap();
     // This makes the vote a proposal: the interpreter reads the role from the message id.
     run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
-    interpreter.carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO })).await;
-    interpreter.carry_out(run, Effect::Reached(Milestone::Decided { round: Round(1) })).await;
+    interpreter
+        .carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO }), Origin::default())
+        .await;
+    interpreter
+        .carry_out(run, Effect::Reached(Milestone::Decided { round: Round(1) }), Origin::default())
+        .await;
 
     assert!(matches!(world.open_answer().await, Input::Fetched(None)));
     assert_eq!(node.seen(BLOCKS).len(), 0);
@@ -55,7 +59,15 @@ async fn a_failed_request_is_repeated_until_the_decision() {
     };
     for _ in 0..SLOTS {
         let slot = world.context.clock.slot().next();
-        assert!(block(&world.context, (scope, None), (slot, RANDAO), &is_decided, &note).await.is_none());
+        let fetch = BlockFetch {
+            context: &world.context,
+            scope,
+            slot,
+            randao: RANDAO,
+            is_decided: &is_decided,
+            note: &note,
+        };
+        assert!(fetch.best_block(None).await.is_none());
         if is_decided.load(Ordering::Relaxed) {
             break;
         }
@@ -79,7 +91,15 @@ async fn a_refusal_after_the_decision_is_not_recorded() {
     let note = |said: &str| assert!(!is_decided.load(Ordering::Relaxed), "recorded: {said}");
     for _ in 0..SLOTS {
         let slot = world.context.clock.slot().next();
-        assert!(block(&world.context, (scope, None), (slot, RANDAO), &is_decided, &note).await.is_none());
+        let fetch = BlockFetch {
+            context: &world.context,
+            scope,
+            slot,
+            randao: RANDAO,
+            is_decided: &is_decided,
+            note: &note,
+        };
+        assert!(fetch.best_block(None).await.is_none());
         if is_decided.load(Ordering::Relaxed) {
             return;
         }

@@ -34,7 +34,10 @@ use std::time::Duration;
 use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
-use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, LocalAttestationData, Setup, ValidatorKeys};
+use duty::{
+    AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, End, LocalAttestationData, Setup,
+    ValidatorKeys, Warning,
+};
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle, Topic};
 use tempfile::TempDir;
@@ -45,11 +48,12 @@ use types::message::{QbftMessage, QbftMessageType, full_data_root};
 use types::rules::{ChainRules, NetworkRules};
 use types::{
     BeaconDomainType, BeaconRole, BeaconVote, ByteList, Checkpoint, CommitteeDuty, CommitteeIndex, Encode,
-    Epoch, List, MessageId, MsgType, OperatorId, PublicKeyBytes, Root, RunnerRole, SsvFork, SsvMessage,
-    SubnetId, Thresholds, ValidatorDuty, ValidatorIndex,
+    Epoch, List, MessageId, MsgType, OperatorId, PublicKeyBytes, Root, Round, RunnerRole, SignedSsvMessage,
+    Slot, SsvFork, SsvMessage, SubnetId, Thresholds, ValidatorDuty, ValidatorIndex,
 };
 use vault::{ArmShare, Floor, Vault};
 
+use super::duties::deadlines;
 use super::*;
 use std::collections::HashMap;
 
@@ -435,8 +439,9 @@ impl World {
         loop {
             let letter = self.inbox.recv().await.unwrap();
             let answer = match &letter {
-                CommitteeEvent::Answer { input, .. }
-                | CommitteeEvent::AttestationsRecombined { input, .. } => Some(input.clone()),
+                CommitteeEvent::Answer { input, .. } | CommitteeEvent::BatchRecombined { input, .. } => {
+                    Some(input.clone())
+                }
                 CommitteeEvent::Prepare { .. }
                 | CommitteeEvent::Begin(..)
                 | CommitteeEvent::Message { .. }

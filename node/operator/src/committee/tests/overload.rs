@@ -140,7 +140,9 @@ async fn waiting_messages_of_a_round_that_is_over_are_not_signed() {
     let id = world.id();
     let Committee { interpreter, runs, .. } = &mut world.committee;
     interpreter.outbox.drop_rounds_before(RunId { slot: id.slot.next(), ..id }, Round(9));
-    interpreter.carry_out(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }).await;
+    interpreter
+        .carry_out(runs.get_mut(&id).unwrap(), Effect::ArmTimer { round: Round(2) }, Origin::default())
+        .await;
     assert_eq!(next_burst(&mut world).await, [None, Some(2), Some(3)]);
     assert_eq!(warnings(&world), [Warning::NotPublished.name()]);
 }
@@ -163,7 +165,7 @@ async fn waiting_messages_of_a_duty_that_was_cancelled_are_not_signed() {
     for end in ends {
         let mut world = prepared().await;
         queue(&mut world, None);
-        world.committee.interpreter.decided().begin(world.slot);
+        world.committee.interpreter.decided.begin(world.slot);
         assert!(world.committee.interpreter.outbox.send().now_or_never().is_none(), "it gives way");
         let end = end(&world);
         world.committee.handle(end).await;
@@ -195,10 +197,10 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
 async fn the_messages_of_a_stranger_in_the_committee_go_last_and_few_at_a_time() {
     let mut world = prepared().await;
     let id = world.id();
-    world.committee.runs.get_mut(&id).unwrap().rank = crate::Rank::Unproven;
+    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::Rank::Unproven;
     (0..9).for_each(|_| queue_as(&mut world, None, true));
     queue(&mut world, Some(2));
-    world.committee.runs.get_mut(&id).unwrap().rank = crate::Rank::Established;
+    world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::Rank::Established;
     queue_as(&mut world, Some(1), true);
     for burst in [vec![Some(1)], vec![Some(2)], vec![None; 8], vec![None]] {
         assert_eq!(next_burst(&mut world).await, burst);

@@ -59,17 +59,19 @@ async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothin
     };
     let tasks = vec![task(&host, Root::ZERO), task(&rider, Root::repeat_byte(1))];
     let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
-    interpreter.carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }).await;
+    interpreter
+        .carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, Origin::default())
+        .await;
     for _ in 0..2 {
-        let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::AttestationsRecombined { input, .. }) =
+        let (CommitteeEvent::Answer { input, .. } | CommitteeEvent::BatchRecombined { input, .. }) =
             world.inbox.recv().await.unwrap()
         else {
             panic!("it is an answer")
         };
         assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
-        interpreter.note_bad_signatures(world.slot, &input, &run.lower_ranked);
+        interpreter.note_bad_signatures(world.slot, &input, &run.duty.lower_ranked);
     }
-    interpreter.carry_out(&mut run, Effect::BeginConsensus).await;
+    interpreter.carry_out(&mut run, Effect::BeginConsensus, Origin::default()).await;
     assert!(run.reservations.recombining.is_some(), "it still shares its verification");
 }
 
@@ -299,7 +301,11 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
         let object = duty::SigningObject::Attestation(data);
         let tasks = vec![duty::SigningTask { public_key: public(60), validator: unarmed, object }];
         let request = duty::SignRequest { slot: world.slot, tasks };
-        world.committee.interpreter.carry_out(&mut run, Effect::SignCommitteeDuty(request)).await;
+        world
+            .committee
+            .interpreter
+            .carry_out(&mut run, Effect::SignCommitteeDuty(request), Origin::default())
+            .await;
         world.inbox.recv().await.unwrap();
         let failed = world.context.guards.results.at(world.slot, 8).failed_here;
         assert_eq!(failed, u64::from(rank == Rank::Established), "{rank:?}");

@@ -1,0 +1,102 @@
+//! Fetches what a runner needs in order to attest: attestation data and watermarks, or payload attestation data.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use beacon::NodeId;
+use duty::{AnyBeaconVote, Input, LocalAttestationData};
+use tokio::time::{Instant, timeout};
+use types::{PublicKeyBytes, Slot};
+
+use crate::clock::unix_millis;
+use crate::committee::consensus::silent_leaders::SlotLeaders;
+use crate::committee::{Context, Interpreter, Run};
+
+/// Consensus waits 1/48 of a slot for attestation data (250 ms of 12 s), then begins with the checkpoints of an
+/// earlier slot. A healthy beacon node takes a tenth of that time.
+const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
+
+/// Delay before a failed request for payload attestation data is repeated.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+impl Interpreter {
+    /// Requests attestation data in the background until a beacon node answers or the duty expires. If that is
+    /// slow, the runner first receives the data of an earlier slot of the same epoch.
+    pub(crate) fn fetch_attestation_data(&self, run: &Run, head_source: Option<NodeId>) {
+        let Run { id, scope, .. } = *run;
+        let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
+        let shares = run.duty.attesting_shares();
+        let is_late = Arc::clone(&run.is_data_late);
+        // If this operator replaces a silent leader, it would propose an earlier head at once. It has time to
+        // wait for the right head until its round would have begun without the skip.
+        let leaders = SlotLeaders::with_silent(&context, self.committee, id.slot);
+        let turn =
+            leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
+        let until_turn = turn.map_or(0, |millis| {
+            context.clock.start_of(id.slot).saturating_add(millis).saturating_sub(unix_millis()).min(millis)
+        });
+        tokio::spawn(async move {
+            let note = |error: &str| context.note_beacon_error(scope, error);
+            let began = Instant::now();
+            let request = Box::pin(context.attestation_data.beacon_vote(id.slot, head_source, &note));
+            let mut request = std::pin::pin!(context.time_beacon_request(scope, request));
+            let slot_millis = context.clock.rules().network.slot_millis();
+            let max_wait = Duration::from_millis(until_turn.max(slot_millis / DATA_TIMEOUT_SLOT_DIVISOR));
+            let vote = if let Ok(vote) = timeout(max_wait, &mut request).await {
+                vote
+            } else {
+                if let Some(vote) = context.attestation_data.earlier_beacon_vote(id.slot) {
+                    let data = with_watermarks(&context, &shares, id.slot, vote).await;
+                    mailbox.answer(id, Input::EarlierAttestationData(data)).await;
+                }
+                request.await
+            };
+            let half_a_slot = Duration::from_millis(slot_millis / 2);
+            is_late.store(began.elapsed() > half_a_slot && context.clock.slot() > id.slot, Ordering::Relaxed);
+            let data = match vote {
+                Some(vote) => Some(with_watermarks(&context, &shares, id.slot, vote).await),
+                None => None,
+            };
+            mailbox.answer(id, Input::AttestationData(data)).await;
+        });
+    }
+
+    /// Requests payload attestation data in the background when they are due, with one request for all duties of
+    /// the slot. The runner receives no input if no beacon node answers before the slot ends.
+    pub(crate) fn fetch_payload_attestation_data(&self, run: &Run) {
+        let scope = run.scope;
+        self.answer_later(run.id, |context| async move {
+            let (clock, slot) = (&context.clock, scope.slot);
+            let due = clock.rules().network.payload_votes_due_millis();
+            clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;
+            while unix_millis() < clock.start_of(slot.next()) {
+                let request = context.beacon.payload_attestation_data(slot);
+                let request = Box::pin(context.payload_data_requests.get(slot, request));
+                match context.time_beacon_request(scope, request).await {
+                    Ok(data) => return Some(Input::PayloadAttestationData(data)),
+                    Err(error) => {
+                        context.note_beacon_error(scope, &error.to_string());
+                        tracing::warn!(%slot, %error, "no payload attestation data yet");
+                    }
+                }
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            None
+        });
+    }
+}
+
+/// Adds to a beacon vote the watermarks of `shares`, and whether its head is the block of `slot` itself.
+async fn with_watermarks(
+    context: &Context,
+    shares: &[PublicKeyBytes],
+    slot: Slot,
+    vote: AnyBeaconVote,
+) -> LocalAttestationData {
+    let head = vote.beacon.block_root;
+    let slot_block = (context.beacon.slot_of(head) == Some(slot)).then_some(head);
+    // The read has no result only during shutdown. The vault checks the watermarks again before it signs.
+    let watermarks = context.batches.watermarks.ask(slot, shares.to_vec(), None).await.unwrap_or_default();
+    LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, watermarks) }
+}

@@ -1,0 +1,198 @@
+//! Submits attestations and sync committee messages to the beacon nodes, in one request for many committees.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use beacon::{Attestations, BeaconError, BeaconNodes, Call};
+use duty::{CommitteeSubmission, Input, SignedObject, SigningObject};
+use futures::future::join_all;
+use ssz::BitList;
+use types::beacon::{Attestation, SingleAttestation, SyncCommitteeMessage};
+use types::{BeaconRole, ChainRules, RunnerRole, Slot};
+
+use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
+use crate::batching::submissions::{self, Refused};
+use crate::committee::duties::deadlines;
+use crate::committee::submit::{is_unanswered, record_results};
+use crate::committee::{Context, Interpreter, RunId};
+
+/// Batches the submissions of all committees. Each holds only attestations, or only sync committee messages.
+pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+
+impl Interpreter {
+    /// Submits a committee duty's attestations or sync committee messages in the background, and sends the result
+    /// for each validator to the runner.
+    pub(crate) fn submit_committee_duty(
+        &self,
+        id: RunId,
+        submission: CommitteeSubmission,
+        reservation: Option<Reservation>,
+    ) {
+        let now = Some(self.context.micros_since(id.slot));
+        let duties: Vec<_> =
+            submission.objects.iter().map(|one| (one.duty.validator_index, one.duty.role)).collect();
+        for duty in &duties {
+            self.context.ledger.update_record(id.slot, *duty, |record| record.micros.submit_start = now);
+        }
+        self.context.guards.watch.saw_attestations(&submission);
+        let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
+        let decided = Arc::clone(&self.decided);
+        tokio::spawn(async move {
+            let (slot, objects) = (submission.slot, Arc::<[_]>::from(submission.objects));
+            let stopping =
+                BeaconError::Unsendable { call: Call::SubmitAttestations, why: "the node is stopping" };
+            let result = context.batches.submitting.ask(slot, Arc::clone(&objects), reservation).await;
+            let result = result.unwrap_or(Err(stopping));
+            if !are_sync_messages(&objects) && result.as_ref().is_err_and(is_unanswered) {
+                tokio::spawn(retry_attestations(Arc::clone(&context), slot, objects));
+            }
+            let has_attestations = duties.iter().any(|(_, role)| *role == BeaconRole::Attester);
+            let results = record_results(duties, result, |duty, error| {
+                context.ledger.update_record(slot, duty, |record| record.note_answer(error));
+            });
+            if has_attestations {
+                decided.end(id.slot);
+            }
+            for (objects, result) in results {
+                mailbox.answer(id, Input::CommitteeDutySubmitted { objects, result }).await;
+            }
+        });
+    }
+}
+
+/// Starts one HTTP request for each kind of object and each head in the batch. Heads are kept apart because a
+/// beacon node may hold a request back until it knows the head.
+pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch: Vec<SubmitRequest>) {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for (number, request) in batch.into_iter().enumerate() {
+        let Some(first) = request.0.first() else { continue };
+        let key = match first.object {
+            SigningObject::SyncMessage(head) => (true, head, None),
+            SigningObject::Attestation(data) => {
+                // Before Electra each committee gets its own request: an attestation with a malformed duty is left
+                // out, which would shift the indices by which the beacon node reports failures.
+                let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
+                (false, data.beacon_block_root, (!is_single).then_some(number))
+            }
+        };
+        groups.entry(key).or_default().push(request);
+    }
+    for group in groups.into_values() {
+        tokio::spawn(submit_group(beacon.clone(), Arc::clone(rules), group));
+    }
+}
+
+/// Sends several committees' objects in one request, and gives each committee its part of the response.
+async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<SubmitRequest>) {
+    let all: Vec<_> = group.iter().flat_map(|(objects, _)| objects.iter().cloned()).collect();
+    let result = send_objects(&beacon, &rules, &all).await;
+    if group.len() > 1 && result.as_ref().is_err_and(BeaconError::may_be_about_one) {
+        // The error does not say which object is at fault, so each committee's objects are sent again alone.
+        let (beacon, rules) = (&beacon, &rules);
+        let alone = |(objects, responder): SubmitRequest| async move {
+            // The duty may have ended and dropped its receiver.
+            let _ = responder.send(send_objects(beacon, rules, &objects).await);
+        };
+        join_all(group.into_iter().map(alone)).await;
+    } else {
+        submissions::answer(
+            group.into_iter().map(|(objects, responder)| (objects.len(), responder)).collect(),
+            &result,
+        );
+    }
+}
+
+/// Returns `true` if the objects are sync committee messages, and `false` if they are attestations.
+fn are_sync_messages(objects: &[SignedObject]) -> bool {
+    objects.first().is_some_and(|object| object.duty.role == BeaconRole::SyncCommittee)
+}
+
+/// Sends attestations or sync committee messages to the beacon nodes, and returns those that were refused.
+async fn send_objects(
+    beacon: &BeaconNodes,
+    rules: &ChainRules,
+    objects: &[SignedObject],
+) -> Result<Refused, BeaconError> {
+    if are_sync_messages(objects) {
+        send_sync_messages(beacon, objects).await
+    } else {
+        send_attestations(beacon, rules, objects).await
+    }
+}
+
+/// Resubmits attestations once per slot until a beacon node answers, for at most an epoch: the other operators'
+/// beacon nodes may have been down too. The duty does not wait for this.
+async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
+    let network = &context.clock.rules().network;
+    for _ in 0..network.slots_per_epoch() {
+        tokio::time::sleep(Duration::from_millis(network.slot_millis())).await;
+        let is_replaced = context.identity.own_slots().is_some_and(|own| !own.lease.is_held());
+        if is_replaced || deadlines::is_over(network, RunnerRole::Committee, slot, context.clock.slot()) {
+            return;
+        }
+        if context.beacon.status().is_ready()
+            && !send_attestations(&context.beacon, context.clock.rules(), &objects)
+                .await
+                .as_ref()
+                .is_err_and(is_unanswered)
+        {
+            tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
+            return;
+        }
+    }
+}
+
+/// Sends attestations to the beacon nodes in the format of their fork.
+async fn send_attestations(
+    beacon: &BeaconNodes,
+    rules: &ChainRules,
+    objects: &[SignedObject],
+) -> Result<Refused, BeaconError> {
+    let slot = objects.first().map_or_else(Default::default, |object| object.duty.slot);
+    let fork = rules.beacon.fork_at(rules.network.epoch_of(slot));
+    if fork.has_electra_attestations() {
+        let single: Vec<_> = objects.iter().filter_map(to_single_attestation).collect();
+        let done = beacon.submit_attestations(fork, Attestations::Single(&single)).await;
+        return done.map(|done| done.refused);
+    }
+    let committee: Vec<_> = objects.iter().filter_map(to_pre_electra_attestation).collect();
+    let done = beacon.submit_attestations(fork, Attestations::Committee(&committee)).await;
+    done.map(|done| done.refused)
+}
+
+/// Converts a signed attestation to the format that is submitted from Electra on.
+fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
+    let SigningObject::Attestation(data) = &object.object else { return None };
+    Some(SingleAttestation {
+        committee_index: object.duty.committee_index,
+        attester_index: object.duty.validator_index,
+        data: *data,
+        signature: object.signature,
+    })
+}
+
+/// Converts a signed attestation to the format before Electra. Returns `None` if the duty's position is invalid.
+fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
+    let SigningObject::Attestation(data) = &object.object else { return None };
+    let length = usize::try_from(object.duty.committee_length).ok()?;
+    let mut aggregation_bits = BitList::with_capacity(length).ok()?;
+    aggregation_bits.set(usize::try_from(object.duty.validator_committee_index).ok()?, true).ok()?;
+    Some(Attestation { aggregation_bits, data: *data, signature: object.signature })
+}
+
+/// Sends sync committee messages to the beacon nodes.
+async fn send_sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
+    let message = |object: &SignedObject| {
+        let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
+        Some(SyncCommitteeMessage {
+            slot: object.duty.slot,
+            beacon_block_root: *beacon_block_root,
+            validator_index: object.duty.validator_index,
+            signature: object.signature,
+        })
+    };
+    let messages: Vec<_> = objects.iter().filter_map(message).collect();
+    beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
+}

@@ -1,0 +1,154 @@
+//! Requests the block that this operator would propose from its beacon nodes.
+//!
+//! The request is sent after the configured delay, and the best block of all beacon nodes is taken at the times of
+//! [`BlockTimes`]. A failed request is repeated only in the first half of the slot: a later block would be decided
+//! too late. No attempt begins once the committee has decided, because a beacon node that has the slot's block
+//! refuses to build another and would be considered broken. An attempt that has begun is completed, so that its
+//! offers are recorded.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use beacon::{BlockRequest, ProducedBlock};
+use duty::runner::Fetched;
+use duty::{Input, Warning};
+use tokio::time::timeout;
+use types::{Address, SignatureBytes, Slot};
+
+use crate::clock::unix_millis;
+use crate::committee::attestations::data::ErrorRecorder;
+use crate::committee::blocks::check::BlockSummary;
+use crate::committee::blocks::record::note_offers;
+use crate::committee::blocks::request_times::BlockTimes;
+use crate::committee::blocks::round_times::RoundTimes;
+use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
+use crate::ledger::scope::Scope;
+use crate::state::directory::OwnValidator;
+
+/// Delay before a failed block request is repeated.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+
+impl Interpreter {
+    /// Requests a block in the background, and sends the result to the runner.
+    pub(crate) fn fetch_block(&self, run: &Run, slot: Slot, randao: SignatureBytes) {
+        let Run { id, scope, .. } = *run;
+        let is_decided = Arc::clone(&run.is_decided);
+        let is_only_leader =
+            run.block_watch.as_ref().map(|watch| watch.only_leader_flag()).unwrap_or_default();
+        let mailbox = self.mailbox.clone();
+        let directory = self.context.directory.load();
+        let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
+        self.answer_later(id, |context| async move {
+            let note = |error: &str| context.note_beacon_error(scope, error);
+            // If this event is dropped, the block watch assumes that the first block arrived with the second.
+            let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
+            let fetch =
+                BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
+            Some(Input::Fetched(fetch.block_paying_owner(own.as_deref(), &is_only_leader, on_retry).await))
+        });
+    }
+}
+
+/// The parameters of one proposal's block requests.
+pub(crate) struct BlockFetch<'a> {
+    pub context: &'a Context,
+    pub scope: Scope,
+    pub slot: Slot,
+    pub randao: SignatureBytes,
+    /// Set when the committee has decided on a block, after which no request is sent.
+    pub is_decided: &'a AtomicBool,
+    pub note: &'a ErrorRecorder<'a>,
+}
+
+impl BlockFetch<'_> {
+    /// Returns a block for the validator `own`. If the first block pays the wrong fee recipient and time allows,
+    /// this calls `on_retry`, sends the fee recipient to the beacon nodes again, and requests a second block.
+    async fn block_paying_owner(
+        &self,
+        own: Option<&OwnValidator>,
+        is_only_leader: &AtomicBool,
+        on_retry: impl FnOnce(),
+    ) -> Option<Fetched> {
+        let Self { context, scope, slot, .. } = *self;
+        let (rules, began) = (context.clock.rules(), context.millis_into(slot));
+        let first = self.best_block(own.map(|own| own.fee_recipient)).await?;
+        let (Some(own), Some(validator)) = (own, scope.validator) else { return Some(first) };
+        let paid = BlockSummary::of_fetched(&first)
+            .and_then(|block| block.unexpected_payee(&context.accepted_fee_recipients(own, slot)));
+        let Some(paid) = paid else { return Some(first) };
+        context.guards.note_wrong_recipient(own, slot, paid);
+        context.note_warning(scope, Warning::OtherFeeRecipient);
+        context.beacon.tell_again();
+
+        let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into(slot));
+        let took =
+            now.saturating_sub(began.max(BlockTimes::of(&rules.network, fork, &context.proposals).delay));
+        let times = RoundTimes::of(&rules.network, fork, began);
+        // Go nodes leave the first round when their timers expire, even if the second round's leader is absent.
+        let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
+            times.last_proposal_for_go_nodes()
+        } else {
+            u64::MAX
+        };
+        let left = times.last_proposal().min(go_deadline).saturating_sub(now);
+        if took >= left {
+            return Some(first);
+        }
+        on_retry();
+        let second = async {
+            let mut preferences = context.preferences.from(slot);
+            preferences.retain(|one| one.message.proposal_slot == slot);
+            let recipients = [(validator, own.fee_recipient)];
+            // The timeout keeps a fallback beacon node that hangs from delaying the request.
+            let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
+                .await;
+            self.best_block(Some(own.fee_recipient)).await
+        };
+        timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
+    }
+
+    /// Returns the best block of our beacon nodes, or `None` if none arrived in time or the committee decided first.
+    pub(crate) async fn best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
+        let Self { context, scope, slot, randao, is_decided, note } = *self;
+        let (clock, settings) = (&context.clock, &context.proposals);
+        let (start, rules) = (clock.start_of(slot), clock.rules());
+        let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
+        clock.sleep_until(start.saturating_add(times.delay)).await;
+        // If the chain has a block of this slot, the other operators decided and we missed their messages.
+        let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_of(slot);
+        while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
+            let asked = unix_millis().saturating_sub(start);
+            let request = BlockRequest {
+                graffiti: settings.graffiti,
+                boost: settings.boost(),
+                builders: context.builders_for(scope),
+                fee_recipient,
+                wait: Duration::from_millis(times.wait(asked)),
+                last_resort: Duration::from_millis(times.last_resort(asked)),
+                ..BlockRequest::new(slot, randao)
+            };
+            match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {
+                Ok(ProducedBlock { proposal, payload, node, offers }) => {
+                    tracing::debug!(%slot, %node, blinded = proposal.is_blinded(), "a block to propose");
+                    context.ledger.update_records(scope, |record| note_offers(record, &offers));
+                    let block = Box::new(proposal);
+                    return Some(match payload {
+                        Some(payload) => Fetched::SelfBuilt(block, payload),
+                        None => Fetched::Block(block),
+                    });
+                }
+                Err(error) if is_wanted() => {
+                    note(&error.to_string());
+                    tracing::warn!(%slot, %error, "no block yet");
+                }
+                Err(error) => {
+                    tracing::debug!(%slot, %error, "block request failed after the decision");
+                    break;
+                }
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+        None
+    }
+}

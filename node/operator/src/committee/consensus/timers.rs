@@ -1,0 +1,84 @@
+//! Timers that send an event to the committee's mailbox, and the QBFT round timer built on them.
+
+use std::time::Duration;
+
+use duty::Input;
+use journal::RoundSpan;
+use tokio::task::AbortHandle;
+use types::Round;
+use types::rules::RoundEnd;
+
+use crate::clock::unix_millis;
+use crate::committee::duties::deadlines;
+use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
+
+/// A running timer, which is cancelled when this handle is dropped.
+pub(crate) struct Timer(pub AbortHandle);
+
+impl Drop for Timer {
+    fn drop(&mut self) {
+        self.0.abort();
+    }
+}
+
+impl Interpreter {
+    /// Sends `event` to the mailbox after `delay`. Jumps of the wall clock do not affect the delay.
+    pub(crate) fn send_after(&self, delay: Duration, event: CommitteeEvent) -> AbortHandle {
+        let mailbox = self.mailbox.clone();
+        let task = tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            mailbox.send(event).await;
+        });
+        task.abort_handle()
+    }
+
+    /// Sends `event` to the mailbox when the wall clock reaches `unix_millis`.
+    pub(crate) fn send_at(&self, unix_millis: u64, event: CommitteeEvent) -> AbortHandle {
+        let (clock, mailbox) = (self.context.clock.clone(), self.mailbox.clone());
+        let task = tokio::spawn(async move {
+            clock.sleep_until(unix_millis).await;
+            mailbox.send(event).await;
+        });
+        task.abort_handle()
+    }
+
+    /// Starts the timer of a QBFT round in place of the previous one, and records the round in the ledger.
+    pub(crate) fn arm_round_timer(&self, run: &mut Run, round: Round) {
+        let id = run.id;
+        let Some(end) = self.context.clock.rules().round_end(id.slot, id.role(), round) else { return };
+        let at = match end {
+            RoundEnd::SinceSlotStart(millis) => self.context.clock.start_of(id.slot).saturating_add(millis),
+            RoundEnd::SinceRoundEntry(millis) => unix_millis().saturating_add(millis),
+        };
+        let end_micros = self.context.clock.micros_into(id.slot, at.saturating_mul(1_000));
+        let span = RoundSpan::new(self.context.micros_since(id.slot), end_micros);
+        self.context.ledger.enter_round(id.slot, &id.message_id, round, span);
+        let timeout = CommitteeEvent::Timeout { id, round };
+        run.timer = Some(Timer(match end {
+            RoundEnd::SinceSlotStart(_) => self.send_at(at, timeout),
+            RoundEnd::SinceRoundEntry(millis) => self.send_after(Duration::from_millis(millis), timeout),
+        }));
+    }
+}
+
+impl Committee {
+    /// Handles the expiry of a round timer.
+    ///
+    /// A duty stays in its last round: no peer would follow it further, and the missing operators may still join.
+    /// An expired duty stays in its round until the next tick ends it, because further rounds of sync committee
+    /// contributions would compete with the next slot's attestations.
+    pub(crate) async fn time_out(&mut self, id: RunId, round: Round) {
+        let (clock, rules) = (&self.context.clock, self.context.clock.rules());
+        let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
+        let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };
+        if deadlines::is_over(&rules.network, id.role(), id.slot, clock.slot()) {
+            // Try again later: the wall clock may have jumped ahead, and may be corrected.
+            let delay = Duration::from_millis(rules.network.timeouts.quick_ms);
+            self.interpreter.send_after(delay, CommitteeEvent::Timeout { id, round });
+        } else if run.block_watch.as_mut().is_some_and(|watch| watch.intercept_timeout()) {
+            self.advance(id, None, Origin::default()).await;
+        } else {
+            self.feed(id, Input::Timeout { round }).await;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! The loop that drives a duty's runner: it feeds inputs and carries out effects until the runner is idle.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use duty::Input;
+
+use crate::committee::blocks::watch::WatchAction;
+use crate::committee::duties::deferrable::can_wait;
+use crate::committee::effects::Followup;
+use crate::committee::{Committee, CommitteeEvent, Interpreter, Origin, Run, RunId};
+
+impl Committee {
+    /// Feeds one input to the runner of duty `id`, followed by the immediate results of its effects.
+    pub(crate) async fn feed(&mut self, id: RunId, input: Input) {
+        self.advance(id, Some(input), Origin::default()).await;
+    }
+
+    /// Drives the runner of duty `id` until it is idle, and removes the duty if it has ended. Without an
+    /// `input`, this only checks whether a round must be left or a held block released.
+    pub(crate) async fn advance(&mut self, id: RunId, input: Option<Input>, origin: Origin<'_>) {
+        let Some(run) = self.runs.get_mut(&id) else { return };
+        let mut inputs = VecDeque::from_iter(input);
+        let mut has_outcome = false;
+        while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
+            let is_deferrable = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
+            self.interpreter.note_bad_signatures(id.slot, &input, &run.duty.lower_ranked);
+            let step = run.step(input);
+            if let Some(refusal) = &step.refusal {
+                tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
+            }
+            let origin = Origin { is_deferrable, data: run.data_status(), ..origin };
+            for effect in step.effects {
+                match self.interpreter.carry_out(run, effect, origin).await {
+                    Followup::Nothing => {}
+                    Followup::Input(input) => inputs.push_back(input),
+                    Followup::Outcome => has_outcome = true,
+                }
+            }
+        }
+        let runner = &run.duty.runner;
+        if runner.has_ended() && !run.is_signing {
+            self.remove_run(id);
+        } else if runner.has_ended() || (has_outcome && runner.is_sign_only()) {
+            self.context.journal.write(id.slot, self.id);
+        }
+    }
+}
+
+impl Interpreter {
+    /// Returns the runner's next input: a queued one, unless the block watch holds it back; then one that skips
+    /// a silent leader's round; then one from the block watch.
+    fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
+        while let Some(input) = queued.pop_front() {
+            let Some(watch) = &mut run.block_watch else { return Some(input) };
+            if let Some(input) = watch.filter_input(input, &self.decided) {
+                return Some(input);
+            }
+        }
+        self.skip_silent_leader(run).or_else(|| self.next_block_input(run))
+    }
+
+    /// Returns the input that the block watch wants to feed now, or schedules its next check.
+    fn next_block_input(&self, run: &mut Run) -> Option<Input> {
+        // Messages can arrive before the duty begins. The runner cannot leave a round that early, so it would
+        // send a prepare for the held block after all.
+        if !run.is_permit_known {
+            return None;
+        }
+        let round = run.duty.runner.instance().map(|instance| instance.state().round);
+        match run.block_watch.as_mut()?.next_action(round) {
+            WatchAction::Feed(input) => return Some(input),
+            WatchAction::RecheckBlock(millis) if !run.is_recheck_pending => {
+                run.is_recheck_pending = true;
+                self.send_after(Duration::from_millis(millis), CommitteeEvent::RecheckBlock(run.id));
+            }
+            WatchAction::RecheckBlock(_) | WatchAction::Nothing => {}
+        }
+        None
+    }
+}

@@ -1,0 +1,109 @@
+//! The life of a duty in its committee's task: it is prepared, begins, receives messages, and ends or expires.
+
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use duty::{End, FailureReason, Input};
+use types::{RunnerRole, SignedSsvMessage, Slot};
+
+use crate::committee::blocks::watch::BlockWatch;
+use crate::committee::duties::deadlines;
+use crate::committee::{Assignment, Committee, Origin, Run, RunId, Start};
+use crate::drops::DropReason;
+
+impl Committee {
+    /// Creates the runs of these duties, or renews those that exist, and feeds them the messages that came early.
+    pub(crate) async fn prepare(&mut self, slot: Slot, duties: Vec<Assignment>) {
+        for assignment in duties {
+            let mut run = Run::new(self.id, assignment);
+            if run.id.role() == RunnerRole::Proposer {
+                run.block_watch =
+                    BlockWatch::new(&self.context, run.scope, run.id.message_id.validator_key())
+                        .map(Box::new);
+            }
+            match self.runs.entry(run.id) {
+                Entry::Vacant(entry) => {
+                    entry.insert(run);
+                }
+                Entry::Occupied(mut entry) => entry.get_mut().duty.renew(&run.duty),
+            }
+        }
+        for (id, message) in self.early.take(slot, |id| self.runs.contains_key(id)) {
+            self.feed(id, Input::Message(message)).await;
+        }
+    }
+
+    /// Starts a prepared duty.
+    pub(crate) async fn begin(&mut self, id: RunId, start: Start) {
+        let Some(run) = self.runs.get(&id) else { return };
+        self.context.note_start(run.scope, start);
+        if run.duty.gas_poll.is_some() {
+            self.begin_with_gas_poll(id).await;
+        } else {
+            let origin = Origin { head_source: start.head_source, ..Origin::default() };
+            self.advance(id, Some(Input::Begin), origin).await;
+        }
+    }
+
+    /// Feeds a message from the network to its duty, or holds it until that duty is prepared.
+    pub(crate) async fn receive_message(&mut self, id: RunId, message: SignedSsvMessage) {
+        self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
+        self.interpreter.exits.note_received(&id);
+        if let Some(has_gas_poll) = self.runs.get(&id).map(|run| run.duty.gas_poll.is_some()) {
+            self.feed(id, Input::Message(message)).await;
+            if has_gas_poll {
+                self.act_on_gas_poll(id).await;
+            }
+        } else if !self.early.keep(id, message, self.context.clock.slot()) {
+            self.context.drops.count(DropReason::TooManyEarly, 1);
+        }
+    }
+
+    /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old early
+    /// messages, and repeats an unfinished exit if one is due.
+    pub(crate) async fn tick(&mut self, slot: Slot) {
+        let rules = Arc::clone(&self.context.clock.rules().network);
+        // Ticks arrive a third into the slot, and may skip slots.
+        for run in self.runs.values_mut().filter(|run| run.id.slot < slot) {
+            if let Some(reason) = run.take_delay_reason() {
+                self.context.record_run_result(run, End::Failed(reason));
+            }
+        }
+        let is_over = |id: &&RunId| deadlines::is_over(&rules, id.role(), id.slot, slot);
+        for id in self.runs.keys().filter(is_over).copied().collect::<Vec<_>>() {
+            self.feed(id, Input::GiveUp).await;
+        }
+        // All duties up to this slot have been prepared, so their remaining early messages belong to no duty.
+        let _unclaimed = self.early.take(slot, |_| false);
+        self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
+        self.repeat_exits();
+    }
+
+    /// Removes a duty that has its outcome, and writes its records to the journal.
+    pub(crate) fn remove_run(&mut self, id: RunId) {
+        if let Some(mut run) = self.runs.remove(&id) {
+            run.report_blocks();
+            self.context.drops.count(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
+            if id.role() == RunnerRole::Committee {
+                self.interpreter.decided.end(id.slot);
+            }
+            self.early.note_ended(id);
+            self.context.journal.write(id.slot, self.id);
+        }
+    }
+
+    /// Ends all duties as failed with `reason`. The runners are bypassed: they would report what they were
+    /// waiting for, which would blame other operators or the beacon nodes.
+    pub(crate) fn end_all(&mut self, reason: FailureReason) {
+        self.interpreter.outbox.clear();
+        let count = self.runs.len();
+        if count > 0 {
+            tracing::info!(committee = %self.id, count, %reason, "aborting running duties");
+        }
+        for (id, run) in std::mem::take(&mut self.runs) {
+            self.context.drops.count(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
+            self.early.note_ended(id);
+        }
+        self.context.end_all(self.id, reason);
+    }
+}

@@ -1,0 +1,137 @@
+//! Writes a duty's progress into its ledger records: timings, warnings, and operators that misbehaved.
+
+use std::time::Duration;
+
+use duty::collector::SignatureId;
+use duty::{Milestone, Stage, Warning};
+use journal::{DutyRecord, Party, Wait};
+use tokio::time::Instant;
+use types::{OperatorId, RunnerRole, Slot, ValidatorIndex};
+
+use crate::clock::unix_micros;
+use crate::committee::{Context, Run, Start};
+use crate::ledger::scope::Scope;
+use crate::safety::slowness::micros;
+
+/// Adds a warning to a duty's record, unless the record already has it.
+pub(crate) fn warn(record: &mut DutyRecord, warning: Warning) {
+    if !record.warnings.iter().any(|name| name == warning.name()) {
+        record.warnings.push(warning.name().to_owned());
+    }
+}
+
+impl Context {
+    /// Returns the microseconds since the start of `slot`, by the local clock.
+    pub(crate) fn micros_since(&self, slot: Slot) -> u64 {
+        self.clock.micros_into(slot, unix_micros())
+    }
+
+    /// Adds a warning to the records of a duty.
+    pub(crate) fn note_warning(&self, scope: Scope, warning: Warning) {
+        self.ledger.update_records(scope, |record| warn(record, warning));
+    }
+
+    /// Stores a beacon node's error message in the records of a duty.
+    pub(crate) fn note_beacon_error(&self, scope: Scope, error: &str) {
+        self.ledger.update_records(scope, |record| record.note_answer(error));
+    }
+
+    /// Records when and why a duty started.
+    pub(crate) fn note_start(&self, scope: Scope, start: Start) {
+        let now = self.micros_since(scope.slot);
+        self.ledger.update_records(scope, |record| {
+            record.micros.start = Some(now);
+            record.start_cause = Some(start.cause);
+            record.head_event_unix_micros = start.head_event_unix_micros;
+        });
+        // A duty starts only after the database write that records its start, so that write may have delayed it.
+        // Validator registrations are left out: they come by the thousand, and are not urgent.
+        if scope.role != RunnerRole::ValidatorRegistration {
+            self.note_signing_times(scope, Duration::from_micros(self.micros_since(scope.slot)));
+        }
+        if self.guards.clock().is_off {
+            self.note_warning(scope, Warning::ClockOff);
+        }
+    }
+
+    /// Records the time at which a duty reached a milestone, and the QBFT round and leader if it has them.
+    pub(crate) fn note_milestone(&self, scope: Scope, milestone: Milestone) {
+        let (ledger, now) = (&self.ledger, Some(self.micros_since(scope.slot)));
+        match milestone {
+            Milestone::Value => ledger.update_records(scope, |record| record.micros.data = now),
+            Milestone::Proposal { round, leader } => ledger.update_records(scope, |record| {
+                record.micros.proposal = now;
+                record.round = Some(round);
+                record.leader = Some(leader);
+            }),
+            Milestone::Decided { round } => ledger.update_records(scope, |record| {
+                record.micros.decided = now;
+                record.round = Some(round);
+            }),
+            Milestone::Quorum(stage) => ledger.update_records(scope, |record| match stage {
+                Stage::Pre => record.micros.pre_quorum = now,
+                Stage::Post => record.micros.post_quorum = now,
+            }),
+            Milestone::Recombined(_) => {}
+        }
+    }
+
+    /// Records and logs that an operator's partial signature for a validator does not verify.
+    pub(crate) fn note_bad_partial_signature(
+        &self,
+        scope: Scope,
+        operator: OperatorId,
+        validator: ValidatorIndex,
+    ) {
+        let Scope { slot, committee, .. } = scope;
+        let scope = Scope { validator: Some(validator), ..scope };
+        self.ledger.update_records(scope, |record| add_once(&mut record.bad_partial_signatures, operator));
+        tracing::warn!(%slot, %committee, %operator, %validator, "invalid partial signature from an operator");
+    }
+
+    /// Records and logs that an operator signed another pre-consensus root than this node. For a validator
+    /// registration or proposer preferences, the guards also work out which field differs.
+    pub(crate) fn note_root_mismatch(&self, run: &Run, operator: OperatorId, theirs: SignatureId) {
+        let Scope { slot, committee, .. } = run.scope;
+        let SignatureId { validator, root } = theirs;
+        let scope = Scope { validator: Some(validator), ..run.scope };
+        self.ledger.update_records(scope, |record| add_once(&mut record.disagreeing, operator));
+        tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
+        let (directory, rules) = (self.directory.load(), self.clock.rules());
+        if let Some(ours) = run.duty.runner.registration() {
+            self.guards.note_registration(rules, &directory, slot, (operator, root), ours);
+        } else if let Some(ours) = run.duty.runner.preferences() {
+            let validator = run.id.message_id.validator_key();
+            self.guards.note_preferences(rules, &directory, validator, (operator, root), ours);
+        }
+    }
+
+    /// Awaits a beacon node request for the duty's data, and records how long it took. Call this only after any
+    /// planned delay, which would otherwise count as the beacon node's latency.
+    pub(crate) async fn time_beacon_request<T>(&self, scope: Scope, request: impl Future<Output = T>) -> T {
+        let (began, asked) = (Instant::now(), self.micros_since(scope.slot));
+        self.ledger.update_records(scope, |record| record.micros.asked = record.micros.asked.or(Some(asked)));
+        let answer = request.await;
+        self.note_wait(scope, Party::BeaconNode, began.elapsed());
+        answer
+    }
+
+    /// Records how long the duty waited for one call to a beacon node or the remote signer.
+    pub(crate) fn note_wait(&self, scope: Scope, party: Party, took: Duration) {
+        self.ledger.update_records(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
+    }
+
+    /// Records the recent latency of the disk, etcd, the remote signer and the CPU. Duties share these calls, so
+    /// the values are those of the whole node during the last `within`.
+    pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
+        let waited = self.signer.times.within(within, self.guards.lag());
+        self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
+    }
+}
+
+/// Adds an operator to a list, unless the list already contains it.
+fn add_once(operators: &mut Vec<OperatorId>, operator: OperatorId) {
+    if !operators.contains(&operator) {
+        operators.push(operator);
+    }
+}

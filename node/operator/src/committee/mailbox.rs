@@ -1,0 +1,149 @@
+//! The events of a committee's task, and the bounded channel that carries them.
+//!
+//! **Bounds**: the mailbox holds [`MAILBOX_CAPACITY`] events. SSV messages cannot use the last [`RESERVED`]
+//! entries, and each operator's messages are limited by [`QUOTA`]. A message that does not fit is dropped and
+//! counted; the senders of other events wait for room.
+
+use std::sync::Arc;
+
+use common::sync::Mutex;
+use duty::{Input, Quota, Quotas};
+use journal::StartCause;
+use tokio::sync::mpsc;
+use tokio::sync::mpsc::error::TrySendError;
+use types::{Round, SignedSsvMessage, Slot};
+
+use crate::batching::slot_batcher::Reservation;
+use crate::committee::gas_limit::follow::GasLimitEvent;
+use crate::committee::messages::early::MAX_VALIDATORS;
+use crate::committee::{Assignment, RunId};
+
+/// Capacity in events: enough for four operators to send a message for each validator of the largest committee.
+pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
+/// Entries that SSV messages cannot use. Duties, results and timers must always find room: otherwise a flood of
+/// messages in one committee would block the schedule of all committees.
+pub(super) const RESERVED: usize = 128;
+/// Limit on one operator's queued messages: one for each validator, and in total the size of the largest message.
+pub(super) const QUOTA: Quota =
+    Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
+
+/// An event for a committee's task.
+pub(crate) enum CommitteeEvent {
+    /// Creates the runs for the duties of a slot, without starting them.
+    Prepare { slot: Slot, duties: Vec<Assignment> },
+    /// Starts these prepared duties.
+    Begin(Vec<RunId>, Start),
+    /// An SSV message that has passed gossip validation.
+    Message { id: RunId, message: SignedSsvMessage },
+    /// The timer of a QBFT round has expired.
+    Timeout { id: RunId, round: Round },
+    /// This round may be skipped now, if its leader is still silent.
+    MaySkip { id: RunId, round: Round },
+    /// Time has passed, so a block proposal must decide again whether to stay in its first round.
+    RecheckBlock(RunId),
+    /// Our beacon node's block pays the wrong fee recipient, and a second block is being requested.
+    BlockRequestedAgain(RunId),
+    /// The result of an effect that ran in the background, as an input for the duty's runner.
+    Answer { id: RunId, input: Input },
+    /// Recombined signatures of a committee duty, with a reservation in the next submission batch.
+    BatchRecombined { id: RunId, input: Input, reservation: Reservation },
+    /// Progress of a duty that follows the gas limit of the other operators.
+    GasLimit { id: RunId, event: GasLimitEvent },
+    /// A new slot has begun: expired duties are given up.
+    Tick { slot: Slot },
+    /// Removes a duty whose result is already on chain, or that was cancelled. The ledger has its outcome.
+    Done(RunId),
+    /// The committee is no longer in the registry: all its duties end.
+    Leave,
+}
+
+/// The trigger that started a set of duties: the slot clock or a head event.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Start {
+    pub cause: StartCause,
+    pub head_event_unix_micros: Option<u64>,
+    /// The beacon node that sent the head event.
+    pub head_source: Option<beacon::NodeId>,
+}
+
+impl Start {
+    /// A start by the slot clock, without a head event.
+    pub(crate) const CLOCK: Self =
+        Self { cause: StartCause::Clock, head_event_unix_micros: None, head_source: None };
+}
+
+/// Sends events to a committee's task. The task ends when the last clone is dropped.
+#[derive(Clone)]
+pub(crate) struct Mailbox {
+    events: mpsc::Sender<CommitteeEvent>,
+    /// Counts each operator's queued messages against [`QUOTA`].
+    pub(super) quotas: Arc<Mutex<Quotas>>,
+}
+
+impl Mailbox {
+    pub(crate) fn new(events: mpsc::Sender<CommitteeEvent>) -> Self {
+        Self { events, quotas: Arc::new(Mutex::new(Quotas::of(QUOTA))) }
+    }
+
+    /// Queues an SSV message without waiting, after removing any unused `full_data`. Returns `false` if the
+    /// mailbox or the sender's quota is full.
+    pub(crate) fn offer(&self, id: RunId, message: SignedSsvMessage) -> bool {
+        let message = qbft::without_unused_full_data(message);
+        if self.events.capacity() <= RESERVED || !self.quotas.lock().take(&message) {
+            return false;
+        }
+        match self.events.try_send(CommitteeEvent::Message { id, message }) {
+            Ok(()) => true,
+            Err(TrySendError::Full(event) | TrySendError::Closed(event)) => {
+                if let CommitteeEvent::Message { message, .. } = event {
+                    self.quotas.lock().give_back(&message);
+                }
+                false
+            }
+        }
+    }
+
+    /// Returns `true` if the committee's task has ended.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.events.is_closed()
+    }
+
+    /// Queues an event, waiting for room if necessary. The event is dropped only if the task has ended.
+    pub(crate) async fn send(&self, event: CommitteeEvent) {
+        let _ = self.events.send(event).await;
+    }
+
+    /// Returns a handle that does not keep the committee's task alive.
+    pub(super) fn downgrade(&self) -> WeakMailbox {
+        WeakMailbox(self.events.downgrade())
+    }
+}
+
+/// The mailbox handle of a committee's own timers and background tasks. It does not keep the committee's task
+/// alive, and drops events once that task has ended.
+#[derive(Clone)]
+pub(crate) struct WeakMailbox(mpsc::WeakSender<CommitteeEvent>);
+
+impl WeakMailbox {
+    /// Queues an event, waiting for room if necessary.
+    pub(crate) async fn send(&self, event: CommitteeEvent) {
+        if let Some(events) = self.0.upgrade() {
+            let _ = events.send(event).await;
+        }
+    }
+
+    /// Queues an event if the mailbox has room, and drops it otherwise.
+    pub(crate) fn try_send(&self, event: CommitteeEvent) {
+        let _ = self.0.upgrade().map(|events| events.try_send(event));
+    }
+
+    /// Queues the result of an effect as an input for the runner of duty `id`.
+    pub(crate) async fn answer(&self, id: RunId, input: Input) {
+        self.send(CommitteeEvent::Answer { id, input }).await;
+    }
+
+    /// Returns `true` while the committee still has a [`Mailbox`], and so a running task.
+    pub(crate) fn is_open(&self) -> bool {
+        self.0.strong_count() > 0
+    }
+}

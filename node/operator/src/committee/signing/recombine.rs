@@ -1,0 +1,115 @@
+//! Decides in which batches a runner's partial signatures are recombined, and starts that work.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use duty::{Input, RecombineTask, Stage};
+use types::{RunnerRole, Slot, ValidatorIndex};
+
+use crate::batching::group_by;
+use crate::committee::duties::deferrable::can_wait;
+use crate::committee::signing::recombiner::{MAX_SEPARATE_ROOTS, RecombineJob};
+use crate::committee::{CommitteeEvent, Interpreter, Run};
+use crate::pool::Priority;
+use crate::state::ranks::Rank;
+
+/// Epochs for which a committee's signatures are verified apart from other committees' after an invalid one.
+/// Each validator attests once per epoch, so one that keeps failing keeps its committee isolated.
+const ISOLATION_EPOCHS: u64 = 64;
+
+impl Interpreter {
+    /// Isolates the committee if `input` reports a signature that failed to verify, because the search for the bad
+    /// partial signature delays a whole batch. Lower-ranked validators do not count: they are in no shared batch.
+    pub(crate) fn note_bad_signatures(
+        &mut self,
+        slot: Slot,
+        input: &Input,
+        lower_ranked: &BTreeSet<ValidatorIndex>,
+    ) {
+        let counts =
+            |one: &duty::Recombined| one.result.is_err() && !lower_ranked.contains(&one.id.validator);
+        if matches!(input, Input::Recombined { results, .. } if results.iter().any(counts)) {
+            let slots = self.context.clock.rules().network.slots_per_epoch().saturating_mul(ISOLATION_EPOCHS);
+            self.isolated_until = self.isolated_until.max(slot.saturating_add(slots));
+        }
+    }
+
+    /// Recombines and verifies signatures in the background. A committee duty's lower-ranked validators get their
+    /// own batch, because their owners can register shares that never recombine.
+    pub(crate) fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
+        let is_lower = |task: &mut RecombineTask| {
+            run.id.role() == RunnerRole::Committee && run.duty.lower_ranked.contains(&task.id.validator)
+        };
+        let lower_ranked: Vec<_> = tasks.extract_if(.., is_lower).collect();
+        if lower_ranked.is_empty() || !tasks.is_empty() {
+            self.recombine_at_rank(run.duty.rank, run, stage, tasks);
+        }
+        if !lower_ranked.is_empty() {
+            self.recombine_at_rank(run.duty.rank.max(Rank::Unproven), run, stage, lower_ranked);
+        }
+    }
+
+    /// Starts one job for each batch of `tasks`. Only established validators share batches with other duties.
+    ///
+    /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators from
+    /// the first result that it receives.
+    fn recombine_at_rank(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
+        let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
+        let id = run.id;
+        let is_established = rank == Rank::Established;
+        let can_wait = is_established && can_wait(id.role(), stage);
+        let priority = rank.priority(Priority::of(id.role()));
+        let reservation = run.reservations.recombining.take_if(|_| is_established);
+        let is_shared =
+            is_established && id.role() == RunnerRole::Committee && id.slot >= self.isolated_until;
+        for tasks in batches {
+            let job = RecombineJob { committee: self.committee, keys: Arc::clone(&run.duty.keys), tasks };
+            if !is_shared {
+                self.answer_later(id, |context| async move {
+                    let results = context.recombiner.recombine(job, can_wait, priority).await?;
+                    Some(Input::Recombined { stage, results })
+                });
+                continue;
+            }
+            let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
+            let reservation = reservation.clone();
+            tokio::spawn(async move {
+                let answer = context.batches.recombining.ask(id.slot, (id.slot, job), reservation).await;
+                if let Some((results, reservation)) = answer {
+                    let input = Input::Recombined { stage, results };
+                    mailbox.send(CommitteeEvent::BatchRecombined { id, input, reservation }).await;
+                }
+            });
+        }
+    }
+}
+
+/// Splits tasks into one batch per signing root, so that attestations (one root from Electra on) need not wait
+/// for sync committee messages. With more than [`MAX_SEPARATE_ROOTS`] roots, all stay in one batch.
+fn split_by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
+    let roots: BTreeSet<_> = tasks.iter().map(|task| task.id.root).collect();
+    if roots.len() > MAX_SEPARATE_ROOTS { vec![tasks] } else { group_by(tasks, |task| task.id.root) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use duty::collector::SignatureId;
+    use types::{Root, ValidatorIndex};
+
+    fn task(validator: u64, root: u8) -> RecombineTask {
+        let id = SignatureId { validator: ValidatorIndex(validator), root: Root::repeat_byte(root) };
+        RecombineTask { id, parts: Vec::new() }
+    }
+
+    #[test]
+    fn few_roots_are_apart_and_many_together() {
+        let lengths = |roots: &[u8]| {
+            let tasks = roots.iter().zip(0..).map(|(root, validator)| task(validator, *root)).collect();
+            split_by_root(tasks).iter().map(Vec::len).collect::<Vec<_>>()
+        };
+        assert_eq!(lengths(&[1, 1, 2, 1]), [3, 1]);
+        assert_eq!(lengths(&[1, 2, 3, 1]), [4]);
+        assert!(lengths(&[]).is_empty());
+    }
+}

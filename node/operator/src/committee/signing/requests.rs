@@ -1,0 +1,113 @@
+//! Runs a runner's signing requests in the background, and records why a partial signature was withheld.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use duty::runner::ShareRequest;
+use duty::{End, Input, SignRequest, Withheld};
+use tokio::time::Instant;
+use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
+
+use crate::committee::duties::deferrable::can_wait;
+use crate::committee::duties::record::warn;
+use crate::committee::signing::signer::{SignJob, SignResult};
+use crate::committee::{Assignment, Context, Interpreter, Run, RunId, WeakMailbox};
+use crate::safety::doppelganger::withheld_role;
+use crate::state::ranks::Rank;
+
+impl Interpreter {
+    /// Requests the partial signatures for a decided beacon vote, in one batch with other committees.
+    pub(crate) fn sign_committee_duty(&self, run: &mut Run, request: SignRequest) {
+        self.decided.record(&request);
+        run.is_signing = true;
+        let Run { id: RunId { slot, .. }, scope, duty: Assignment { rank, .. }, .. } = *run;
+        let signers = Arc::clone(&run.duty.signers);
+        let mut reservation = run.reservations.signing.take();
+        self.answer_later(run.id, |context| async move {
+            if context.signer.has_unverified(&request) {
+                // Other committees must not wait while this one waits for its head to be verified.
+                reservation = None;
+                context.signer.wait_until_verified(&request).await;
+            }
+            let began = Instant::now();
+            let job = (signers, request);
+            let signed = context.batches.signing.ask(slot, job, reservation).await.unwrap_or_default();
+            context.note_signing_times(scope, began.elapsed());
+            // A withheld signature counts as a failure even if the other operators complete the duty: the
+            // committee then has one operator less to spare.
+            let mut withheld = signed.iter().filter_map(|one| one.signature.err());
+            if let Some(withheld) = withheld.find(|why| *why != Withheld::SlashingBrake)
+                && context.counts_as_node_failure(rank, slot)
+            {
+                context.record_committee_duty_result(slot, scope.committee, End::Failed(withheld.reason()));
+            }
+            for one in &signed {
+                note_withheld(&context, slot, (one.validator, one.role), &one.signature);
+            }
+            Some(Input::CommitteeDutySigned(signed))
+        });
+    }
+
+    /// Requests the partial signatures of any duty other than the committee duty.
+    pub(crate) fn sign_objects(&self, run: &Run, request: ShareRequest) {
+        let Run { id, scope, duty: Assignment { rank, .. }, .. } = *run;
+        let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
+        let is_sign_only = run.duty.runner.is_sign_only();
+        self.answer_later(id, |context| async move {
+            let stage = request.stage;
+            let can_wait = can_wait(id.role(), stage);
+            let duties: Vec<_> =
+                request.tasks.iter().map(|task| (task.validator, withheld_role(&task.object))).collect();
+            let objects: Option<Vec<_>> =
+                is_sign_only.then(|| request.tasks.iter().map(|task| task.object.clone()).collect());
+            let began = Instant::now();
+            let signatures = if id.role() == RunnerRole::VoluntaryExit {
+                sign_exit(&context, &mailbox, id, (signers, request), rank).await
+            } else {
+                context.sign((signers, request), can_wait, rank).await
+            };
+            if scope.role != RunnerRole::ValidatorRegistration {
+                context.note_signing_times(scope, began.elapsed());
+            }
+            for ((validator, role), signature) in duties.into_iter().zip(&signatures) {
+                if let Some(role) = role {
+                    note_withheld(&context, id.slot, (validator, role), signature);
+                }
+            }
+            Some(match objects {
+                Some(objects) => Input::ObjectsSigned(objects.into_iter().zip(signatures).collect()),
+                None => Input::Signed { stage, signatures },
+            })
+        });
+    }
+}
+
+/// Adds a warning to a validator duty's record if its partial signature was withheld for a reason that has one.
+fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
+    if let Some(warning) = signature.err().and_then(Withheld::warning) {
+        context.ledger.update_record(slot, duty, |record| warn(record, warning));
+    }
+}
+
+/// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's task
+/// runs. An exit never expires, and the reasons for a refusal are temporary: a share's waiting period, a failed
+/// database write, or an outage of the remote signer.
+async fn sign_exit(
+    context: &Context,
+    mailbox: &WeakMailbox,
+    id: RunId,
+    job: SignJob,
+    rank: Rank,
+) -> Vec<SignResult> {
+    let exit = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
+    let network = &context.clock.rules().network;
+    let epoch = Duration::from_millis(network.slot_millis().saturating_mul(network.slots_per_epoch()));
+    loop {
+        let signatures = context.sign(job.clone(), false, rank).await;
+        let is_wanted = context.exits.is_pending(exit) && mailbox.is_open();
+        if !is_wanted || signatures.iter().all(Result::is_ok) {
+            return signatures;
+        }
+        tokio::time::sleep(epoch).await;
+    }
+}

@@ -1,0 +1,147 @@
+//! Signs blocks and all objects other than attestations and sync committee messages. Of these, only blocks are
+//! slashable and need a slashing protection permit.
+
+use std::sync::Arc;
+
+use duty::Withheld;
+use duty::runner::{AggregateObject, ShareObject, ShareTask};
+use types::Slot;
+use vault::{BlockRequest, Object, ObjectRequest, Vault};
+
+use super::{SignJob, SignResult, Signer, log_refusals, to_withheld};
+use crate::pool::Priority;
+use crate::safety::doppelganger::withheld_role;
+
+impl Signer {
+    /// Makes the partial signatures of one urgent duty, and returns them in the order of its tasks.
+    pub(crate) async fn sign_objects(&self, job: SignJob) -> Vec<SignResult> {
+        let work = self.signing_work(vec![job]);
+        tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
+    }
+
+    /// Makes the partial signatures of many deferrable duties. Signatures of one root share its hash-to-curve.
+    pub(crate) async fn sign_batch(
+        &self,
+        requests: Vec<SignJob>,
+        priority: Priority,
+    ) -> Vec<Vec<SignResult>> {
+        let work = self.signing_work(requests);
+        match &self.pool {
+            Some(pool) => pool.run_at(priority, work).await.unwrap_or_default(),
+            None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
+        }
+    }
+
+    /// Returns a blocking closure that applies the signing guards to `requests` and signs what they allow.
+    fn signing_work(&self, requests: Vec<SignJob>) -> impl FnOnce() -> Vec<Vec<SignResult>> + Send + 'static {
+        let (vault, now) = (Arc::clone(&self.vault), self.horizon().blocks);
+        let heads =
+            requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
+        let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
+        let (watch, freshness, signer) = (self.watch.clone(), self.freshness.clone(), self.clone());
+        let mut moved = Vec::new();
+        for (signers, request) in &requests {
+            let is_held = |task: &&ShareTask| {
+                matches!(&task.object, ShareObject::Block(header)
+                    if !self.is_handed_over(signers.get(&task.validator), header.slot, None))
+            };
+            moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
+        }
+        let withheld = move |task: &ShareTask, duty: Slot| {
+            if matches!(task.object, ShareObject::Block(_)) && signer.is_braked(&task.public_key) {
+                return Some(Withheld::SlashingBrake);
+            }
+            if task.object.head().is_some_and(|head| unverified.contains(&head)) {
+                return Some(Withheld::HeadUnverified);
+            }
+            // The decided block may be of a later slot than its duty.
+            if let ShareObject::Block(header) = &task.object
+                && !freshness.covers_validator(duty.max(header.slot), &task.public_key)
+            {
+                return Some(Withheld::RegistryTooOld);
+            }
+            if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
+                return Some(Withheld::HeldAfterMove);
+            }
+            let is_held_back = withheld_role(&task.object).is_some() && !watch.is_safe(task.validator);
+            is_held_back.then_some(Withheld::Doppelganger)
+        };
+        move || sign_with_vault(&vault, withheld, now, &requests)
+    }
+}
+
+/// Signs each task for which `withheld` gives no reason. Returns one result for each task of each job, in order.
+fn sign_with_vault(
+    vault: &Vault,
+    withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
+    now: Slot,
+    requests: &[SignJob],
+) -> Vec<Vec<SignResult>> {
+    let none = |(_, request): &SignJob| vec![Err(Withheld::Refused); request.tasks.len()];
+    let mut answers: Vec<Vec<SignResult>> = requests.iter().map(none).collect();
+    let mut answer = |(job, task): (usize, usize), answer| {
+        if let Some(position) = answers.get_mut(job).and_then(|answers| answers.get_mut(task)) {
+            *position = answer;
+        }
+    };
+    let (mut positions, mut objects) = (Vec::new(), Vec::new());
+    let (mut block_positions, mut blocks) = (Vec::new(), Vec::new());
+    let tasks = requests.iter().enumerate().flat_map(|(job, (signers, request))| {
+        let tasks = request.tasks.iter().enumerate();
+        tasks.map(move |(position, task)| ((job, position), signers, request.slot, task))
+    });
+    for (position, signers, slot, task) in tasks {
+        let Some(signer) = signers.get(&task.validator).copied() else { continue };
+        if let Some(why) = withheld(task, slot) {
+            answer(position, Err(why));
+        } else if let ShareObject::Block(header) = &task.object {
+            block_positions.push(position);
+            blocks.push(BlockRequest { signer, header: *header });
+        } else if let Some(object) = to_vault_object(&task.object) {
+            positions.push(position);
+            objects.push(ObjectRequest { signer, slot, object });
+        }
+    }
+    let (objects, blocks) = (vault.sign_objects(&objects), sign_blocks(vault, now, &blocks));
+    log_refusals("objects", &objects);
+    log_refusals("blocks", &blocks);
+    let signed = objects.into_iter().chain(blocks);
+    for (position, signed) in positions.into_iter().chain(block_positions).zip(signed) {
+        answer(position, signed.map(|signed| signed.signature).map_err(to_withheld));
+    }
+    answers
+}
+
+/// Obtains a slashing protection permit for each block, and signs those that got one.
+fn sign_blocks(
+    vault: &Vault,
+    now: Slot,
+    blocks: &[BlockRequest],
+) -> Vec<Result<vault::Signed, vault::Refused>> {
+    let sign = |permit| vault.sign_many(vec![permit]).pop().unwrap_or(Err(vault::Refused::NotArmed));
+    vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
+}
+
+/// Converts an object to the vault's type. Returns `None` for a block, which must go through [`sign_blocks`].
+fn to_vault_object(object: &ShareObject) -> Option<Object> {
+    Some(match object {
+        ShareObject::Block(_) => return None,
+        ShareObject::Randao(epoch) => Object::Randao(*epoch),
+        ShareObject::SlotSelection(slot) => Object::SlotSelection(*slot),
+        ShareObject::SyncSelection(data) => Object::SyncSelection(*data),
+        ShareObject::Aggregate(AggregateObject::Phase0(aggregate)) => Object::Aggregate(aggregate.clone()),
+        ShareObject::Aggregate(AggregateObject::Electra(aggregate)) => {
+            Object::AggregateElectra(aggregate.clone())
+        }
+        ShareObject::Aggregate(AggregateObject::Gloas(aggregate)) => {
+            Object::AggregateGloas(aggregate.clone())
+        }
+        ShareObject::Envelope(envelope) => Object::Envelope(*envelope),
+        ShareObject::PayloadAttestation(data) => Object::PayloadAttestation(*data),
+        ShareObject::Preferences(preferences) => Object::Preferences(*preferences),
+        ShareObject::RequestAuth(auth) => Object::RequestAuth(auth.clone()),
+        ShareObject::Contribution(contribution) => Object::Contribution(contribution.clone()),
+        ShareObject::Registration(registration) => Object::Registration(*registration),
+        ShareObject::Exit(exit) => Object::Exit(*exit),
+    })
+}
