@@ -17,6 +17,8 @@ use std::time::Duration;
 use beacon::ClockOffset;
 use health::Reason;
 
+use crate::safety::slowness::micros;
+
 /// Clock offset above which the alarm is raised.
 const ALARM_OFFSET: Duration = Duration::from_millis(100);
 /// Clock difference that beacon nodes tolerate in gossip (`MAXIMUM_GOSSIP_CLOCK_DISPARITY`, consensus-specs).
@@ -122,10 +124,6 @@ fn median(nodes: &[ClockOffset]) -> Option<ClockOffset> {
     let (low, high) = (sorted.len().checked_sub(1)? / 2, sorted.len() / 2);
     let middle = [sorted.get(low)?, sorted.get(high)?];
     middle.into_iter().min_by_key(|offset| offset.ahead_micros.unsigned_abs()).copied()
-}
-
-fn micros(duration: Duration) -> u64 {
-    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

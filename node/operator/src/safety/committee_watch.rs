@@ -63,7 +63,7 @@ impl CommitteeWatch {
         let Sources { rules, directory, quorums, ledger, .. } = sources;
         let mut counts = count_validators(sources, now);
         let is_in_chain =
-            |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|vote| vote.included.is_some());
+            |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|record| record.included.is_some());
         let mut verdicts = quorums.judge(directory, now, |id| counts.contains_key(&id), is_in_chain);
         let acknowledged = self.acknowledged.load();
         let all = directory.own_committees().map(|committee| {

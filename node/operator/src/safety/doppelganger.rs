@@ -26,8 +26,9 @@
 //! **Bound**: one entry for each of our active validators.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
+use common::sync::Mutex;
 use duty::runner::ShareObject;
 use sha2::{Digest, Sha256};
 use types::{BeaconRole, Epoch, Root, ValidatorIndex};
@@ -296,9 +297,9 @@ impl DoppelgangerWatch {
         self.rules().map(|rules| rules.observation())
     }
 
-    // Locks the state machine of doppelganger protection. Returns `None` if the protection is disabled.
+    /// Locks the state machine of doppelganger protection. Returns `None` if the protection is disabled.
     fn rules(&self) -> Option<MutexGuard<'_, Doppelganger>> {
-        self.0.as_ref().map(|rules| rules.lock().unwrap_or_else(PoisonError::into_inner))
+        self.0.as_ref().map(|rules| rules.lock())
     }
 }
 

@@ -27,10 +27,11 @@
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use tokio::sync::watch;
 use types::rules::{ChainRules, Opening};
 use types::{
@@ -155,10 +156,13 @@ pub(crate) struct DuplicateDetector {
 
 impl Default for DuplicateDetector {
     fn default() -> Self {
-        let sent = Arc::new(Mutex::new(SentMessages::with_bound(MAX_SENT_MESSAGES)));
-        let (detected, presence) = (watch::Sender::new(None), watch::Sender::new(Presence::Active));
-        let (is_overdue, has_worked) = Default::default();
-        Self { sent, detected: Arc::new(detected), presence: Arc::new(presence), is_overdue, has_worked }
+        Self {
+            sent: Arc::new(Mutex::new(SentMessages::with_bound(MAX_SENT_MESSAGES))),
+            detected: Arc::new(watch::Sender::new(None)),
+            presence: Arc::new(watch::Sender::new(Presence::Active)),
+            is_overdue: Arc::default(),
+            has_worked: Arc::default(),
+        }
     }
 }
 
@@ -167,7 +171,7 @@ impl DuplicateDetector {
     /// Call it again with each search, or a start with a fast clock would disable detection until that future
     /// slot.
     pub(crate) fn detect_after(&self, start: Slot) {
-        let mut sent = self.sent();
+        let mut sent = self.sent.lock();
         (sent.start, sent.begun) = (start, Some((Instant::now(), unix_millis())));
     }
 
@@ -175,7 +179,7 @@ impl DuplicateDetector {
     /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
     /// earlier process may be for that many more slots.
     pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
-        let Some((steady, wall)) = self.sent().begun else { return 0 };
+        let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
         if slots > rules.network.slots_per_epoch() { slots } else { 0 }
@@ -200,14 +204,14 @@ impl DuplicateDetector {
     /// Records a message as sent by this process. Must be called before the message is published.
     pub(crate) fn record_sent(&self, message: &SsvMessage) {
         if let Some(slot) = slot_of(message) {
-            self.sent().record_sent(slot, message.signed_digest());
+            self.sent.lock().record_sent(slot, message.signed_digest());
         }
     }
 
     /// Returns `true` if a duplicate instance sent the message. Unlike [`Self::check_received`], it does not
     /// report the duplicate.
     pub(crate) fn is_foreign(&self, message: &SsvMessage, (slot, from): (Slot, Slot)) -> bool {
-        self.sent().is_foreign(slot, from, &message.signed_digest())
+        self.sent.lock().is_foreign(slot, from, &message.signed_digest())
     }
 
     /// Checks a received message for `slot` that is validly signed by this operator alone. `from` is the
@@ -252,11 +256,6 @@ impl DuplicateDetector {
     /// Returns a receiver that changes once, when a duplicate instance is detected.
     pub(crate) fn subscribe(&self) -> watch::Receiver<Option<DuplicateInstance>> {
         self.detected.subscribe()
-    }
-
-    // The lock is held for plain map operations that do not panic half-way.
-    fn sent(&self) -> MutexGuard<'_, SentMessages> {
-        self.sent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -332,7 +331,7 @@ mod tests {
         let (detector, rules) = (begun(10), crate::committee::tests::chain());
         let slot = rules.network.slot_millis();
         let gained = |millis| {
-            detector.sent().begun = Some((Instant::now(), unix_millis() - millis));
+            detector.sent.lock().begun = Some((Instant::now(), unix_millis() - millis));
             detector.slots_gained(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;

@@ -16,8 +16,9 @@
 //! and `node/models` checks it.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use registry::{Move, RegistryStatus};
 use tokio::sync::watch;
 use types::rules::NetworkRules;
@@ -192,7 +193,7 @@ impl Handovers {
         let Some(newest) = newest else { return false };
         let (network, registered) = (&self.clock.rules().network, self.slot_of(moved.registered_time));
         let begins = network.epoch_of(registered).saturating_add(2);
-        let mut table = self.lock();
+        let mut table = self.table.lock();
         table.drop_outdated(&moves);
         let stage = table.stages.entry(signer.validator).or_insert_with(|| {
             let removed = BlockAt { number: moved.removed_block, slot: self.slot_of(moved.removed_time) };
@@ -218,7 +219,7 @@ impl Handovers {
     pub(crate) fn held(&self) -> usize {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);
-        let mut table = self.lock();
+        let mut table = self.table.lock();
         table.drop_outdated(&moves);
         table.held().count()
     }
@@ -232,11 +233,6 @@ impl Handovers {
 
     fn slot_of(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
-    }
-
-    // Nothing under the lock panics half-way.
-    fn lock(&self) -> MutexGuard<'_, MoveTable> {
-        self.table.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, Root, RunnerRole, Slot, Thresholds};
 
 /// Number of claimed slots to remember. Gossip accepts no messages that are this many slots late.
@@ -81,7 +82,7 @@ impl OwnSlots {
     pub(crate) async fn claim(&self, claim: SlotClaim) -> bool {
         let is_granted = self.lease.claim(claim).await;
         if is_granted {
-            let slots = &mut self.claimed().slots;
+            let slots = &mut self.claimed.lock().slots;
             slots.push_front(claim.slot);
             slots.truncate(KEPT_CLAIMS);
         }
@@ -89,18 +90,18 @@ impl OwnSlots {
     }
 
     pub(crate) fn contains(&self, slot: Slot) -> bool {
-        self.claimed().slots.contains(&slot)
+        self.claimed.lock().slots.contains(&slot)
     }
 
     /// Sets the latest slot in which an earlier lease holder took part in a committee duty.
     pub(crate) fn set_last_consensus(&self, slot: Option<Slot>) {
-        self.claimed().last_consensus = slot;
+        self.claimed.lock().last_consensus = slot;
     }
 
     /// Records that a starting instance of this operator probed for duplicates in `slot`, and this node did
     /// not answer.
     pub(crate) fn record_probe(&self, slot: Slot) {
-        let mut claimed = self.claimed();
+        let mut claimed = self.claimed.lock();
         claimed.last_probe = claimed.last_probe.max(Some(slot));
     }
 
@@ -114,7 +115,7 @@ impl OwnSlots {
         signers: impl Iterator<Item = OperatorId>,
         slot: Slot,
     ) {
-        let mut claimed = self.claimed();
+        let mut claimed = self.claimed.lock();
         if claimed.last_reported >= Some(slot) {
             return;
         }
@@ -133,7 +134,7 @@ impl OwnSlots {
     /// Returns `true` if `claim` rules out a duplicate instance outside the standby group, and no instance
     /// has probed for duplicates since. A failed lease holder may have left such a probe unanswered.
     pub(crate) fn is_alone_after(&self, claim: SlotClaim) -> bool {
-        claim.is_alone && self.claimed().last_probe < Some(claim.slot)
+        claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
 
     /// Returns `true` if this member of the standby group may need messages for `slot`: it holds the lease,
@@ -148,12 +149,7 @@ impl OwnSlots {
     /// That holds only for committee duties: a successor restarts exits, registrations and proposer
     /// preferences under their original slots.
     pub(crate) fn is_exclusive(&self, role: RunnerRole, slot: Slot) -> bool {
-        let claimed = self.claimed();
+        let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)
-    }
-
-    // The lock is held for plain operations that do not panic half-way.
-    fn claimed(&self) -> MutexGuard<'_, Claimed> {
-        self.claimed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

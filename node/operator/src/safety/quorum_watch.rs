@@ -13,8 +13,8 @@
 //! **Bound**: one entry for each of our committees, with one for each of its operators.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use health::committee::{Evidence, Health, State};
 use types::{CommitteeId, OperatorId, PartialSignatureType, RunnerRole, Slot, Thresholds};
 use validation::{Candidate, Content};
@@ -100,10 +100,7 @@ impl Activity {
         evidence.undecided = evidence.undecided.filter(|(_, last)| *last <= now);
         self.signed.retain(|_, slot| *slot <= now.next());
         // Post-consensus signatures from f + 1 operators prove a decision, even if this node did not see it.
-        let mut signed: Vec<_> = self.signed.values().copied().collect();
-        signed.sort_unstable();
-        let liars = members.len().saturating_sub(Thresholds::of_size(members.len()).quorum_len());
-        if let Some(slot) = signed.into_iter().nth_back(liars) {
+        if let Some(slot) = reached_by_f_plus_one(self.signed.values().copied().collect(), members.len()) {
             evidence.decide(slot);
         }
         for member in members {
@@ -117,6 +114,13 @@ impl Activity {
     }
 }
 
+/// Returns the highest slot that f + 1 operators of a committee have reached, given one slot per operator.
+fn reached_by_f_plus_one(mut slots: Vec<Slot>, committee_size: usize) -> Option<Slot> {
+    slots.sort_unstable();
+    let max_faulty = committee_size.saturating_sub(Thresholds::of_size(committee_size).quorum_len());
+    slots.into_iter().nth_back(max_faulty)
+}
+
 /// Tracks which operators are online and which duties are decided in each of our committees.
 #[derive(Debug, Default)]
 pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Activity>>);
@@ -124,7 +128,7 @@ pub(crate) struct QuorumWatch(Mutex<HashMap<CommitteeId, Activity>>);
 impl QuorumWatch {
     /// Records that one of our committees has a committee duty in `slot`.
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let activity = all.entry(committee).or_insert_with(|| Activity::new(slot));
         // The clock may have been set back.
         activity.evidence.first = activity.evidence.first.min(slot);
@@ -133,56 +137,47 @@ impl QuorumWatch {
 
     /// Records that this node saw the committee decide its beacon vote for `slot`.
     pub(crate) fn record_decision(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(activity) = self.lock().get_mut(&committee) {
+        self.update(committee, |activity| {
             activity.decisions.add(slot);
             activity.evidence.decide(slot);
-        }
+        });
     }
 
     /// Records that the committee duty of `slot` is late and undecided, through no fault of this node.
     pub(crate) fn record_no_decision(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(activity) = self.lock().get_mut(&committee) {
-            activity.evidence.fail_to_decide(slot);
-        }
+        self.update(committee, |activity| activity.evidence.fail_to_decide(slot));
     }
 
     /// Records that this node may be missing these committees' messages, so that their operators are not
     /// reported as offline.
     pub(crate) fn record_disconnected(&self, committees: &[CommitteeId], now: Slot) {
-        let mut all = self.lock();
         for committee in committees {
-            if let Some(activity) = all.get_mut(committee) {
-                activity.evidence.deaf_at = Some(now);
-            }
+            self.update(*committee, |activity| activity.evidence.deaf_at = Some(now));
         }
     }
 
     /// Records that this node skipped an offline leader's round in `slot`. `together` is `true` if enough
     /// other operators did so too.
     pub(crate) fn record_leader_skip(&self, committee: CommitteeId, slot: Slot, together: bool) {
-        if let Some(activity) = self.lock().get_mut(&committee) {
-            activity.skipped_together = together.then_some(slot);
-        }
+        self.update(committee, |activity| activity.skipped_together = together.then_some(slot));
     }
 
     /// Records an operator's probe for duplicate instances of itself. A probe is no work on a duty, but other
     /// SSV clients count it as a round change.
     pub(crate) fn record_probe(&self, committee: CommitteeId, slot: Slot) {
-        if let Some(activity) = self.lock().get_mut(&committee) {
-            activity.probed = activity.probed.max(Some(slot));
-        }
+        self.update(committee, |activity| activity.probed = activity.probed.max(Some(slot)));
     }
 
     /// Returns `true` if the last leader skip succeeded without a message from the operator `silent`, which
     /// shows that enough other operators skip offline leaders too.
     pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
-        self.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
+        self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
 
     /// Returns the operators that sent no message while the committee decided its latest duties.
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
-        let all = self.lock();
+        let all = self.0.lock();
         let Some(activity) = all.get(&committee.id) else { return Vec::new() };
         let Some(since) = activity.decisions.since(now) else { return Vec::new() };
         committee
@@ -201,7 +196,7 @@ impl QuorumWatch {
 
     /// Records that these operators sent a validly signed message for a duty of `slot`.
     fn record_senders(&self, role: RunnerRole, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         // Operators are only tracked once the committee has had a duty.
         let Some(activity) = all.get_mut(&committee) else { return };
         for operator in operators {
@@ -228,7 +223,7 @@ impl QuorumWatch {
 
     /// Records that these operators sent post-consensus partial signatures for the committee duty of `slot`.
     fn record_signers(&self, committee: CommitteeId, operators: &[OperatorId], slot: Slot) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let Some(activity) = all.get_mut(&committee) else { return };
         for operator in operators {
             let newest = activity.signed.entry(*operator).or_insert(slot);
@@ -248,14 +243,14 @@ impl QuorumWatch {
         let is_unheard = |activity: &Activity| activity.last_sent.get(&operator) < activity.duties.0.back();
         let is_new = |activity: &Activity| activity.early.get(&operator) != Some(&slot);
         slot > now.next()
-            && self.lock().get(&committee).is_some_and(|activity| is_unheard(activity) && is_new(activity))
+            && self.0.lock().get(&committee).is_some_and(|activity| is_unheard(activity) && is_new(activity))
     }
 
     /// Records that an operator signed a message for a slot that is in the future by our clock.
     pub(crate) fn record_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
-        if let Some(activity) = self.lock().get_mut(&committee) {
+        self.update(committee, |activity| {
             activity.early.insert(operator, slot);
-        }
+        });
     }
 
     /// Returns a slot, more than one after `now`, that f + 1 operators of a committee have reached: a sign
@@ -271,16 +266,14 @@ impl QuorumWatch {
         is_trusted: impl Fn(CommitteeId) -> bool,
     ) -> Option<Slot> {
         let reached = |(id, activity): (&CommitteeId, &Activity)| {
-            let (size, last_duty) =
-                (directory.committee(*id)?.members.len(), activity.duties.finished(now).next()?);
+            let size = directory.committee(*id)?.members.len();
+            let last_duty = activity.duties.finished(now).next()?;
             let is_silent = |operator| activity.last_sent.get(operator).is_none_or(|slot| *slot < last_duty);
             let early =
                 activity.early.iter().filter(|(operator, slot)| **slot > now.next() && is_silent(operator));
-            let mut slots: Vec<Slot> = early.map(|(_, slot)| *slot).collect();
-            slots.sort_unstable();
-            slots.into_iter().nth_back(size.saturating_sub(Thresholds::of_size(size).quorum_len()))
+            reached_by_f_plus_one(early.map(|(_, slot)| *slot).collect(), size)
         };
-        let all = self.lock();
+        let all = self.0.lock();
         // A recent decision in any committee shows that our clock is right.
         let has_decided = |activity: &Activity| {
             activity.decisions.0.back().is_some_and(|slot| slot.saturating_add(DUTY_OVER_SLOTS) >= now)
@@ -295,7 +288,7 @@ impl QuorumWatch {
     /// Returns the committees with recent duties. Each comes with the slot since which every online operator
     /// must have sent a message, once enough duties have finished.
     pub(crate) fn due(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
-        let all = self.lock();
+        let all = self.0.lock();
         all.iter()
             .filter(|(_, activity)| activity.is_recent(now))
             .map(|(id, activity)| (*id, activity.duties.since(now)))
@@ -304,7 +297,7 @@ impl QuorumWatch {
 
     /// Returns the earliest duty slot among the tracked committees.
     pub(crate) fn first_duty_slot(&self) -> Option<Slot> {
-        self.lock().values().map(|activity| activity.evidence.first).min()
+        self.0.lock().values().map(|activity| activity.evidence.first).min()
     }
 
     /// Returns the health of each of our committees that is active and has had recent duties, and drops the
@@ -318,7 +311,7 @@ impl QuorumWatch {
         is_in_chain: impl Fn(CommitteeId, Slot) -> bool,
     ) -> HashMap<CommitteeId, Health> {
         let mut verdicts = HashMap::new();
-        self.lock().retain(|id, activity| {
+        self.0.lock().retain(|id, activity| {
             let is_watched = |one: &&Committee| one.ours && activity.is_recent(now) && is_at_work(*id);
             let Some(Committee { members, .. }) =
                 directory.committee(*id).map(|one| &**one).filter(is_watched)
@@ -349,9 +342,11 @@ impl QuorumWatch {
         verdicts
     }
 
-    // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, HashMap<CommitteeId, Activity>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Applies `change` to a committee's activity. Does nothing before the committee's first duty.
+    fn update(&self, committee: CommitteeId, change: impl FnOnce(&mut Activity)) {
+        if let Some(activity) = self.0.lock().get_mut(&committee) {
+            change(activity);
+        }
     }
 }
 

@@ -4,8 +4,8 @@
 //! **Bound**: the last [`KEPT`] fee recipients of each owner of our validators; other owners are dropped.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use types::{Address, Slot};
 
 use crate::state::directory::Directory;
@@ -27,7 +27,7 @@ impl Recipients {
     pub(crate) fn notice(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
-        let mut seen = self.lock();
+        let mut seen = self.0.lock();
         for (owner, recipient) in
             coming.iter().copied().chain(present.iter().map(|(owner, recipient)| (*owner, *recipient)))
         {
@@ -43,13 +43,9 @@ impl Recipients {
 
     /// Returns the owner's fee recipients that were current or pending in the slot `first` or later.
     pub(crate) fn since(&self, owner: Address, first: Slot) -> Vec<Address> {
-        let seen = self.lock();
+        let seen = self.0.lock();
         let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);
         recent.map(|(recipient, _)| *recipient).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Seen> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -13,8 +13,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use types::beacon::ValidatorRegistration;
 use types::beacon::gloas::preferences::ProposerPreferences;
 use types::signing::signing_root;
@@ -192,7 +192,7 @@ impl Disagreements {
         validator: PublicKeyBytes,
         difference: Difference,
     ) {
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         let key = (operator, difference.name());
         let count = held.get(&key).map_or(0, |known| known.count).saturating_add(1);
         held.insert(key, Disagreement { operator, difference, validator, slot, count });
@@ -205,11 +205,7 @@ impl Disagreements {
 
     /// Returns all recorded mismatches, sorted by operator.
     pub(crate) fn all(&self) -> Vec<Disagreement> {
-        self.lock().values().copied().collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<(OperatorId, &'static str), Disagreement>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().values().copied().collect()
     }
 }
 

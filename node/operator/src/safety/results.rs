@@ -9,8 +9,8 @@
 //! **Bound**: the last [`KEPT_SLOTS`] slots with committee duties, with one entry for each of our committees.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use duty::FailureReason;
 use journal::Party;
 use types::{CommitteeId, OperatorId, Slot};
@@ -91,7 +91,7 @@ impl ResultWatch {
     /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
     /// submitted later, and a failure of this node replaces one of other operators.
     pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let outcome = all.entry(slot).or_default().entry(committee).or_default();
         let weight = |failure: &Option<Failure>| failure.as_ref().map(|failure| failure.is_own);
         if weight(&failure) > weight(outcome) {
@@ -105,13 +105,13 @@ impl ResultWatch {
     /// Drops older duty outcomes while this node is on standby. It performs no duties that could outweigh old
     /// failures, and it must become eligible again in case the active node is worse off.
     pub(crate) fn stand_by(&self, now: Slot) {
-        self.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
+        self.0.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
     /// Summarises the duty outcomes at slot `now`. Outcomes older than two epochs are dropped, as an active
     /// validator would have attested since.
     pub(crate) fn at(&self, now: Slot, slots_per_epoch: u64) -> Results {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
         let judged = count(all.values().flat_map(BTreeMap::values));
@@ -144,11 +144,6 @@ impl ResultWatch {
             missing: missing.into_iter().collect(),
             last_failed: here.iter().chain(&elsewhere).map(|(slot, _)| *slot).max().unwrap_or_default(),
         }
-    }
-
-    // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, Outcomes> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -5,8 +5,9 @@
 //! contradict its earlier messages, and would mistake a replay of them for a duplicate instance. See
 //! `decisions/0081-used-slots.md`.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
+use common::sync::Mutex;
 use types::{ChainRules, Slot};
 
 use crate::safety::clock_check::{REACH_EPOCHS, TimeEvidence, slot_by_clocks};
@@ -65,7 +66,7 @@ impl UsedSlots {
     /// Locks the last used slot. If it is more than [`REACH_EPOCHS`] after `now` it is dropped permanently,
     /// or the node would pause its duties when that slot comes within range.
     fn within_reach(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
-        let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last.lock();
         last.take_if(|last| *last > now.saturating_add(self.reach));
         last
     }

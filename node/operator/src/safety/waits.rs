@@ -3,9 +3,10 @@
 //! **Bound**: the running calls, whose number their callers limit, and the last [`KEPT`] finished ones.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use tokio::time::Instant;
 
 /// Number of finished calls to keep: more than occur in a slot with one batch of attestations.
@@ -26,27 +27,30 @@ struct Calls {
 }
 
 /// A guard that counts as a running call until it is dropped.
-pub(crate) struct Wait(CallTimer, u64);
+pub(crate) struct RunningCall {
+    timer: CallTimer,
+    number: u64,
+}
 
 impl CallTimer {
     /// Starts to time a call, which ends when the returned guard is dropped.
-    pub(crate) fn begin(&self) -> Wait {
-        let mut calls = self.lock();
+    pub(crate) fn begin(&self) -> RunningCall {
+        let mut calls = self.0.lock();
         let number = calls.begun.wrapping_add(1);
         calls.begun = number;
         calls.running.insert(number, Instant::now());
-        Wait(self.clone(), number)
+        RunningCall { timer: self.clone(), number }
     }
 
     /// Returns how long the oldest running call has taken so far.
     pub(crate) fn oldest(&self) -> Duration {
-        self.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
+        self.0.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
     }
 
     /// Returns how long the oldest running call has taken so far, minus the time during which a call of
     /// `inner` was running.
     pub(crate) fn oldest_without(&self, inner: &Self) -> Duration {
-        let (since, now) = (self.lock().running.values().next().copied(), Instant::now());
+        let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
         since.map(|since| without((since, now), &inner.spans(now))).unwrap_or_default()
     }
 
@@ -62,22 +66,17 @@ impl CallTimer {
 
     /// Returns the start and end time of every known call. Running calls end at `now`.
     fn spans(&self, now: Instant) -> Vec<(Instant, Instant)> {
-        let calls = self.lock();
+        let calls = self.0.lock();
         calls.ended.iter().copied().chain(calls.running.values().map(|since| (*since, now))).collect()
     }
 
     /// Returns the longest duration among the calls that are running or ended within the last `within`, if
     /// there are any.
     pub(crate) fn longest(&self, within: Duration) -> Option<Duration> {
-        let (calls, now) = (self.lock(), Instant::now());
+        let (calls, now) = (self.0.lock(), Instant::now());
         let ended = calls.ended.iter().take_while(|(_, at)| now.saturating_duration_since(*at) <= within);
         let running = calls.running.values().next().map(|since| now.saturating_duration_since(*since));
         ended.map(|(since, at)| at.saturating_duration_since(*since)).chain(running).max()
-    }
-
-    // The lock is held for plain map operations that do not panic half-way.
-    fn lock(&self) -> MutexGuard<'_, Calls> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -87,10 +86,10 @@ fn without((begin, end): (Instant, Instant), others: &[(Instant, Instant)]) -> D
     shared.fold(end.saturating_duration_since(begin), Duration::saturating_sub)
 }
 
-impl Drop for Wait {
+impl Drop for RunningCall {
     fn drop(&mut self) {
-        let mut calls = self.0.lock();
-        if let Some(since) = calls.running.remove(&self.1) {
+        let mut calls = self.timer.0.lock();
+        if let Some(since) = calls.running.remove(&self.number) {
             calls.ended.truncate(KEPT.saturating_sub(1));
             calls.ended.push_front((since, Instant::now()));
         }
