@@ -575,7 +575,7 @@ impl Schedule {
         share_watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, Plan> {
         let known = PlanInputs {
-            may_vote: &|share, epoch| share_watermarks.may_attest(share, epoch),
+            may_attest: &|share, epoch| share_watermarks.may_attest(share, epoch),
             may_propose: &|share, slot| share_watermarks.highest_block(share) < slot,
             ..self.plan_inputs(snapshot)
         };
@@ -592,7 +592,7 @@ impl Schedule {
             statuses,
             duty_cache: &self.duty_cache,
             proposals: &self.context.proposals,
-            may_vote: &|_, _| false,
+            may_attest: &|_, _| false,
             may_propose: &|_, _| false,
         }
     }

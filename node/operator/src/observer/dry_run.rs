@@ -138,7 +138,7 @@ impl DryRunTask {
             }
             let Some(decisions) = decisions else { continue };
             if clock.now() == Some(next) {
-                running.push(Box::pin(self.slot(next, decisions)));
+                running.push(Box::pin(self.run_slot(next, decisions)));
                 last = Some(next);
             } else {
                 lock(&self.run.collector).close(next);
@@ -146,7 +146,7 @@ impl DryRunTask {
         }
     }
 
-    async fn slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
+    async fn run_slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
         let state = self.plan_slot(slot);
         let own_beacon_vote = async {
             if state.plans.values().any(|plan| !plan.committee_duties.is_empty()) {
@@ -161,7 +161,7 @@ impl DryRunTask {
         );
         let heard = lock(&self.run.collector).close(slot);
         self.end_undecided(&state, &decided);
-        self.compare_attesters(&state, &heard.voters);
+        self.compare_attesters(&state, &heard.attesters);
         self.compare_signing_roots(&state, &heard.signing_roots);
         let mut tally = lock(&self.run.tally);
         tally.slots = tally.slots.saturating_add(1);
@@ -177,7 +177,7 @@ impl DryRunTask {
             duty_cache: &node.duty_cache,
             proposals: &self.run.proposals,
             // Plan validators in their waiting period too, since the other operators may attest for them.
-            may_vote: &|_, epoch| epoch > Epoch(0),
+            may_attest: &|_, epoch| epoch > Epoch(0),
             may_propose: &|_, _| true,
         };
         let mut plans = plan::plan(&known, slot);
@@ -239,15 +239,15 @@ impl DryRunTask {
     }
 
     /// Compares the validators for which the operator's real node signed with those that the dry run planned.
-    fn compare_attesters(&self, state: &SlotState, voters: &BTreeSet<ValidatorIndex>) {
+    fn compare_attesters(&self, state: &SlotState, attesters: &BTreeSet<ValidatorIndex>) {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
-        for validator in voters.difference(&planned) {
+        for validator in attesters.difference(&planned) {
             self.end(state.slot, Some(*validator), DutyRole::Attester, Err(DutyFailure::not_scheduled()));
         }
         let mut tally = lock(&self.run.tally);
         tally.voters = tally.voters.saturating_add(planned.len());
-        tally.voters_signed = tally.voters_signed.saturating_add(voters.intersection(&planned).count());
+        tally.voters_signed = tally.voters_signed.saturating_add(attesters.intersection(&planned).count());
     }
 
     fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {

@@ -109,7 +109,7 @@ impl PendingDuties {
             duty_cache: &node.duty_cache,
             proposals: &Proposals { builder: false, ..Proposals::default() },
             // In epoch 0 an attestation's source equals its target, which no operator signs.
-            may_vote: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
+            may_attest: &|key, epoch| epoch > Epoch(0) && is_past_waiting_period(key, epoch),
             may_propose: &|key, _| is_past_waiting_period(key, epoch),
         };
         for (committee, plan) in plan::plan(&known, slot) {

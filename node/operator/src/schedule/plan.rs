@@ -37,7 +37,7 @@ pub(crate) struct PlanInputs<'a> {
     pub duty_cache: &'a DutyCache,
     pub proposals: &'a Proposals,
     /// Returns `true` if the share may sign an attestation with this target epoch.
-    pub may_vote: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
+    pub may_attest: &'a dyn Fn(PublicKeyBytes, Epoch) -> bool,
     /// Returns `true` if the share may sign a block for this slot.
     pub may_propose: &'a dyn Fn(PublicKeyBytes, Slot) -> bool,
 }
@@ -161,7 +161,7 @@ pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex
     let share = |key: &PublicKeyBytes| Some(known.active_own_validator(key, |v| v.attests_in(epoch))?.share);
     let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
     let attestations = attestations
-        .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_vote)(share, epoch)));
+        .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_attest)(share, epoch)));
     let blocks = known.duty_cache.proposers(epoch, slot).into_iter();
     let blocks =
         blocks.filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_propose)(share, slot)));
@@ -235,12 +235,12 @@ impl PlanInputs<'_> {
             let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
                 continue;
             };
-            let may_vote = (self.may_vote)(own.share, epoch);
-            if may_vote || !self.whole_committee_waits(own, slot) {
+            let may_attest = (self.may_attest)(own.share, epoch);
+            if may_attest || !self.whole_committee_waits(own, slot) {
                 let plan = plans.for_validator(own, duty.validator_index);
                 let attestation = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
-                plan.committee_duties.extend(may_vote.then_some(attestation));
+                plan.committee_duties.extend(may_attest.then_some(attestation));
             }
         }
     }

@@ -37,7 +37,7 @@ pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 /// What the operator's real node signed in one slot of a dry run.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunningNodeSignatures {
-    pub voters: BTreeSet<ValidatorIndex>,
+    pub attesters: BTreeSet<ValidatorIndex>,
     pub signing_roots: SigningRoots,
 }
 
@@ -51,7 +51,7 @@ struct Instance {
 struct OpenSlot {
     instances: BTreeMap<MessageId, Instance>,
     bytes: usize,
-    voters: BTreeSet<ValidatorIndex>,
+    attesters: BTreeSet<ValidatorIndex>,
     decisions: mpsc::Sender<Decision>,
 }
 
@@ -77,19 +77,19 @@ impl DecisionCollector {
         let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
         self.slots.insert(
             slot,
-            OpenSlot { instances: BTreeMap::new(), bytes: 0, voters: BTreeSet::new(), decisions },
+            OpenSlot { instances: BTreeMap::new(), bytes: 0, attesters: BTreeSet::new(), decisions },
         );
         receiver
     }
 
     pub(super) fn close(&mut self, slot: Slot) -> RunningNodeSignatures {
-        let voters = self.slots.remove(&slot).map(|open| open.voters).unwrap_or_default();
+        let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
         let signing_roots =
             of_slot.map(|((_, validator, role), root)| ((*validator, *role), *root)).collect();
         let first_open = self.slots.keys().next().map_or(slot.next(), |first| slot.next().min(*first));
         self.signing_roots.retain(|(of, ..), _| *of >= first_open && *of != slot);
-        RunningNodeSignatures { voters, signing_roots }
+        RunningNodeSignatures { attesters, signing_roots }
     }
 
     /// Processes a verified message, received `millis` into its slot, of a committee with the given quorum
@@ -151,7 +151,7 @@ impl DecisionCollector {
             DutyRole::ProposerPreferences
         } else {
             if let Some(open) = self.slots.get_mut(&bundle.slot).filter(|_| role == RunnerRole::Committee) {
-                open.voters.extend(bundle.messages.iter().map(|one| one.validator_index));
+                open.attesters.extend(bundle.messages.iter().map(|one| one.validator_index));
             }
             return;
         };

@@ -123,7 +123,7 @@ fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slo
     hear(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
     hear(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
     let heard = collector.close(SLOT);
-    assert_eq!((heard.voters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
+    assert_eq!((heard.attesters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
     assert_eq!(collector.close(later).signing_roots.len(), 1);
     assert_eq!(collector.close(later).signing_roots.len(), 0);
 }
@@ -226,7 +226,7 @@ fn vote(source: u64, target: u64) -> BeaconVote {
 }
 
 #[tokio::test]
-async fn a_vote_is_checked_against_the_own_view_and_against_what_would_have_been_signed() {
+async fn a_beacon_vote_is_checked_against_our_data_and_against_what_would_have_been_signed() {
     let world = World::new(0);
     let decide = |vote: BeaconVote| world.decide(RunnerRole::Committee, vote.as_ssz_bytes(), 0);
     let refused = ["attester refused decided_value_refused", "sync_committee refused decided_value_refused"];

@@ -433,7 +433,7 @@ async fn an_exit_is_signed_by_those_who_wrote_the_request_down() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_on_a_payload_is_signed_as_it_was_seen() {
+async fn a_payload_attestation_is_signed_as_it_was_seen() {
     let mut world = World::new(false, &[17]);
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);
     world.run(|| Plan { payload_attestations: vec![duty.clone()], ..Plan::default() }).await;
@@ -443,7 +443,7 @@ async fn a_vote_on_a_payload_is_signed_as_it_was_seen() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_block_nobody_votes_on_its_payload() {
+async fn without_a_block_nobody_attests_to_its_payload() {
     let mut world = World::new(false, &[17]);
     world.seen = None;
     let duty = world.duty(BeaconRole::PayloadAttester, 17, &[]);

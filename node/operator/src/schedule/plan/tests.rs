@@ -110,7 +110,7 @@ impl World {
             statuses: &self.statuses,
             duty_cache: &self.duty_cache,
             proposals: &self.proposals,
-            may_vote: &|_, _| true,
+            may_attest: &|_, _| true,
             may_propose: &|_, _| true,
         }
     }
@@ -125,7 +125,7 @@ fn roles(duties: &[ValidatorDuty]) -> Vec<BeaconRole> {
 }
 
 #[test]
-fn no_sync_duty_is_planned_where_no_committee_can_agree_on_a_vote() {
+fn no_sync_duty_is_planned_where_no_committee_can_agree_on_a_beacon_vote() {
     let has_sync_duty = |slot| {
         let plan = World::new(slot, &[7]).plan(slot);
         let sync = [BeaconRole::SyncCommittee, BeaconRole::SyncCommitteeContribution];
@@ -135,7 +135,7 @@ fn no_sync_duty_is_planned_where_no_committee_can_agree_on_a_vote() {
 }
 
 #[test]
-fn who_votes_may_be_selected_to_aggregate() {
+fn who_attests_may_be_selected_to_aggregate() {
     use BeaconRole::{Aggregator, Attester, Proposer, SyncCommittee, SyncCommitteeContribution};
     let slot = Slot(3_205);
     let plan = World::new(slot, &[7]).plan(slot);
@@ -151,7 +151,7 @@ fn who_votes_may_be_selected_to_aggregate() {
 fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorIndex>; 2] {
     let (world, waiting) = (World::new(slot, &[7, 8]), key(8));
     let known = PlanInputs {
-        may_vote: &|share, _| share != waiting,
+        may_attest: &|share, _| share != waiting,
         may_propose: &|share, slot| share != waiting || highest_block < slot,
         ..world.plan_inputs()
     };
@@ -164,7 +164,7 @@ fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorI
 }
 
 #[test]
-fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates() {
+fn a_validator_whose_whole_committee_waits_neither_attests_nor_aggregates() {
     let assigned = vault::Floor::assigned(&chain().network, Epoch(99), Slot(3_170), None).slot;
     for (slot, floor) in [(3_171, assigned), (3_231, assigned), (5, Slot(0))] {
         assert_eq!(attesters_and_aggregators(Slot(slot), floor), [[index(7)], [index(7)]]);
@@ -172,11 +172,11 @@ fn a_validator_whose_whole_committee_waits_neither_votes_nor_aggregates() {
 }
 
 #[test]
-fn the_votes_that_are_left_out_for_a_waiting_share_are_known() {
+fn the_attestations_that_are_left_out_for_a_waiting_share_are_known() {
     let slot = Slot(100);
     let world = World::new(slot, &[1, 2]);
     assert_eq!(waiting(&world.plan_inputs(), slot), []);
-    let left_out = waiting(&PlanInputs { may_vote: &|_, _| false, ..world.plan_inputs() }, slot);
+    let left_out = waiting(&PlanInputs { may_attest: &|_, _| false, ..world.plan_inputs() }, slot);
     assert_eq!(left_out, [1, 2].map(|number| (index(number), DutyRole::Attester)));
 }
 
@@ -213,7 +213,7 @@ fn who_is_liquidated_unknown_or_slashed_has_no_duties() {
 
 /// Seats and proposals of the whole chain: only our own validators' are planned.
 #[test]
-fn at_gloas_payloads_are_voted_on_and_builders_are_told_ahead() {
+fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
     let slot = Slot(3_205);
     let mut world = World::new(slot, &[7]);
     world.rules = gloas_chain(20);
