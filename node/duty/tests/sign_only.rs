@@ -1,4 +1,5 @@
-//! Whole committees that only sign: votes on payloads, and proposer preferences. Keys, signatures and recombination are real.
+//! Committees that run payload attestations and proposer preferences. Keys, signatures and recombination are
+//! real.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 

@@ -1,4 +1,4 @@
-//! The committee's vote at a slot of Gloas: longer by the payload status, which is decided and signed.
+//! The committee duty in Gloas: the beacon vote also holds the payload status, which is decided and signed.
 
 use duty::{AttestationIndex, Input, LocalAttestationData, SigningObject};
 use types::{CommitteeIndex, GloasBeaconVote};
@@ -27,7 +27,8 @@ fn everybody_signs_the_decided_payload_status() {
     }
 }
 
-/// Without its beacon node an operator does not know the payload status, so it judges and signs, and proposes nothing.
+/// Without its beacon node an operator does not know the payload status, so it judges and signs, and proposes
+/// nothing.
 #[test]
 fn who_only_foresees_proposes_nothing_and_takes_part() {
     for slow in 0..4 {

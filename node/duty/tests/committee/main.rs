@@ -1,4 +1,5 @@
-//! Whole committees of machines, from the start of a duty to its outcomes, under faults; every run follows from its seed.
+//! Whole committees of runners, from the start of a duty to its outcomes, under faults; every run follows
+//! from its seed.
 
 #[path = "../common/mod.rs"]
 mod common;
@@ -60,7 +61,8 @@ fn operators_whose_beacon_nodes_are_slow_take_part_by_what_they_foresee() {
             let mut conducts = [Conduct::Honest; 4];
             slow.iter().for_each(|place| conducts[*place] = Conduct::Slow);
             let sim = run(seed, &conducts, 3);
-            // Who leads the first round waits for its own view, so another one may be missing: then the next round decides.
+            // The leader of round 1 waits for current attestation data. If it gets none, the next round
+            // decides.
             let done = sim.nodes.iter().filter(|node| node.machine.is_finished()).count();
             assert!(done >= 3, "seed {seed}, slow {slow:?}: {done} done");
             led_by_the_slow += usize::from(done == 3);
@@ -177,7 +179,7 @@ fn a_node_killed_at_any_moment_follows_after_its_restart() {
         sim.deliver_all();
         [0, 1, 3].into_iter().for_each(|place| assert_all_submitted(&sim, place));
         assert!(!sim.nodes[2].spoke, "moment {moment}");
-        // What it heard before it was killed is lost; each entry has one outcome all the same.
+        // The messages received before the restart are lost, but each validator duty still has one outcome.
         sim.feed(2, Input::GiveUp);
         assert_eq!(sim.nodes[2].outcomes.len(), ENTRIES, "moment {moment}");
     }
@@ -211,8 +213,8 @@ fn a_duty_after_others_goes_its_way() {
     (0..4).for_each(|place| assert_all_submitted(&sim, place));
 }
 
-/// Put together again between a few messages, a duty goes on as if nothing had happened. Its later entries may be submitted a second
-/// time, because what was submitted is not part of its progress.
+/// Put together again between a few messages, a duty goes on as if nothing had happened. Its later entries
+/// may be submitted a second time, because what was submitted is not part of its progress.
 #[test]
 fn a_duty_can_be_taken_apart_and_put_together() {
     for every in [3, 7] {

@@ -11,7 +11,7 @@ use types::{
 use crate::common::{Conduct, SLOT, Sim};
 use crate::{VALIDATORS, assert_all_submitted};
 
-/// A round change with as much full data as a whole duty has room for.
+/// A round change with enough full data to fill the message buffer of a duty.
 fn large_round_change(sim: &Sim, place: usize, data_round: Round) -> SignedSsvMessage {
     let full_data = ByteList::new(vec![1; 4 << 20]).unwrap();
     let inner = QbftMessage {
@@ -29,7 +29,8 @@ fn large_round_change(sim: &Sim, place: usize, data_round: Round) -> SignedSsvMe
     SignedSsvMessage { full_data, ..sim.message(place, message) }
 }
 
-/// One operator begins when the others have said everything, and has heard from a silent fourth before.
+/// One operator begins after the others have sent all their messages. A fourth sends it messages before that,
+/// but takes no part.
 #[test]
 fn who_begins_late_has_room_for_everybody_whatever_one_has_sent() {
     for bad in 0..4 {

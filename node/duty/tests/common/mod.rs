@@ -1,5 +1,5 @@
-//! A committee of machines in one process: messages travel through one queue whose order comes from a seed; keys,
-//! signatures and recombination are real, RSA is replaced by a tag that only its owner can be given.
+//! A committee of runners in one process: messages travel through one queue whose order comes from a seed;
+//! keys, signatures and recombination are real, RSA is replaced by a tag that only its owner can be given.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
@@ -43,11 +43,12 @@ pub enum Conduct {
     Silent,
     /// Signs with a key that is not its share.
     BadShares,
-    /// Receives everything, but must not speak in consensus.
+    /// Receives everything, but must not send QBFT messages.
     Muted,
     /// Its beacon node does not answer.
     Blind,
-    /// Its beacon node does not answer; it knows the checkpoints from an earlier slot, and the head of that slot.
+    /// Its beacon node does not answer; it knows the checkpoints from an earlier slot, and the head of that
+    /// slot.
     Slow,
     /// Its shares have signed for this epoch before.
     Voted,
@@ -297,7 +298,7 @@ impl Sim {
         self.wire.extend(held_back.into_iter().filter(|(_, message)| wanted(message)));
     }
 
-    /// The node is killed and starts again: a new machine that must not speak in this slot's consensus.
+    /// The node is killed and starts again, with a new runner that must not send QBFT messages in this slot.
     pub fn restart(&mut self, place: usize) {
         let machine = CommitteeRunner::new(self.setups[place].clone(), self.duty.clone()).unwrap();
         let node = &mut self.nodes[place];
@@ -311,14 +312,14 @@ impl Sim {
         Controller::restore(Arc::new(setup.qbft_config()), setup.message_id(), height, Vec::new())
     }
 
-    /// A node's machine for the same duty at `slot`, after the consensus of earlier ones.
+    /// A node's runner for the same duty at `slot`, after the consensus of earlier ones.
     pub fn after(&self, place: usize, earlier: Controller, slot: Slot) -> CommitteeRunner {
         let mut duty = CommitteeDuty { slot, ..self.duty.clone() };
         duty.validator_duties.iter_mut().for_each(|entry| entry.slot = slot);
         CommitteeRunner::after(earlier, self.setups[place].clone(), duty).unwrap()
     }
 
-    /// Replaces a node's machine by one with the same progress.
+    /// Replaces a node's runner by one with the same progress.
     pub fn put_together(&mut self, place: usize) {
         let machine = &self.nodes[place].machine;
         let watermarks = vec![Watermark { source: Epoch(3), target: Epoch(4) }];
@@ -413,7 +414,7 @@ impl Sim {
         }
     }
 
-    /// Every submitted object carries the signature of its validator's key over the decided vote.
+    /// Every submitted object carries the signature of its validator's key over the decided beacon vote.
     pub fn check_submitted(&self, place: usize) {
         for object in &self.nodes[place].submitted {
             let root = match &object.object {

@@ -28,7 +28,7 @@ impl Roots {
     }
 }
 
-/// How the entries of one machine ended.
+/// How the entries of one runner ended.
 #[derive(Default)]
 pub struct Ends {
     ended: BTreeSet<(ValidatorIndex, BeaconRole)>,
@@ -45,7 +45,7 @@ impl Ends {
         assert!(self.ended.insert(entry), "{entry:?} ends twice");
     }
 
-    /// After the machine was told to give up.
+    /// After the runner was told to give up.
     pub fn close<M: Machine>(&self, machine: &M) {
         assert!(machine.has_ended(), "given up, and not ended");
         let complete = self.ended.len() == machine.entries();
@@ -53,7 +53,7 @@ impl Ends {
     }
 }
 
-/// What a machine holds is bounded by the committee and the rounds, whatever it was sent.
+/// What a runner holds is bounded by the committee and the rounds, whatever it was sent.
 pub fn check_bounds<M: Machine>(machine: &M) {
     check_consensus(machine.controller());
     for collector in machine.collectors() {

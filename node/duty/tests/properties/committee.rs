@@ -1,4 +1,4 @@
-//! The machine of attestations and sync committee messages under the harness.
+//! The runner of attestations and sync committee messages under the harness.
 
 use std::sync::Arc;
 
@@ -52,7 +52,7 @@ fn duty() -> CommitteeDuty {
     CommitteeDuty { slot: SLOT, validator_duties }
 }
 
-/// Some beacon nodes do not answer, some stand in another epoch, some histories forbid the vote.
+/// Some beacon nodes do not answer, some are in another epoch, and some watermarks forbid the attestation.
 fn view(own: Own, rng: &mut Rng) -> Option<LocalAttestationData> {
     let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(own.head) };
     let mut vote =

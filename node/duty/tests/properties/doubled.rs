@@ -99,8 +99,8 @@ fn of_two_different_objects_for_one_duty_the_first_is_signed() {
     assert_eq!(signed(&doubled).tasks, signed(&honest).tasks);
 }
 
-/// Gossip rejects a bundle that names a validator more than five times, and penalises who sent it. A validator with many seats, or a leader
-/// that repeats entries, must not make honest operators send one.
+/// Gossip rejects a bundle that names a validator more than five times, and penalises who sent it. A
+/// validator with many seats, or a leader that repeats entries, must not make honest operators send one.
 #[test]
 fn no_decided_value_makes_a_bundle_that_gossip_rejects() {
     let (aggregator, other) = (assigned(FIRST, 1, 0), assigned(FIRST + 1, 1, 0));

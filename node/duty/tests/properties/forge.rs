@@ -1,5 +1,5 @@
-//! What a traitor can send: under its own name anything, made of what it has heard; under the names of others only what they
-//! signed, in any combination.
+//! What a traitor can send: under its own name, anything built from the messages it has received; under the
+//! names of others, only what they signed, in any combination.
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub struct Forger {
     heard: Vec<Arc<SignedSsvMessage>>,
 }
 
-/// Another value in the own proposal, whatever it was to be.
+/// Replaces the value in the traitor's proposal with another one.
 pub fn bend_proposal(rng: &mut Rng, unsigned: &mut Unsigned) {
     let Ok(mut inner) = QbftMessage::from_ssz_bytes(&unsigned.message.data) else { return };
     if inner.msg_type != QbftMessageType::Proposal || unsigned.message.msg_type != MsgType::Consensus {
@@ -96,7 +96,8 @@ impl Forger {
         self.sign(base, inner.as_ssz_bytes(), ByteList::<8_388_836>::new(value).ok()?)
     }
 
-    /// Commits of others with the own one: genuine if there are enough, with borrowed names if not.
+    /// Commits of others together with the traitor's: genuine if there are enough, with forged signers if
+    /// not.
     fn decided(&self, rng: &mut Rng, base: &SignedSsvMessage) -> Option<SignedSsvMessage> {
         let inner = qbft(base).filter(|inner| inner.msg_type == QbftMessageType::Commit)?;
         let same = self.heard.iter().filter(|other| other.ssv_message == base.ssv_message);
@@ -189,7 +190,7 @@ fn flood(rng: &mut Rng, entries: &mut Vec<types::PartialSignatureMessage>) {
     });
 }
 
-/// The value of another view, of doubled entries, or damaged.
+/// A value from other beacon node data, a value with duplicated entries, or a corrupted one.
 fn bent_value(rng: &mut Rng, value: &[u8]) -> Vec<u8> {
     if let Ok(mut vote) = BeaconVote::from_ssz_bytes(value) {
         match rng.below(3) {

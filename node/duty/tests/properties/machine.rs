@@ -1,4 +1,4 @@
-//! What the harness asks of a machine, whichever role it has.
+//! What the harness asks of a runner, whichever role it has.
 
 use duty::collector::Collector;
 use duty::{End, Input, SubmitError, Withheld};
@@ -27,7 +27,7 @@ pub struct Claim {
     pub root: Root,
 }
 
-/// What a machine wants, with the answer it will get some time.
+/// What a runner wants, with the answer it will get some time.
 pub enum Done {
     BeginConsensus,
     Owed(Input),
@@ -48,7 +48,7 @@ pub trait Machine: Sized {
     type Recipe;
 
     fn new(recipe: &Self::Recipe, own: Own) -> Self;
-    /// A machine with the same progress.
+    /// A runner with the same progress.
     fn put_together(&self, recipe: &Self::Recipe, own: Own) -> Self;
     fn step(&mut self, input: Input, own: Own, rng: &mut Rng) -> Turn;
 

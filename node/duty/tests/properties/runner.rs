@@ -1,4 +1,4 @@
-//! The machine of every other duty under the harness.
+//! The runner of every other duty under the harness.
 
 use std::sync::{Arc, LazyLock};
 

@@ -1,4 +1,5 @@
-//! Keys of the committee, and what stands for its partial signatures: bytes that follow from the signer and the root.
+//! Keys of the committee, and what stands for its partial signatures: bytes that follow from the signer and
+//! the root.
 
 use std::sync::{Arc, LazyLock};
 
@@ -80,7 +81,8 @@ pub fn whole(validator: ValidatorIndex, root: Root) -> SignatureBytes {
     bytes(validator, 0, root)
 }
 
-/// Stands for recombination: whole if the first parts of a quorum are good, else whoever lied.
+/// Imitates recombination: succeeds if the first quorum of partial signatures is valid, and otherwise names
+/// the operators of the invalid ones.
 pub fn recombine(tasks: &[RecombineTask]) -> Vec<Recombined> {
     let one = |task: &RecombineTask| {
         let slot = task.id;

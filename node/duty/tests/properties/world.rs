@@ -21,7 +21,7 @@ struct Node<M> {
     ends: Ends,
     /// The start of consensus is on disk.
     spoke: bool,
-    /// Killed after that: it must not speak again.
+    /// Killed after that: it must not send QBFT messages again.
     muted: bool,
     timer: Option<Round>,
 }
@@ -61,7 +61,7 @@ pub fn history<M: Machine>(recipe: &M::Recipe, rng: &mut Rng, seen: &mut Seen) {
         .iter()
         .map(|operator| node(recipe, *operator, traitor == Some(*operator), rng))
         .collect();
-    // A traitor runs two machines under one name.
+    // A traitor runs two runners under one name.
     nodes.extend(traitor.map(|operator| node(recipe, operator, true, rng)));
     let owed = (0..nodes.len()).map(|place| (place, Input::Begin)).collect();
     let forger = traitor.map(Forger::new);
@@ -157,7 +157,7 @@ impl<M: Machine> World<'_, M> {
         self.owed.push((place, Input::Begin));
     }
 
-    /// A machine that may speak is replaced by one with the same progress.
+    /// A runner that may send QBFT messages is replaced by one with the same progress.
     fn resume(&mut self, place: usize) {
         let node = &mut self.nodes[place];
         if node.muted || (node.machine.decides() && !node.spoke) {

@@ -1,5 +1,5 @@
-//! Whole committees of runners, role by role, from the start of a duty to its outcomes, under faults; every run follows from its
-//! seed.
+//! Whole committees of runners, role by role, from the start of a duty to its outcomes, under faults; every
+//! run follows from its seed.
 
 #![allow(clippy::unwrap_used, clippy::panic)]
 
@@ -197,8 +197,8 @@ fn a_leader_whose_value_is_late_proposes_when_it_comes() {
     }
 }
 
-/// Who leads the second round proposes while everybody asks a beacon node, as if the first one were over. Timers that ran from there on would end the
-/// first round before its leader has a block.
+/// Who leads the second round proposes while everybody asks a beacon node, as if the first one were over.
+/// Timers that ran from there on would end the first round before its leader has a block.
 #[test]
 fn a_proposal_of_a_round_that_nobody_asked_for_starts_no_timer() {
     for recipe in DECIDING {
@@ -227,7 +227,8 @@ fn a_proposal_of_a_round_that_nobody_asked_for_starts_no_timer() {
     }
 }
 
-/// A bad part keeps one proof from being whole with the others. The beacon node is still being asked when the good parts are there.
+/// An invalid partial signature delays one selection proof. The valid ones arrive while the request to the
+/// beacon node is still pending.
 #[test]
 fn a_selection_proof_that_is_whole_after_the_first_still_counts() {
     for (seed, is_reversed) in (0..6).flat_map(|seed| [(seed, false), (seed, true)]) {
@@ -273,7 +274,8 @@ fn two_refusing_vaults_leave_the_decision_unsigned() {
     }
 }
 
-/// An operator whose signatures are withheld still sees its committee's duties through, where it is no consensus' only quorum.
+/// An operator whose signatures are withheld still sees its committee's duties through, where it is no
+/// consensus' only quorum.
 #[test]
 fn who_withholds_its_signatures_follows_the_others() {
     let conducts = [Conduct::Watching, Conduct::Honest, Conduct::Honest, Conduct::Honest];
@@ -376,8 +378,8 @@ fn a_submission_that_fails_says_how() {
     }
 }
 
-/// Here every beacon node that answers builds the same block. Who led the deciding round does not matter: the second round may decide
-/// the block of the first, which its own leader has only in blinded form.
+/// Here every beacon node that answers builds the same block. Who led the deciding round does not matter: the
+/// second round may decide the block of the first, which its own leader has only in blinded form.
 #[test]
 fn whoever_has_the_full_block_submits_it() {
     for recipe in [&PROPOSAL, &OLD_PROPOSAL] {
@@ -391,7 +393,8 @@ fn whoever_has_the_full_block_submits_it() {
     }
 }
 
-/// Partial signatures are sent once. One operator is dead, and another has missed the RANDAO signatures of the rest.
+/// Partial signatures are sent once. One operator is dead, and another has missed the RANDAO signatures of
+/// the rest.
 #[test]
 fn a_block_is_agreed_on_without_the_randao_quorum() {
     for recipe in [&PROPOSAL, &OLD_PROPOSAL, &GLOAS_PROPOSAL] {
@@ -423,7 +426,8 @@ fn two_that_pass_bring_a_block_into_its_second_round() {
     }
 }
 
-/// Two of its three positions lie in one subcommittee: three proofs are exchanged, two contributions are made.
+/// Two of its three positions lie in one subcommittee: three proofs are exchanged, two contributions are
+/// made.
 #[test]
 fn a_contribution_is_made_once_for_each_subcommittee() {
     let world = run(12, &CONTRIBUTION, &[Conduct::Honest; 4], 1);

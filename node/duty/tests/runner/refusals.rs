@@ -1,4 +1,5 @@
-//! The first broken rule names the refusal (`ssv-spec ssv/runner_validations.go`, `ssv/validator.go`, `ssv/committee.go`).
+//! The first broken rule names the refusal (`ssv-spec ssv/runner_validations.go`, `ssv/validator.go`,
+//! `ssv/committee.go`).
 
 use std::sync::Arc;
 

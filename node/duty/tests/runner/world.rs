@@ -1,5 +1,5 @@
-//! A committee of runners in one process: messages travel through one queue whose order, losses and repetitions come from a
-//! seed; keys, signatures and recombination are real.
+//! A committee of runners in one process: messages travel through one queue whose order, losses and
+//! repetitions come from a seed; keys, signatures and recombination are real.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -55,7 +55,7 @@ pub enum Conduct {
     BadShares,
     /// The same for the validator with the highest number alone.
     BadForOne,
-    /// Receives everything, but must not speak in consensus.
+    /// Receives everything, but must not send QBFT messages.
     Muted,
     /// Never has a quorum of the partial signatures before consensus.
     MissesPreConsensus,
@@ -216,7 +216,7 @@ impl World {
         }
     }
 
-    /// Replaces a node's machine by one with the same progress.
+    /// Replaces a node's runner by one with the same progress.
     pub fn put_together(&mut self, place: usize) {
         let machine = &self.nodes[place].machine;
         let progress = Progress {

@@ -1,4 +1,5 @@
-//! What stays bounded, what stale inputs do, and in which order effects come: the rules that no published vector reaches.
+//! What stays bounded, what stale inputs do, and in which order effects come: the rules that no published
+//! vector reaches.
 
 use std::sync::Arc;
 

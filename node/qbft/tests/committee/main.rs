@@ -1,8 +1,9 @@
 //! A whole committee in memory: what the rules are for.
 //!
-//! A schedule decides which message arrives next, which is lost or comes twice, and whose timer runs out. With one traitor that
-//! runs two lives under one key, no schedule makes two honest operators decide different values. Without loss, and with as many
-//! operators dead as the committee tolerates, everyone alive decides.
+//! A schedule decides which message arrives next, which is lost or comes twice, and whose timer runs out.
+//! With one traitor that runs two lives under one key, no schedule makes two honest operators decide
+//! different values. Without loss, and with as many operators dead as the committee tolerates, everyone alive
+//! decides.
 
 #![allow(clippy::unwrap_used, clippy::panic, reason = "a panic is how a test fails, in its helpers too")]
 

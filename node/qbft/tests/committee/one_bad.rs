@@ -145,7 +145,8 @@ fn asking_for_a_later_round_does_not_make_the_leader_forget_the_proposal_it_owes
     assert_proposes(&changes.map(|change| feed(&mut leader, change)), 3, 3, &new);
 }
 
-/// Operators 1 and 4 prepared one value in round 2; operator 2 comes with another one, which had its quorum in round 1.
+/// Operators 1 and 4 prepared one value in round 2; operator 2 comes with another one, which had its quorum
+/// in round 1.
 #[test]
 fn an_older_prepared_value_does_not_silence_the_leader() {
     let (new, old) = (value_of(1), value_of(2));
@@ -160,7 +161,8 @@ fn an_older_prepared_value_does_not_silence_the_leader() {
     }
 }
 
-/// Operators 1 and 4 are in round 3 already, and operator 2 asks for every round. Operator 3, who leads it, comes late.
+/// Operators 1 and 4 are in round 3 already, and operator 2 asks for every round. Operator 3, who leads it,
+/// comes late.
 #[test]
 fn who_asks_for_every_round_does_not_keep_a_late_leader_from_its_own() {
     let odd = [2, 3, 4].map(|round| unprepared_change(2, round));
