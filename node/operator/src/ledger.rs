@@ -282,11 +282,11 @@ impl Ledger {
     /// Returns any one attestation or sync committee record of a committee's duty in `slot`.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.lock();
-        let is_vote = |entry: &&LedgerEntry| {
+        let is_committee_duty = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee
                 && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
         };
-        inner.slots.get(&slot)?.iter().find(is_vote).map(|entry| inner.full_record(entry))
+        inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.full_record(entry))
     }
 
     /// Records the duties of `slot` that were skipped because their shares may not sign yet. They get no duty

@@ -29,7 +29,7 @@ pub(crate) struct Block {
     pub slot: Slot,
     pub parent: Root,
     pub proposer: ValidatorIndex,
-    pub votes: Vec<BlockAttestation>,
+    pub attestations: Vec<BlockAttestation>,
     /// The bits of the sync aggregate, by position in the sync committee.
     pub sync_seats: Vec<bool>,
     /// The validators whose voluntary exits the block includes.
@@ -167,9 +167,9 @@ impl InclusionCheck<'_> {
 
     fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let mut warning = None;
-        for vote in &self.block.votes {
-            match vote.lookup_bit(duty, self.committees) {
-                BitLookup::Yes => return Some(self.included_attestation(&vote.data)),
+        for attestation in &self.block.attestations {
+            match attestation.lookup_bit(duty, self.committees) {
+                BitLookup::Yes => return Some(self.included_attestation(&attestation.data)),
                 BitLookup::No => {}
                 BitLookup::Unknown => warning = Some(Warning::NotChecked),
                 BitLookup::Reassigned => warning = Some(Warning::Reassigned),
@@ -188,7 +188,7 @@ impl InclusionCheck<'_> {
             (head == Some(false), Warning::WrongHead),
             (target == Some(false), Warning::WrongTarget),
         ];
-        let included = Inclusion { head, target, source: Some(true), ..in_block(self.block) };
+        let included = Inclusion { head, target, source: Some(true), ..inclusion_in(self.block) };
         let warnings = warnings.into_iter().filter(|(is_so, _)| *is_so).map(|(_, warning)| warning);
         InclusionVerdict { included: Some(included), warnings: warnings.collect() }
     }
@@ -202,7 +202,7 @@ impl InclusionCheck<'_> {
             self.block.slot == duty.slot.next() && duty.validator_sync_committee_indices.iter().all(sat);
         // A sync aggregate is verified against the block's parent, so every included message has the correct
         // head.
-        let included = Inclusion { head: Some(true), ..in_block(self.block) };
+        let included = Inclusion { head: Some(true), ..inclusion_in(self.block) };
         is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
 
@@ -211,11 +211,11 @@ impl InclusionCheck<'_> {
     }
 
     fn included_if(&self, is_in: bool) -> Option<InclusionVerdict> {
-        is_in.then(|| InclusionVerdict { included: Some(in_block(self.block)), warnings: Vec::new() })
+        is_in.then(|| InclusionVerdict { included: Some(inclusion_in(self.block)), warnings: Vec::new() })
     }
 }
 
-const fn in_block(block: &Block) -> Inclusion {
+const fn inclusion_in(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 

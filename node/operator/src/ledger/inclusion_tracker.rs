@@ -66,8 +66,8 @@ pub(crate) trait BlockSource: Send + Sync + 'static {
 
 impl BlockSource for BeaconNodes {
     async fn block(&self, root: Root) -> Option<Block> {
-        let votes = self.block_votes(root).await;
-        votes
+        let attestations = self.block_votes(root).await;
+        attestations
             .inspect_err(
                 |error| tracing::debug!(%root, %error, "cannot fetch a block for the inclusion check"),
             )
@@ -99,7 +99,7 @@ impl From<BlockVotes> for Block {
             slot: found.slot,
             parent: found.parent_root,
             proposer: found.proposer,
-            votes: found.attestations.into_iter().map(BlockAttestation::from).collect(),
+            attestations: found.attestations.into_iter().map(BlockAttestation::from).collect(),
             sync_seats: found.sync_seats,
             exits: found.exits,
         }
@@ -109,23 +109,24 @@ impl From<BlockVotes> for Block {
 impl From<Aggregate> for BlockAttestation {
     fn from(aggregate: Aggregate) -> Self {
         match aggregate {
-            Aggregate::Phase0(vote) => Self {
-                data: vote.data,
-                committees: vec![vote.data.index],
-                bits: vote.aggregation_bits.iter().collect(),
+            Aggregate::Phase0(attestation) => Self {
+                data: attestation.data,
+                committees: vec![attestation.data.index],
+                bits: attestation.aggregation_bits.iter().collect(),
             },
-            Aggregate::Electra(ByPreset::Mainnet(vote)) => from_electra(&vote),
-            Aggregate::Electra(ByPreset::Minimal(vote)) => from_electra(&vote),
+            Aggregate::Electra(ByPreset::Mainnet(attestation)) => from_electra(&attestation),
+            Aggregate::Electra(ByPreset::Minimal(attestation)) => from_electra(&attestation),
         }
     }
 }
 
-fn from_electra<P: Preset>(vote: &AttestationElectra<P>) -> BlockAttestation {
-    let committees = (0..).map(CommitteeIndex).zip(vote.committee_bits.iter()).filter(|(_, is_set)| *is_set);
+fn from_electra<P: Preset>(attestation: &AttestationElectra<P>) -> BlockAttestation {
+    let committees =
+        (0..).map(CommitteeIndex).zip(attestation.committee_bits.iter()).filter(|(_, is_set)| *is_set);
     BlockAttestation {
-        data: vote.data,
+        data: attestation.data,
         committees: committees.map(|(index, _)| index).collect(),
-        bits: vote.aggregation_bits.iter().collect(),
+        bits: attestation.aggregation_bits.iter().collect(),
     }
 }
 
@@ -232,8 +233,8 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Checks the newest canonical block for the inclusion of our duties.
     async fn check_block(&mut self, block: &Block) {
         let recent = self.includable_slots(block.slot);
-        let voted = block.votes.iter().map(|vote| vote.data.slot.get());
-        let mut slots: BTreeSet<u64> = voted.filter(|slot| recent.contains(slot)).collect();
+        let attested = block.attestations.iter().map(|attestation| attestation.data.slot.get());
+        let mut slots: BTreeSet<u64> = attested.filter(|slot| recent.contains(slot)).collect();
         slots.extend([block.slot.get(), block.slot.get().saturating_sub(1)]);
         if !block.exits.is_empty() {
             slots.extend(recent);
@@ -269,7 +270,10 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Fetches the beacon committees of `slot` if they are needed to find one of our attestations in the
     /// block.
     async fn fetch_committees(&mut self, slot: Slot, block: &Block) {
-        let mut is_needed = block.votes.iter().any(|vote| vote.data.slot == slot && vote.needs_committees());
+        let mut is_needed = block
+            .attestations
+            .iter()
+            .any(|attestation| attestation.data.slot == slot && attestation.needs_committees());
         is_needed &= self.committees_of(slot).is_none();
         if is_needed
             && self.ledger.has_unincluded_attestation(slot)

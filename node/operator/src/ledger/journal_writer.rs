@@ -145,10 +145,10 @@ impl JournalWriter {
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return PAUSE };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
-    Duration::from_millis(millis_to_write(into_slot, clock.rules().network.slot_millis()))
+    Duration::from_millis(millis_until_write(into_slot, clock.rules().network.slot_millis()))
 }
 
-fn millis_to_write(into_slot: u64, slot_millis: u64) -> u64 {
+fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {
     let of_two_slots =
         WRITE_AT_TWELFTHS.into_iter().chain(WRITE_AT_TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
     let mut times = of_two_slots.map(|twelfth| slot_millis.saturating_mul(twelfth) / 12);
@@ -278,7 +278,7 @@ mod tests {
 
     #[test]
     fn whenever_records_change_they_are_written_at_three_times_of_a_slot() {
-        let times = (0..12_000).map(|changed| (changed + millis_to_write(changed, 12_000)) % 12_000);
+        let times = (0..12_000).map(|changed| (changed + millis_until_write(changed, 12_000)) % 12_000);
         assert_eq!(times.collect::<BTreeSet<_>>(), BTreeSet::from([1_000, 5_000, 9_000]));
     }
 

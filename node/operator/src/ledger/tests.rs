@@ -21,7 +21,7 @@ pub(crate) fn duty(slot: u64, index: u64, role: BeaconRole) -> ValidatorDuty {
 }
 
 /// The name of the committee's votes.
-fn vote() -> MessageId {
+fn attestation() -> MessageId {
     MessageId::committee(types::DomainType::default(), RunnerRole::Committee, &COMMITTEE)
 }
 
@@ -121,7 +121,7 @@ fn a_duty_without_an_end_keeps_no_other_slot() {
     let ledger = Ledger::default();
     ledger.schedule(Epoch(0), COMMITTEE, &[duty(1, 1, BeaconRole::VoluntaryExit)]);
     for slot in 2..=600 {
-        ledger.enter_round(Slot(slot), &vote(), Round(1), RoundSpan::new(0, 1));
+        ledger.enter_round(Slot(slot), &attestation(), Round(1), RoundSpan::new(0, 1));
         ledger.schedule(Epoch(0), COMMITTEE, &[duty(slot, 1, BeaconRole::Attester)]);
         ledger.end(Slot(slot), ValidatorIndex(1), BeaconRole::Attester, End::Submitted);
     }

@@ -43,7 +43,7 @@ fn entry(slot: u64, role: BeaconRole) -> LedgerEntry {
 }
 
 /// A vote of slot 10 for the right head and target, with these bits set.
-fn vote(committees: &[u64], length: usize, set: &[usize]) -> BlockAttestation {
+fn attestation(committees: &[u64], length: usize, set: &[usize]) -> BlockAttestation {
     let checkpoint = |epoch, root| Checkpoint { epoch: Epoch(epoch), root };
     let data = AttestationData {
         slot: Slot(10),
@@ -59,8 +59,8 @@ fn vote(committees: &[u64], length: usize, set: &[usize]) -> BlockAttestation {
     }
 }
 
-fn block(slot: u64, votes: Vec<BlockAttestation>) -> Block {
-    Block { root: root(slot), slot: Slot(slot), parent: root(slot - 1), votes, ..Block::default() }
+fn block(slot: u64, attestations: Vec<BlockAttestation>) -> Block {
+    Block { root: root(slot), slot: Slot(slot), parent: root(slot - 1), attestations, ..Block::default() }
 }
 
 fn judge_with(
@@ -84,9 +84,9 @@ fn check(entry: &LedgerEntry, block: &Block) -> Option<InclusionVerdict> {
 }
 
 #[test]
-fn a_vote_in_the_next_block_with_the_right_head_and_target() {
+fn an_attestation_in_the_next_block_with_the_right_head_and_target() {
     let entry = entry(10, BeaconRole::Attester);
-    let verdict = judge(&entry, &block(11, vec![vote(&[1], 4, &[2])])).unwrap();
+    let verdict = judge(&entry, &block(11, vec![attestation(&[1], 4, &[2])])).unwrap();
     let right = Inclusion {
         slot: Slot(11),
         block_root: root(11),
@@ -103,29 +103,33 @@ fn a_vote_in_the_next_block_with_the_right_head_and_target() {
 #[test]
 fn the_bits_of_committees_follow_each_other() {
     let entry = entry(10, BeaconRole::Attester);
-    let in_vote = |vote: BlockAttestation| judge(&entry, &block(11, vec![vote])).is_some();
-    assert!(in_vote(vote(&[0, 1, 2], 12, &[5])), "three of committee 0, then its place");
-    assert!(!in_vote(vote(&[0, 1, 2], 12, &[2, 4, 6])));
-    assert!(in_vote(vote(&[1, 2], 9, &[2])));
-    assert!(!in_vote(vote(&[0, 2], 8, &[0, 1, 2, 3, 4, 5, 6, 7])), "its committee is not among them");
-    assert!(!in_vote(BlockAttestation {
-        data: AttestationData { slot: Slot(9), ..vote(&[1], 4, &[]).data },
-        ..vote(&[1], 4, &[2])
+    let in_attestation =
+        |attestation: BlockAttestation| judge(&entry, &block(11, vec![attestation])).is_some();
+    assert!(in_attestation(attestation(&[0, 1, 2], 12, &[5])), "three of committee 0, then its place");
+    assert!(!in_attestation(attestation(&[0, 1, 2], 12, &[2, 4, 6])));
+    assert!(in_attestation(attestation(&[1, 2], 9, &[2])));
+    assert!(
+        !in_attestation(attestation(&[0, 2], 8, &[0, 1, 2, 3, 4, 5, 6, 7])),
+        "its committee is not among them"
+    );
+    assert!(!in_attestation(BlockAttestation {
+        data: AttestationData { slot: Slot(9), ..attestation(&[1], 4, &[]).data },
+        ..attestation(&[1], 4, &[2])
     }));
 }
 
 #[test]
 fn bits_that_cannot_be_placed_are_not_guessed() {
     let mut entry = entry(10, BeaconRole::Attester);
-    let together = block(11, vec![vote(&[0, 1, 2], 12, &[5])]);
+    let together = block(11, vec![attestation(&[0, 1, 2], 12, &[5])]);
     let verdict = InclusionVerdict { included: None, warnings: vec![Warning::NotChecked] };
     let unknown = Some(verdict.clone());
     assert_eq!(judge_with(&entry, &together, None), unknown);
     assert_eq!(judge_with(&entry, &together, Some(&committees(&[3, 4]))), unknown, "a committee is missing");
     assert_eq!(judge_with(&entry, &together, Some(&committees(&[4, 4, 5]))), unknown, "the sum is another");
-    assert_eq!(judge_with(&entry, &block(11, vec![vote(&[1], 5, &[2])]), None), unknown);
+    assert_eq!(judge_with(&entry, &block(11, vec![attestation(&[1], 5, &[2])]), None), unknown);
     // One that can be placed wins, in the same block or in a later one.
-    let both = block(11, vec![vote(&[0, 1, 2], 12, &[5]), vote(&[1], 4, &[2])]);
+    let both = block(11, vec![attestation(&[0, 1, 2], 12, &[5]), attestation(&[1], 4, &[2])]);
     assert!(judge_with(&entry, &both, None).unwrap().included.is_some());
     verdict.write(&mut entry.record, 1);
     assert_eq!(entry.record.warnings, ["not_checked"]);
@@ -138,7 +142,7 @@ fn a_duty_of_the_branch_that_lost_is_not_read_from_another_validators_bit() {
     let entry = entry(10, BeaconRole::Attester);
     let mut others = committees(&[3, 4, 5]);
     others[1][2] = ValidatorIndex(8);
-    let block = block(11, vec![vote(&[0, 1, 2], 12, &[5])]);
+    let block = block(11, vec![attestation(&[0, 1, 2], 12, &[5])]);
     let verdict = judge_with(&entry, &block, Some(&others)).unwrap();
     assert_eq!(verdict, InclusionVerdict { included: None, warnings: vec![Warning::Reassigned] });
     let mut record = entry.record;
@@ -149,9 +153,9 @@ fn a_duty_of_the_branch_that_lost_is_not_read_from_another_validators_bit() {
 }
 
 #[test]
-fn wrong_votes_and_late_ones_are_named() {
+fn wrong_attestations_and_late_ones_are_named() {
     let entry = entry(10, BeaconRole::Attester);
-    let mut wrong = vote(&[1], 4, &[2]);
+    let mut wrong = attestation(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
     wrong.data.target.root = root(7);
     let verdict = judge(&entry, &block(13, vec![wrong])).unwrap();
@@ -161,7 +165,7 @@ fn wrong_votes_and_late_ones_are_named() {
     // The block of slot 11 is the next one; slot 12 is empty, so a vote of slot 11 is not late in 13.
     let mut eleven = super::tests::entry(11, BeaconRole::Attester);
     eleven.duty.slot = Slot(11);
-    let mut late = vote(&[1], 4, &[2]);
+    let mut late = attestation(&[1], 4, &[2]);
     late.data.slot = Slot(11);
     late.data.beacon_block_root = root(11);
     assert!(judge(&eleven, &block(13, vec![late])).unwrap().warnings.is_empty());
@@ -172,7 +176,7 @@ fn what_is_older_than_the_window_is_not_judged() {
     let entry = entry(10, BeaconRole::Attester);
     let mut window = CanonicalChain::default();
     window.restart(Slot(11), root(11));
-    let block = block(11, vec![vote(&[1], 4, &[2])]);
+    let block = block(11, vec![attestation(&[1], 4, &[2])]);
     let judge =
         InclusionCheck { block: &block, window: &window, committees: None, slots_per_epoch: SLOTS_PER_EPOCH };
     let verdict = judge.check(&entry).unwrap();
@@ -218,7 +222,7 @@ fn an_exit_is_in_the_block_that_names_its_validator() {
 #[test]
 fn aggregates_are_not_looked_for() {
     let aggregate = entry(10, BeaconRole::Aggregator);
-    assert_eq!(judge(&aggregate, &block(11, vec![vote(&[1], 4, &[2])])), None);
+    assert_eq!(judge(&aggregate, &block(11, vec![attestation(&[1], 4, &[2])])), None);
     let mut record = aggregate.record;
     assert!(!finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
     assert!(record.warnings.is_empty());
@@ -256,7 +260,7 @@ fn an_account_is_closed_with_what_is_missing() {
     };
     assert_eq!(closed(BeaconRole::Attester, 10, &failed), (true, String::new(), 0));
     let seen = |record: &mut DutyRecord| {
-        judge(&entry(10, BeaconRole::Attester), &block(11, vec![vote(&[1], 4, &[2])]))
+        judge(&entry(10, BeaconRole::Attester), &block(11, vec![attestation(&[1], 4, &[2])]))
             .unwrap()
             .write(record, 1);
     };
@@ -268,7 +272,7 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
     let own = || vec!["clock_off".to_owned()];
     let mut entry = entry(10, BeaconRole::Attester);
     entry.record.warnings = own();
-    let verdict = judge(&entry, &block(13, vec![vote(&[1], 4, &[2])])).unwrap();
+    let verdict = judge(&entry, &block(13, vec![attestation(&[1], 4, &[2])])).unwrap();
     verdict.write(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, ["clock_off", "included_late"]);
     InclusionVerdict { included: None, warnings: Vec::new() }.write(&mut entry.record, 5);
@@ -286,7 +290,7 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
 #[test]
 fn what_a_block_said_goes_with_the_block() {
     let mut record = entry(10, BeaconRole::Attester).record;
-    let mut wrong = vote(&[1], 4, &[2]);
+    let mut wrong = attestation(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
     judge(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write(&mut record, 1);
     assert!(!revert_inclusions(&mut record, Slot(14)));

@@ -91,7 +91,7 @@ fn block(branch: char, slot: u64, parent: Root) -> Block {
 }
 
 /// A block with our vote of the slot before, for these committees.
-fn with_vote(block: Block, committees: &[u64]) -> Block {
+fn with_attestation(block: Block, committees: &[u64]) -> Block {
     let data = AttestationData {
         slot: block.slot.saturating_sub(1),
         index: CommitteeIndex(0),
@@ -102,7 +102,7 @@ fn with_vote(block: Block, committees: &[u64]) -> Block {
     let committees: Vec<_> = committees.iter().map(|index| CommitteeIndex(*index)).collect();
     let mut bits = vec![false; committees.len() * 2];
     bits[1] = true;
-    Block { votes: vec![BlockAttestation { data, committees, bits }], ..block }
+    Block { attestations: vec![BlockAttestation { data, committees, bits }], ..block }
 }
 
 /// A ledger with a submitted attestation for each of these slots.
@@ -143,7 +143,7 @@ fn unseen(tracker: &InclusionTracker<Arc<Shelf>>) -> u64 {
 
 /// Slots 100 to `last`, one block each, each with our vote of the slot before.
 fn chain(last: u64) -> Vec<Block> {
-    (100..=last).map(|slot| with_vote(block('a', slot, root('a', slot - 1)), &[0])).collect()
+    (100..=last).map(|slot| with_attestation(block('a', slot, root('a', slot - 1)), &[0])).collect()
 }
 
 #[tokio::test]
@@ -211,7 +211,7 @@ async fn after_a_reorganisation_the_other_branch_counts() {
 #[tokio::test]
 async fn committees_are_asked_for_where_several_are_together_and_one_is_waited_for() {
     let ledger = ledger(101..=101);
-    let together = |slot| with_vote(block('a', slot, root('a', slot - 1)), &[0, 1]);
+    let together = |slot| with_attestation(block('a', slot, root('a', slot - 1)), &[0, 1]);
     let mut tracker = tracker(
         &ledger,
         (100..=104).map(together).collect(),
@@ -229,7 +229,7 @@ async fn committees_are_asked_for_where_several_are_together_and_one_is_waited_f
 async fn accounts_are_closed_after_an_epoch_and_written() {
     let ledger = ledger(100..=110);
     let mut blocks = chain(112);
-    blocks[5].votes.clear();
+    blocks[5].attestations.clear();
     let mut tracker = tracker(&ledger, blocks, None);
     ledger.visit_slot(Slot(90), |_, _| true);
     for slot in 100..=112 {
@@ -258,8 +258,8 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
 async fn the_committees_of_an_old_slot_stay_while_it_is_judged() {
     let ledger = ledger(101..=110);
     let mut blocks: Vec<_> =
-        (103..=111).map(|slot| with_vote(block('a', slot, root('a', slot - 1)), &[0, 1])).collect();
-    blocks[8].votes[0].data = AttestationData { slot: Slot(101), ..blocks[8].votes[0].data };
+        (103..=111).map(|slot| with_attestation(block('a', slot, root('a', slot - 1)), &[0, 1])).collect();
+    blocks[8].attestations[0].data = AttestationData { slot: Slot(101), ..blocks[8].attestations[0].data };
     let other = vec![ValidatorIndex(1), ValidatorIndex(2)];
     let mut tracker = tracker(&ledger, blocks, Some(vec![vec![ValidatorIndex(0), VALIDATOR], other]));
     for slot in 103..=110 {
