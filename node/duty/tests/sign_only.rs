@@ -192,7 +192,7 @@ fn leave(builder: &str) -> ShareObject {
 }
 
 #[test]
-fn a_vote_on_a_payload_needs_a_quorum_that_saw_the_same() {
+fn a_payload_attestation_needs_a_quorum_that_saw_the_same() {
     let mut world = World::new(BeaconRole::PayloadAttester);
     assert_eq!(world.nodes[0].machine.message_id().role(), RunnerRole::PayloadAttester);
     // The last one saw no payload, and begins when the others are done.
@@ -226,7 +226,7 @@ fn what_came_before_the_own_start_counts() {
 }
 
 #[test]
-fn without_a_block_there_is_nothing_to_vote_on() {
+fn without_a_block_there_is_no_payload_attestation() {
     let mut world = World::new(BeaconRole::PayloadAttester);
     world.feed(0, Input::PayloadAttestationData(None));
     world.feed(0, Input::GiveUp);
@@ -234,7 +234,7 @@ fn without_a_block_there_is_nothing_to_vote_on() {
 }
 
 #[test]
-fn a_payload_vote_without_an_answer_of_the_beacon_node_names_the_beacon_node() {
+fn a_payload_attestation_without_data_blames_the_beacon_node() {
     let mut world = World::new(BeaconRole::PayloadAttester);
     let begun = world.nodes[0].machine.step(Input::Begin);
     assert!(matches!(begun.effects.as_slice(), [Effect::FetchPayloadAttestationData]));

@@ -44,7 +44,7 @@ fn who_only_foresees_proposes_nothing_and_takes_part() {
 }
 
 #[test]
-fn a_view_without_payload_status_is_of_no_use() {
+fn attestation_data_without_payload_status_is_refused() {
     let mut sim = Sim::with_index(1, VALIDATORS, &[Conduct::Honest; 4], AttestationIndex::Decided);
     let step = sim.nodes[0]
         .machine

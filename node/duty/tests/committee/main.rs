@@ -75,7 +75,7 @@ fn operators_whose_beacon_nodes_are_slow_take_part_by_what_they_foresee() {
 }
 
 #[test]
-fn a_view_that_comes_late_is_what_is_proposed_from_then_on() {
+fn late_attestation_data_is_proposed_from_then_on() {
     let mut sim = Sim::new(7, VALIDATORS, &[Conduct::Slow; 4]);
     sim.begin_all();
     sim.deliver_all();
@@ -107,7 +107,7 @@ fn bad_partial_signatures_are_dropped_and_their_sender_is_named() {
 }
 
 #[test]
-fn a_node_that_may_have_spoken_before_follows_silently_and_signs() {
+fn a_node_that_may_have_sent_messages_before_sends_none_and_signs() {
     let conducts = [Conduct::Honest, Conduct::Honest, Conduct::Honest, Conduct::Muted];
     for seed in 0..4 {
         let sim = run(seed, &conducts, 4);
@@ -117,7 +117,7 @@ fn a_node_that_may_have_spoken_before_follows_silently_and_signs() {
 }
 
 #[test]
-fn without_an_own_view_a_node_does_not_sign_and_says_why() {
+fn without_attestation_data_a_node_does_not_sign_and_reports_why() {
     let mut sim = run(5, &[Conduct::Honest, Conduct::Honest, Conduct::Blind, Conduct::Honest], 2);
     [0, 1, 3].into_iter().for_each(|place| assert_all_submitted(&sim, place));
     sim.feed(2, Input::GiveUp);
@@ -282,7 +282,7 @@ fn two_operators_with_bad_shares_are_the_reason_why_nothing_is_submitted() {
 }
 
 #[test]
-fn a_vote_that_the_own_history_forbids_is_the_reason_where_nobody_proposes_another() {
+fn a_slashable_local_beacon_vote_is_the_reason_if_nobody_proposes_another() {
     let conducts = [Conduct::Voted, Conduct::Silent, Conduct::Silent, Conduct::Silent];
     let mut sim = run(36, &conducts, 1);
     sim.feed(0, Input::GiveUp);

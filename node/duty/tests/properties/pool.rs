@@ -31,7 +31,7 @@ fn proofs(recipe: &Recipe, place: usize) -> SignedSsvMessage {
 }
 
 #[test]
-fn a_committee_that_was_heard_waits_for_the_pool() {
+fn a_committee_with_all_proofs_received_waits_for_the_pool() {
     let plan = aggregator_committee_plan();
     let recipe = Recipe { plan, fork: SsvFork::Boole, beacon_fork: BeaconFork::Fulu, selects: Selects::All };
     let mut runner =

@@ -159,7 +159,7 @@ fn bad_partial_signatures_are_dropped_and_their_sender_is_named() {
 }
 
 #[test]
-fn a_node_that_may_have_spoken_before_follows_silently_and_signs() {
+fn a_node_that_may_have_sent_messages_before_sends_none_and_signs() {
     let conducts = [Conduct::Honest, Conduct::Honest, Conduct::Honest, Conduct::Muted];
     for recipe in DECIDING {
         let world = run(4, recipe, &conducts, 3);
@@ -230,7 +230,7 @@ fn a_proposal_of_a_round_that_nobody_asked_for_starts_no_timer() {
 /// An invalid partial signature delays one selection proof. The valid ones arrive while the request to the
 /// beacon node is still pending.
 #[test]
-fn a_selection_proof_that_is_whole_after_the_first_still_counts() {
+fn a_selection_proof_that_is_recombined_after_the_first_still_counts() {
     for (seed, is_reversed) in (0..6).flat_map(|seed| [(seed, false), (seed, true)]) {
         let leader = World::new(seed, &COMMITTEE, &[Conduct::Honest; 4]).leader(Round(1));
         let bad = (leader + 1) % 4;
