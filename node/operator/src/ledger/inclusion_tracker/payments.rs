@@ -76,7 +76,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         let mut records = self.ledger.of_slot(slot).into_iter().flatten();
         let Some(record) = records.find(|record| is_proposal_of(record, open.proposer)) else { return };
         let attempts = open.attempts.saturating_add(1);
-        match self.find(&record, open.root).await {
+        match self.look_up_payment(&record, open.root).await {
             PaymentCheck::Nothing => {}
             PaymentCheck::NotKnown if attempts < MAX_ATTEMPTS => {
                 self.unchecked.insert(slot, UncheckedPayment { attempts, ..open });
@@ -106,7 +106,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    async fn find(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
+    async fn look_up_payment(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
         // The other operators may have published the block before we received the decision.
         let undecided =
             if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
