@@ -38,7 +38,7 @@ use crate::committee::context::Context;
 use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
 use crate::drops::DropReason;
-use crate::intake::probe::{Kind, Probe};
+use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
 use crate::safety::duplicate_instance::{Presence, earliest_send_slot};
@@ -100,7 +100,7 @@ impl Intake {
         }
         let (slot, role, detector) =
             (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
-        let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == Kind::Question);
+        let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
         if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
             if question.is_some() {
                 own.record_probe(slot);

@@ -170,7 +170,7 @@ impl Overview {
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_shares()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),
-            stopped_shares: self.stopped().len(),
+            stopped_shares: self.stopped_shares().len(),
             duties_known: !is_untold
                 && (asked.is_empty()
                     || self.duty_cache.has_attesters(epoch, &asked, Coverage::of(&directory))),
@@ -285,14 +285,15 @@ impl Overview {
         duty.filter(|_| self.duty_cache.has_proposers(epoch)).map(|duty| duty.validator_index)
     }
 
-    fn stopped(&self) -> HashSet<PublicKeyBytes> {
+    fn stopped_shares(&self) -> HashSet<PublicKeyBytes> {
         self.signing.as_ref().map(|context| context.signer.stopped_shares()).unwrap_or_default()
     }
 
     /// Returns our validators ordered by public key, followed by those removed since the node started.
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
-        let mut all = condition::of_own_validators(&self.directory.load(), &self.statuses, &self.stopped());
+        let mut all =
+            condition::of_own_validators(&self.directory.load(), &self.statuses, &self.stopped_shares());
         for one in &mut all {
             one.observed = one.index.and_then(|index| self.guards.watch.observed(index));
         }

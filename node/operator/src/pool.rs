@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_vote_overtakes_everything_that_can_wait() {
+    fn an_attestation_overtakes_everything_that_can_wait() {
         let threads = Threads::start("test", 1).unwrap();
         let ((stall, stalled), (done, order)) =
             (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(3));

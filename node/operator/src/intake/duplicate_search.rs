@@ -21,7 +21,7 @@ use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::context::Context;
 use crate::intake::Intake;
-use crate::intake::probe::{Kind, Probe};
+use crate::intake::probe::{Probe, ProbeKind};
 use crate::safety::duplicate_instance::Presence;
 use crate::safety::used_slots::UsedSlots;
 use crate::state::subscriptions::Subscriptions;
@@ -230,7 +230,7 @@ impl Search<'_> {
             if !self.listen_until_twelfth(slot, from, delay).await {
                 return false;
             }
-            let question = Probe { kind: Kind::Question, slot, round };
+            let question = Probe { kind: ProbeKind::Question, slot, round };
             is_out |= question.publish(&searcher.context, &self.network, committee).await;
         }
         is_out

@@ -22,7 +22,7 @@ const QUESTION_TAG: [u8; 8] = *b"whoelse?";
 const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ProbeKind {
     /// Sent by a starting instance to ask whether another instance of this operator is active.
     Question,
     /// Sent by an active instance in reply to a question.
@@ -32,7 +32,7 @@ pub(crate) enum Kind {
 /// A question or answer in the search for a duplicate instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Probe {
-    pub kind: Kind,
+    pub kind: ProbeKind,
     pub slot: Slot,
     pub round: Round,
 }
@@ -46,8 +46,8 @@ impl Probe {
         let inner = QbftMessage::from_ssz_bytes(&message.data).ok()?;
         let is_idle = inner.msg_type == QbftMessageType::RoundChange && inner.data_round == Round::NONE;
         let kind = match inner.root.0.first_chunk() {
-            Some(&QUESTION_TAG) => Kind::Question,
-            Some(&ANSWER_TAG) => Kind::Answer,
+            Some(&QUESTION_TAG) => ProbeKind::Question,
+            Some(&ANSWER_TAG) => ProbeKind::Answer,
             Some(_) | None => return None,
         };
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
@@ -56,7 +56,7 @@ impl Probe {
     /// Returns the answer to this question. It uses the next round, because an operator may send only one
     /// round change per round.
     pub(crate) const fn answer(self) -> Self {
-        Self { kind: Kind::Answer, round: self.round.next(), ..self }
+        Self { kind: ProbeKind::Answer, round: self.round.next(), ..self }
     }
 
     /// Encodes the probe under a committee's message id. Never returns `None`, since all fields fit their
@@ -64,8 +64,8 @@ impl Probe {
     fn message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
-            Kind::Question => QUESTION_TAG,
-            Kind::Answer => ANSWER_TAG,
+            ProbeKind::Question => QUESTION_TAG,
+            ProbeKind::Answer => ANSWER_TAG,
         };
         *root.0.first_chunk_mut()? = tag;
         let inner = QbftMessage {
@@ -124,7 +124,7 @@ pub(crate) mod tests {
 
     /// A question as a process of this operator sends it under this message id.
     pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
-        Probe { kind: Kind::Question, slot, round }.message(id).unwrap()
+        Probe { kind: ProbeKind::Question, slot, round }.message(id).unwrap()
     }
 
     impl Probe {
@@ -140,7 +140,7 @@ pub(crate) mod tests {
         assert_ne!(one, other);
         assert_eq!(Probe::parse(&one), Probe::parse(&other));
         let answer = Probe::parse(&one).unwrap().answer();
-        assert_eq!(answer, Probe { kind: Kind::Answer, slot: Slot(9), round: Round(2) });
+        assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: Slot(9), round: Round(2) });
         assert_eq!(Probe::parse(&answer.message(id()).unwrap().message), Some(answer));
     }
 

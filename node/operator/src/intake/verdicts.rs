@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_strangers_messages_only_blocks_and_the_rounds_of_votes_leave_at_once() {
+    fn of_relayed_messages_only_blocks_and_committee_duty_rounds_leave_at_once() {
         let steps = [
             MessageKind::PreConsensus,
             MessageKind::Round(500),

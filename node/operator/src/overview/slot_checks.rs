@@ -78,8 +78,8 @@ impl Overview {
         let attests = |key| {
             self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
         };
-        let voting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
-        let shares: Vec<_> = voting.map(|own| own.share).collect();
+        let attesting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
+        let shares: Vec<_> = attesting.map(|own| own.share).collect();
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();

@@ -130,7 +130,7 @@ mod tests {
     use crate::state::ranks::tests::{OLD, STRANGER, committee, directory, key};
 
     #[test]
-    fn owners_share_their_committees_votes_and_pay_alone_for_the_rest() {
+    fn owners_share_their_committee_duties_and_pay_alone_for_the_rest() {
         let (costs, now, domain) = (Costs::default(), Slot(100), DomainType([0; 4]));
         let directory = directory(&[(1, OLD), (1, STRANGER)]);
         for (owner, duties) in [(OLD, 3), (STRANGER, 1)] {

@@ -11,7 +11,7 @@ use super::*;
 use crate::committee::routes::Routes;
 use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
 use crate::intake::probe::tests::question;
-use crate::intake::probe::{Kind, Probe};
+use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::Verdicts;
 use crate::intake::{Intake, MessageHandler};
 use crate::safety::duplicate_instance::Presence;
@@ -232,7 +232,7 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     bring(&mut world, &other, &intake, &asked).await;
     assert_eq!(intake.verdicts.refusals(), []);
     let answer = next_probe(&mut other).await;
-    assert_eq!(answer, Probe { kind: Kind::Answer, slot: world.slot, round: Round(2) });
+    assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: world.slot, round: Round(2) });
     assert!(!detector.has_detected() && delivered(&mut world).is_empty());
 
     // Of two that are at work neither may go on.
@@ -287,7 +287,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
         }
     };
     assert_eq!(found, SearchOutcome::NoDuplicate);
-    let questions = [1, 3].map(|round| Probe { kind: Kind::Question, slot, round: Round(round) });
+    let questions = [1, 3].map(|round| Probe { kind: ProbeKind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
     assert_eq!(*world.context.identity.duplicate_detector().presence().borrow(), Presence::Active);
     assert!(!world.context.identity.duplicate_detector().has_detected(), "its own words are no other copy's");
@@ -308,7 +308,7 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
         while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
     let asked = tokio::time::timeout(Duration::from_secs(60), next_probe(&mut other)).await.unwrap();
-    assert_eq!(asked.kind, Kind::Question);
+    assert_eq!(asked.kind, ProbeKind::Question);
     searching.abort();
 }
 

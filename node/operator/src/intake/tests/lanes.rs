@@ -156,7 +156,7 @@ async fn a_flood_about_unproven_committees_takes_no_place_from_an_established_on
 }
 
 #[tokio::test]
-async fn a_burst_of_strangers_votes_pushes_no_block_out_of_the_queue() {
+async fn a_burst_of_relayed_attestations_pushes_no_block_out_of_the_queue() {
     let mut flooded = Flooded::by(false);
     // Both wait for the stalled threads; the flag only tells them apart when they are dropped.
     let admit = |role, number: u16, len, is_block| {
@@ -175,7 +175,7 @@ async fn a_burst_of_strangers_votes_pushes_no_block_out_of_the_queue() {
 }
 
 #[tokio::test]
-async fn the_selection_proofs_and_votes_of_all_subnets_find_a_place() {
+async fn the_selection_proofs_and_attestations_of_all_subnets_fit() {
     let mut flooded = Flooded::by(false);
     for number in 0..16_000_u16 {
         let mut key = [0; 48];

@@ -20,7 +20,7 @@ const ATTESTERS: &str = "/eth/v1/validator/duties/attester/";
 const SUBSCRIPTIONS: &str = "/eth/v1/validator/beacon_committee_subscriptions";
 const SEATS: &str = "/eth/v1/validator/sync_committee_subscriptions";
 /// Where votes, aggregates and contributions are asked for.
-pub(crate) const VOTES: [&str; 3] =
+pub(crate) const DUTY_DATA: [&str; 3] =
     [PATH_DATA, "/eth/v2/validator/aggregate_attestation", "/eth/v1/validator/sync_committee_contribution"];
 
 const NO_DUTIES: &str =
@@ -29,7 +29,7 @@ const NO_DUTIES: &str =
 /// The validator that the chain is asked for in vain.
 pub(crate) const STRANGER: PublicKeyBytes = PublicKeyBytes([0xcc; 48]);
 
-fn is_about_stranger(seen: &Seen) -> bool {
+fn is_about_foreign(seen: &Seen) -> bool {
     String::from_utf8_lossy(&seen.body).contains(&STRANGER.to_string())
 }
 
@@ -41,12 +41,12 @@ pub(crate) async fn beacon_node(own: PublicKeyBytes) -> FakeNode {
         r#"{{"data":[{{"index":"7","status":"active_ongoing","validator":{{"pubkey":"{own}","activation_epoch":"0","exit_epoch":"{far}"}}}}]}}"#
     );
     let validators =
-        move |seen: &Seen| if is_about_stranger(seen) { Answer::Never } else { Answer::ok(&known) };
+        move |seen: &Seen| if is_about_foreign(seen) { Answer::Never } else { Answer::ok(&known) };
     node.on(PATH_VALIDATORS, Answer::By(Arc::new(validators)));
     node.on(ATTESTERS, Answer::ok(NO_DUTIES));
     node.on("/eth/v1/validator/duties/", Answer::Never);
     node.on("/eth/v2/validator/duties/", Answer::Never);
-    VOTES.iter().for_each(|path| node.on(path, Answer::Json(404, "{}".to_owned())));
+    DUTY_DATA.iter().for_each(|path| node.on(path, Answer::Json(404, "{}".to_owned())));
     ["/", PATH_FINALITY].iter().for_each(|path| node.on(path, Answer::ok("")));
     node
 }
@@ -169,7 +169,7 @@ async fn attester_duties_and_new_committees_wait_for_no_other_question() {
     let running = tokio::spawn(duties.run());
     // Our validators come first; the question about the others stays open from here on.
     node.wait_for(ATTESTERS, 1).await;
-    until("the stranger is asked for", async || node.seen(PATH_VALIDATORS).iter().any(is_about_stranger))
+    until("the stranger is asked for", async || node.seen(PATH_VALIDATORS).iter().any(is_about_foreign))
         .await;
 
     let root = Root::repeat_byte(9);

@@ -66,7 +66,7 @@ impl Node {
 }
 
 #[test]
-fn two_votes_in_a_row_win_a_rank_lose_it_and_win_it_back() {
+fn two_duties_in_a_row_win_a_rank_lose_it_and_win_it_back() {
     let mut node = Node::with(&[(1, OLD), (2, STRANGER)]);
     let steps = [
         (true, Unproven),
@@ -86,7 +86,7 @@ fn two_votes_in_a_row_win_a_rank_lose_it_and_win_it_back() {
 }
 
 #[test]
-fn after_a_start_one_failed_vote_unmasks_a_dead_cluster() {
+fn after_a_start_one_failed_duty_unmasks_a_dead_cluster() {
     let mut node = Node::with(&[(1, OLD), (2, OLD), (3, STRANGER)]);
     assert_eq!(node.after(&[]), [Established, Established, Unproven]);
     assert_eq!(node.after(&[true, false]), [Established, Unproven, Unproven]);
@@ -122,7 +122,7 @@ fn who_joins_a_committee_neither_gets_its_rank_nor_drags_it_down() {
 }
 
 #[test]
-fn who_is_served_last_stays_there_however_well_its_votes_go() {
+fn who_is_served_last_stays_there_however_well_its_duties_go() {
     let mut node = Node::with(&[(1, OLD), (2, STRANGER)]);
     node.serve_last.insert(STRANGER);
     for _ in 0..3 {
