@@ -56,8 +56,8 @@ impl EpochPosition {
 
     /// Returns how many validators to request per slot in order to cover all of them in [`PASS_EPOCHS`]
     /// epochs.
-    pub(crate) fn batch_size(self, strangers: usize) -> usize {
+    pub(crate) fn batch_size(self, foreign: usize) -> usize {
         let turns = (0..self.slots).filter(|slot_index| self.is_calm_slot(*slot_index)).count() * PASS_EPOCHS;
-        strangers.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
+        foreign.div_ceil(turns.max(1)).max(MIN_BATCH_VALIDATORS)
     }
 }

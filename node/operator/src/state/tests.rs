@@ -63,14 +63,14 @@ fn directory(validators: u32, own: u64) -> Directory {
 #[derive(Debug, Default)]
 struct Asked {
     own: Vec<PublicKeyBytes>,
-    strangers: Vec<Vec<PublicKeyBytes>>,
+    foreign: Vec<Vec<PublicKeyBytes>>,
     /// With the period.
     seats: Vec<(u64, Vec<ValidatorIndex>)>,
 }
 
 impl Asked {
     fn statuses(&self) -> usize {
-        self.own.len() + self.strangers.concat().len()
+        self.own.len() + self.foreign.concat().len()
     }
 }
 
@@ -80,7 +80,7 @@ struct Node {
     directory: Arc<Directory>,
     statuses: ValidatorStatuses,
     inquiry: OwnStatusRefresh,
-    strangers: ForeignStatusRefresh,
+    foreign: ForeignStatusRefresh,
     seats: SyncMembership,
 }
 
@@ -91,7 +91,7 @@ impl Node {
             directory: Arc::new(directory),
             statuses: ValidatorStatuses::default(),
             inquiry: OwnStatusRefresh::default(),
-            strangers: ForeignStatusRefresh::default(),
+            foreign: ForeignStatusRefresh::default(),
             seats: SyncMembership::default(),
         }
     }
@@ -106,11 +106,11 @@ impl Node {
             Asked { own: self.inquiry.due(&self.directory, &self.statuses.all(), now), ..Asked::default() };
         answer(&asked.own);
         self.inquiry.note(&asked.own, now.epoch);
-        self.strangers.follow(&self.directory, FORKS, &self.statuses);
-        while let Some(batch) = self.strangers.next(now, &self.statuses) {
+        self.foreign.follow(&self.directory, FORKS, &self.statuses);
+        while let Some(batch) = self.foreign.next(now, &self.statuses) {
             answer(&batch.keys);
-            self.strangers.note(&batch);
-            asked.strangers.push(batch.keys);
+            self.foreign.note(&batch);
+            asked.foreign.push(batch.keys);
         }
         while let Some(question) = self.seats.next(&self.rules.network, now, &self.statuses.all()) {
             assert_eq!(self.rules.network.sync_period_of(question.epoch), question.period);
@@ -134,9 +134,9 @@ fn no_slot_asks_for_much_more_than_the_median_and_everybody_is_asked_for_in_time
         assert!(early.statuses() == 0 && early.seats.is_empty(), "nothing before the duties of slot {slot}");
         let late = node.ask(slot, 10);
         assert_eq!(node.ask(slot, 11).statuses(), 0, "one turn in a slot");
-        assert!(late.strangers.is_empty() || ![0, 1, 16, 31].contains(&(slot % 32)));
-        assert!(late.strangers.len() <= 1 && late.seats.len() <= 1);
-        for key in late.own.iter().chain(late.strangers.iter().flatten()) {
+        assert!(late.foreign.is_empty() || ![0, 1, 16, 31].contains(&(slot % 32)));
+        assert!(late.foreign.len() <= 1 && late.seats.len() <= 1);
+        for key in late.own.iter().chain(late.foreign.iter().flatten()) {
             let number = usize::try_from(active(key).index.get()).unwrap();
             let waited = slot - std::mem::replace(&mut last_asked[number], slot);
             let most = if number >= 3_000 {
@@ -183,7 +183,7 @@ fn who_is_new_or_about_to_change_waits_for_no_turn() {
     );
     node.directory = Arc::new(more);
     let asked = node.ask(6, 0);
-    assert_eq!((asked.own, asked.strangers), (vec![key(2_001)], vec![vec![key(2_000)]]));
+    assert_eq!((asked.own, asked.foreign), (vec![key(2_001)], vec![vec![key(2_000)]]));
     assert_eq!(asked.seats, [(0, vec![ValidatorIndex(2_001), ValidatorIndex(2_000)])]);
 
     node.statuses.add(&[Validator { status: ValidatorStatus::ActiveExiting, ..active(&key(7)) }]);
