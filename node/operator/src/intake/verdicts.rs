@@ -69,7 +69,7 @@ impl Verdicts {
         self.1.record(candidate.committee, &candidate.message.operator_ids, about, now);
         let mut counts = self.lock();
         counts.took.observe(took);
-        count(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
+        increment(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
         // Use the message's slot, because a replayed old message does not show that its signer is online now.
         let slot = candidate.slot().min(now);
         for operator in &candidate.message.operator_ids {
@@ -83,7 +83,7 @@ impl Verdicts {
         let counts = &mut *self.lock();
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));
-        count(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
+        increment(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
     }
 
     pub(crate) const fn last_seen(&self) -> &LastSeen {
@@ -163,7 +163,7 @@ fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
     }
 }
 
-fn count<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
+fn increment<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
     let count = counts.entry(key).or_default();
     *count = count.saturating_add(1);
 }
