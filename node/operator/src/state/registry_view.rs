@@ -32,21 +32,21 @@ pub(crate) struct DirectoryView {
 struct ValidatorLookup(SharedMap<u64, (PublicKeyBytes, Registered, ValidatorStanding)>);
 
 impl ValidatorLookup {
-    fn short(key: &PublicKeyBytes) -> u64 {
+    fn key_hash(key: &PublicKeyBytes) -> u64 {
         key.0.as_chunks().0.iter().fold(0, |short, word| short ^ u64::from_le_bytes(*word))
     }
 
     fn set(&mut self, key: PublicKeyBytes, registered: Option<&Registered>, known: Option<&Validator>) {
         match registered.zip(known) {
             Some((registered, known)) => {
-                self.0.insert(Self::short(&key), (key, *registered, standing(*known)))
+                self.0.insert(Self::key_hash(&key), (key, *registered, standing(*known)))
             }
-            None => self.0.remove(&Self::short(&key)),
+            None => self.0.remove(&Self::key_hash(&key)),
         };
     }
 
     fn get(&self, key: &PublicKeyBytes) -> Option<(Registered, ValidatorStanding)> {
-        let (of, registered, standing) = self.0.get(&Self::short(key))?;
+        let (of, registered, standing) = self.0.get(&Self::key_hash(key))?;
         (of == key).then_some((*registered, *standing))
     }
 }
@@ -56,14 +56,14 @@ impl ValidatorLookup {
 struct Indices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 
 /// A validator's committee and index in [`Indices`], if both are known.
-type Place = Option<(CommitteeId, ValidatorIndex)>;
+type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
-fn place(registered: Option<&Registered>, known: Option<&Validator>) -> Place {
+fn index_entry(registered: Option<&Registered>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }
 
 impl Indices {
-    fn shift(&mut self, from: Place, to: Place) {
+    fn move_validator(&mut self, from: IndexEntry, to: IndexEntry) {
         if from == to {
             return;
         }
@@ -93,29 +93,29 @@ impl Indices {
 impl DirectoryView {
     #[cfg(test)]
     pub(crate) fn new(directory: &Directory, statuses: &ValidatorStatuses) -> Self {
-        Self::default().followed_by(Arc::new(directory.clone()), statuses.all())
+        Self::default().updated_to(Arc::new(directory.clone()), statuses.all())
     }
 
     /// Publishes the current directory and statuses to `view`. Concurrent updates never restore older data.
     pub(crate) fn update(view: &ArcSwap<Self>, directory: &ArcSwap<Directory>, statuses: &ValidatorStatuses) {
-        view.rcu(|view| view.followed_by(directory.load_full(), statuses.all()));
+        view.rcu(|view| view.updated_to(directory.load_full(), statuses.all()));
     }
 
     /// Returns the view for a newer directory and statuses, in time proportional to the changes.
-    fn followed_by(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
+    fn updated_to(&self, directory: Arc<Directory>, statuses: Statuses) -> Self {
         let (mut indices, mut lookup) = (self.indices.clone(), self.lookup.clone());
         // Skip the diff while no status is known, as with the first directory, in which every validator is
         // new.
         if !self.statuses.is_empty() {
             for (key, before, after) in self.directory.validators.changes_to(&directory.validators) {
                 let known = self.statuses.get(&key);
-                indices.shift(place(before, known), place(after, known));
+                indices.move_validator(index_entry(before, known), index_entry(after, known));
                 lookup.set(key, after, known);
             }
         }
         for (key, before, after) in self.statuses.changes_to(&statuses) {
             let registered = directory.validators.get(&key);
-            indices.shift(place(registered, before), place(registered, after));
+            indices.move_validator(index_entry(registered, before), index_entry(registered, after));
             lookup.set(key, registered, after);
         }
         Self { directory, statuses, indices, lookup }
