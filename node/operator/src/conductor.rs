@@ -267,8 +267,8 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
     Ok((spoken, used))
 }
 
-/// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the records
-/// of the proposer preferences that an earlier run began.
+/// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the
+/// records of the proposer preferences that an earlier run began.
 fn start_context(
     parts: &Parts,
     clock: &Arc<SlotClock>,

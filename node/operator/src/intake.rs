@@ -247,6 +247,7 @@ pub(crate) async fn handle_all(
     network.host(admit_all(Gate::new(handler, pool), events)).await;
 }
 
+/// Queues every gossip message from `events` in the gate, and logs peer events.
 async fn admit_all(
     gate: Gate<impl MessageHandler<Message = InboundMessage>>,
     mut events: mpsc::Receiver<NetworkEvent>,

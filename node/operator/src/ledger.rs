@@ -91,6 +91,7 @@ pub(crate) struct LedgerEntry {
     pub duty: ValidatorDuty,
 }
 
+/// The arrival times of one duty runner's messages.
 #[derive(Debug, Default)]
 struct RunnerTimes {
     times: MessageTimes,
@@ -346,6 +347,7 @@ impl LedgerState {
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
     }
 
+    /// Returns a runner's message times, creating them if there is capacity.
     fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);

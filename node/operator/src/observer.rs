@@ -67,7 +67,7 @@ pub struct Observer {
 }
 
 impl Observer {
-    /// Starts everything.
+    /// Starts all tasks of the observer.
     ///
     /// # Errors
     /// [`StartError::Log`].

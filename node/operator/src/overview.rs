@@ -89,7 +89,7 @@ pub struct Status {
     /// Shares whose source watermark stays at the conservative floor until a beacon node reports the
     /// justified epoch.
     pub open_sources: usize,
-    /// Validators that moved here from other operators, and wait until the chain shows no sign of a split.
+    /// Validators that moved here from other operators and must still wait before they sign.
     pub held_after_moves: usize,
     /// Shares whose watermarks are ahead of the chain, so that they refuse its attestations.
     pub blocked_shares: usize,
@@ -119,7 +119,7 @@ pub struct Status {
     pub slot_millis: u64,
 }
 
-/// The state of a running node, for the API.
+/// A read-only view of a running node's state, for the API.
 pub struct Overview {
     pub(crate) clock: Arc<SlotClock>,
     pub(crate) directory: Arc<ArcSwap<Directory>>,

@@ -135,7 +135,7 @@ pub(crate) async fn wait_for_head(heads: &mut watch::Receiver<Option<SeenHead>>,
 }
 
 impl Schedule {
-    /// Runs for ever, slot by slot.
+    /// Runs the task forever, one iteration per slot.
     pub(crate) async fn run(mut self) {
         if let Some(own) = self.context.identity.own_slots().cloned() {
             return Box::pin(self.run_in_group(&own)).await;

@@ -116,6 +116,7 @@ impl QueueKey {
     }
 }
 
+/// One queue of gossip messages, with the threads and the priority that serve it.
 struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
@@ -127,6 +128,7 @@ struct Lane<P: MessageHandler> {
     backlog: Mutex<Backlog<P::Message>>,
 }
 
+/// A lane's queued messages, and the number of jobs that are handling them.
 struct Backlog<T> {
     /// Keyed by the peer's id, then by the duty that the message claims to be for.
     queue: FairQueue<Vec<u8>, Option<QueueKey>, T>,

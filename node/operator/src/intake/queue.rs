@@ -88,6 +88,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
     }
 }
 
+/// One peer's queued messages for one duty, with their weights.
 struct DutyLane<T> {
     items: VecDeque<(T, usize)>,
     weight: usize,
@@ -99,6 +100,7 @@ impl<T> Default for DutyLane<T> {
     }
 }
 
+/// One peer's queued messages, grouped by duty.
 struct PeerLane<D, T> {
     duties: RoundRobin<D, DutyLane<T>>,
     weight: usize,

@@ -61,6 +61,7 @@ enum BitLookup {
 }
 
 impl BlockAttestation {
+    /// Looks up the aggregation bit of the duty's validator.
     fn lookup_bit(&self, duty: &ValidatorDuty, committees: Option<&Committees>) -> BitLookup {
         if self.data.slot != duty.slot {
             return BitLookup::No;
@@ -178,6 +179,8 @@ impl InclusionCheck<'_> {
         warning.map(|warning| InclusionVerdict { included: None, warnings: vec![warning] })
     }
 
+    /// Returns the result for an included attestation, with warnings if it was late or had a wrong head or
+    /// target.
     fn included_attestation(&self, data: &AttestationData) -> InclusionVerdict {
         let is_right = |slot: Slot, root: Root| self.window.block_at(slot).map(|right| right == root);
         let target_slot = Slot(data.target.epoch.get().saturating_mul(self.slots_per_epoch));

@@ -228,8 +228,8 @@ mod tests {
         ledger.schedule(Epoch(0), COMMITTEE, &[duty(slot, 7, BeaconRole::Attester)]);
     }
 
-    /// Two batches are to be written, and the first write fails. Returns how many records are there after each of two flushes, and how
-    /// many committees' slots were left out.
+    /// Two batches are to be written, and the first write fails. Returns how many records are there after
+    /// each of two flushes, and how many committees' slots were left out.
     async fn after_a_failure(fails: fn() -> LogError) -> (usize, usize, u64) {
         let folder = tempfile::tempdir().unwrap();
         let (ledger, log) = (Arc::new(Ledger::default()), DutyLog::open(folder.path()).unwrap());

@@ -89,6 +89,7 @@ impl MessageTimes {
         has_room.then(|| self.rounds.entry(round).or_default())
     }
 
+    /// Returns the arrival times of one step, or `None` if too many rounds are recorded.
     fn times_of(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
             DutyStep::Proposal(round) => &mut self.round(round)?.heard.proposals,
@@ -137,7 +138,7 @@ impl MessageTimes {
     }
 }
 
-/// The step of a duty that a message belongs to.
+/// The step of a duty (QBFT phase or partial signature) that a message belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum DutyStep {
     Proposal(Round),

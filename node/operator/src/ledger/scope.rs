@@ -14,6 +14,7 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
+    /// Returns `true` if the record belongs to this runner.
     pub(crate) fn covers(&self, record: &DutyRecord) -> bool {
         record.committee_id == self.committee
             && self.includes_role(record.role)

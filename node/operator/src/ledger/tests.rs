@@ -20,7 +20,7 @@ pub(crate) fn duty(slot: u64, index: u64, role: BeaconRole) -> ValidatorDuty {
     }
 }
 
-/// The name of the committee's votes.
+/// The message id of the committee duty.
 fn attestation() -> MessageId {
     MessageId::committee(types::DomainType::default(), RunnerRole::Committee, &COMMITTEE)
 }

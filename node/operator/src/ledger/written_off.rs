@@ -11,6 +11,7 @@ use types::{CommitteeId, Slot};
 
 use super::Ledger;
 
+/// Notes that a committee's failed duties are expected and raise no alert.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WriteOff {
     /// The slot in which the committee recovered. The entry outlives it, because a duty can fail up to an
@@ -19,6 +20,7 @@ pub(super) struct WriteOff {
     pub is_acknowledged: bool,
 }
 
+/// The committees whose failed duties are expected, because they are dead or acknowledged.
 #[derive(Debug, Default)]
 pub(super) struct WrittenOff(HashMap<CommitteeId, WriteOff>);
 

@@ -250,6 +250,7 @@ impl DryRunTask {
         tally.voters_signed = tally.voters_signed.saturating_add(attesters.intersection(&planned).count());
     }
 
+    /// Records the simulated outcome of one duty.
     fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
         lock(&self.run.tally).end(slot, validator, role, ending);
     }

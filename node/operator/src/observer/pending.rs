@@ -59,7 +59,7 @@ impl PendingDuties {
         Self { node, duties: Mutex::default() }
     }
 
-    /// Runs for ever, slot by slot.
+    /// Runs the task forever, one iteration per slot.
     pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
         let (clock, mut ready_slots) = (&self.node.clock, CATCH_UP_SLOTS);
         loop {

@@ -13,7 +13,7 @@ use crate::safety::used_slots::UsedSlots;
 /// The results of the latest per-slot status checks.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct CheckResults {
-    /// Shares whose watermarks are ahead of the chain.
+    /// Shares whose slashing watermarks are ahead of the chain.
     pub blocked_shares: usize,
     /// The epoch in which no share attests, because all of them got a new watermark floor in it.
     pub sits_out: Option<Epoch>,
@@ -125,6 +125,7 @@ impl Overview {
         .then_some(epoch)
     }
 
+    /// Returns the latest future slot for which this operator has already sent messages.
     async fn silent_until(&self, context: &Context, used: &UsedSlots) -> Option<Slot> {
         let committees = self.directory.load().own_committees().map(|own| own.id).collect();
         let spoken = context.signer.last_committee_duty_slots(committees).await.into_iter().flatten().max();

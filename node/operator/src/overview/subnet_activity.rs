@@ -159,7 +159,7 @@ mod tests {
     const FORK: SsvFork = SsvFork::Alan;
     const OURS: [u64; 4] = [1, 2, 3, 4];
 
-    /// Operator 1, whose committee has had votes from slot 50 on.
+    /// Operator 1, whose committee has had committee duties from slot 50 on.
     struct World {
         directory: Directory,
         spoken: LastSeenSlots,

@@ -22,7 +22,7 @@ fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
 }
 
 impl Schedule {
-    /// Runs for ever, slot by slot.
+    /// Runs the task forever, one iteration per slot.
     pub(super) async fn run_in_group(mut self, own: &OwnSlots) {
         let clock = Arc::clone(&self.context.clock);
         let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());

@@ -92,6 +92,7 @@ impl Plan {
     }
 }
 
+/// The plans of one slot, by committee.
 #[derive(Default)]
 struct Plans(BTreeMap<CommitteeId, Plan>);
 

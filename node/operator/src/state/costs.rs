@@ -72,6 +72,7 @@ type Buckets = BTreeMap<u64, HashMap<Payer, Cost>>;
 pub(crate) struct Costs(Mutex<Buckets>);
 
 impl Costs {
+    /// Adds `cost` to the costs of `payer` in the current slot.
     pub(crate) fn charge(&self, now: Slot, payer: Payer, cost: Cost) {
         self.recent_buckets(now)
             .entry(now.get() / BUCKET_SLOTS)

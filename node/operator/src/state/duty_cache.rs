@@ -31,6 +31,7 @@ pub(crate) enum Coverage {
 }
 
 impl Coverage {
+    /// Returns the coverage that this directory needs: a superset will do only with several owners.
     pub(crate) const fn of(directory: &Directory) -> Self {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
@@ -43,7 +44,7 @@ impl Coverage {
     }
 }
 
-/// The duties of one kind in an epoch.
+/// The cached duties of one kind for one epoch, with their dependent root.
 #[derive(Debug)]
 struct EpochEntry<T> {
     dependent_root: Root,

@@ -79,6 +79,7 @@ enum RequestKind {
 }
 
 impl Wakeups {
+    /// Returns the wake-up signal for this kind of request.
     const fn of(&self, page: RequestKind) -> &Notify {
         match page {
             RequestKind::Attesters => &self.attesters,

@@ -36,6 +36,7 @@ impl DutyView for DutyCacheView<'_> {
     }
 }
 
+/// Converts a cache lookup, where `None` means "not fetched", for gossip validation.
 const fn knowledge(has_duty: Option<bool>) -> DutyKnowledge {
     match has_duty {
         Some(true) => DutyKnowledge::Yes,
@@ -66,7 +67,8 @@ mod tests {
         assert_eq!(view.proposes(Slot(34), ValidatorIndex(5)), DutyKnowledge::No);
     }
 
-    /// Peers tell builders anew as soon as they see the reorganisation, which may be before we have asked who proposes now.
+    /// Peers tell builders anew as soon as they see the reorganisation, which may be before we have asked who
+    /// proposes now.
     #[test]
     fn after_a_reorganisation_nobody_is_known_to_have_no_proposal() {
         let (rules, duty_cache) = (NetworkRules::builtin("mainnet").unwrap(), DutyCache::default());

@@ -64,6 +64,7 @@ pub(crate) struct ExitDuty {
     pub validator: ValidatorIndex,
 }
 
+/// The exit requests held in memory.
 #[derive(Default)]
 struct Requests {
     /// The number of exit requests on the contract, by duty slot and validator.
@@ -262,6 +263,7 @@ impl Requests {
         }
     }
 
+    /// Drops old announcements, except those of our pending exits.
     fn forget(&mut self, now: Slot) {
         let before = now.saturating_sub(KEPT_SLOTS);
         let pending = &self.pending;

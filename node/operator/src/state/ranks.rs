@@ -75,10 +75,12 @@ pub(crate) struct RankTable {
 }
 
 impl RankTable {
+    /// Returns the stored rank. An unknown cluster is unproven, and with one owner all are established.
     fn or_unknown(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
 
+    /// Returns the cluster's rank.
     pub(crate) fn of_cluster(&self, cluster: Cluster) -> Rank {
         self.or_unknown(self.clusters.get(&cluster))
     }
@@ -89,6 +91,7 @@ impl RankTable {
         self.or_unknown(self.committees.get(&committee))
     }
 
+    /// Returns the rank of the validator's cluster.
     pub(crate) fn of_validator(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
         self.or_unknown(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
@@ -126,6 +129,7 @@ impl TrackRecord {
         Self { is_established: was_there, is_in_doubt: was_there, judged: None }
     }
 
+    /// Records the result of one committee duty, and changes the rank after two contrary results.
     const fn note(&mut self, is_completed: bool) {
         let is_contrary = is_completed != self.is_established;
         if is_contrary && self.is_in_doubt {
@@ -150,7 +154,7 @@ impl TrackRecords {
         if completed.values().any(|is_completed| *is_completed) {
             self.last_completed = Some(slot);
         }
-        // The clock may have been set back.
+        // Clamp to `slot`, because the clock may have been set back.
         self.last_completed = self.last_completed.min(Some(slot));
         for (cluster, is_completed) in completed {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };
@@ -191,6 +195,7 @@ pub(crate) struct Ranks {
 }
 
 impl Ranks {
+    /// Returns the current ranks.
     pub(crate) fn now(&self) -> Guard<Arc<RankTable>> {
         self.order.load()
     }

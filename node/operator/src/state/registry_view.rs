@@ -122,6 +122,7 @@ impl DirectoryView {
     }
 }
 
+/// Maps a beacon chain status to whether, or from when, the validator attests.
 const fn standing(validator: Validator) -> ValidatorStanding {
     let index = validator.index;
     match validator.status {

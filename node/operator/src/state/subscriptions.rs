@@ -21,6 +21,7 @@ pub(crate) struct Subscriptions {
 }
 
 impl Subscriptions {
+    /// Returns the subscriptions for the current fork state.
     pub(crate) fn now(forks: &ForkWatch) -> Self {
         let announced = forks.current();
         let others = forks.subscribed().into_iter().filter(|fork| *fork != announced);
@@ -157,7 +158,8 @@ mod tests {
         let mut directory = directory(0);
         assert!(subscriptions.topics(&directory).is_empty(), "not registered");
         directory.operator = Some(OperatorId(1));
-        // The worked figure of the reference's hash of operator 1 in Boole, and that of its committee of one in Alan.
+        // The worked figure of the Go node's hash of operator 1 in Boole, and that of its committee of one in
+        // Alan.
         let alone = CommitteeId::of(&[OperatorId(1)]);
         let expected =
             [(SsvFork::Alan, SubnetId::alan(&alone)), (SsvFork::Boole, SubnetId::new(56).unwrap())];

@@ -28,6 +28,7 @@ pub(crate) struct SyncDutiesRequest {
     pub indices: Vec<ValidatorIndex>,
 }
 
+/// The progress of requests for one sync committee period.
 #[derive(Default)]
 struct Period {
     /// The validators that have been requested or are queued in `open`.

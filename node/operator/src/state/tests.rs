@@ -1,4 +1,5 @@
-//! At the size of the main network, questions are spread evenly; and what is kept up to date by its changes is what would be built anew.
+//! At the size of the main network, questions are spread evenly; and what is kept up to date by its changes
+//! is what would be built anew.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

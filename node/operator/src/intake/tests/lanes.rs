@@ -195,7 +195,7 @@ async fn a_peer_with_too_many_selection_proofs_loses_its_newest_without_a_search
     for (number, len) in (0..).zip([500_000].into_iter().chain([400_000; 45])) {
         let id =
             MessageId::validator(DomainType([0; 4]), RunnerRole::Aggregator, &PublicKeyBytes([number; 48]));
-        // The flag marks the heaviest.
+        // The flag is set on the heaviest.
         flooded.gate.admit(b"other peer", &message(id, len), number == 0);
     }
     let dropped: Vec<_> = std::iter::from_fn(|| flooded.outcomes.try_recv().ok()).collect();

@@ -42,7 +42,7 @@ fn entry(slot: u64, role: BeaconRole) -> LedgerEntry {
     LedgerEntry { record, duty }
 }
 
-/// A vote of slot 10 for the right head and target, with these bits set.
+/// An attestation of slot 10 for the right head and target, with these bits set.
 fn attestation(committees: &[u64], length: usize, set: &[usize]) -> BlockAttestation {
     let checkpoint = |epoch, root| Checkpoint { epoch: Epoch(epoch), root };
     let data = AttestationData {
@@ -162,7 +162,7 @@ fn wrong_attestations_and_late_ones_are_named() {
     assert_eq!(verdict.warnings, [Warning::IncludedLate, Warning::WrongHead, Warning::WrongTarget]);
     let included = verdict.included.unwrap();
     assert_eq!((included.head, included.target, included.source), (Some(false), Some(false), Some(true)));
-    // The block of slot 11 is the next one; slot 12 is empty, so a vote of slot 11 is not late in 13.
+    // The block of slot 11 is the next one; slot 12 is empty, so an attestation of slot 11 is not late in 13.
     let mut eleven = super::tests::entry(11, BeaconRole::Attester);
     eleven.duty.slot = Slot(11);
     let mut late = attestation(&[1], 4, &[2]);

@@ -90,7 +90,7 @@ fn block(branch: char, slot: u64, parent: Root) -> Block {
     Block { root: root(branch, slot), slot: Slot(slot), parent, ..Block::default() }
 }
 
-/// A block with our vote of the slot before, for these committees.
+/// A block with our attestation of the slot before, for these committees.
 fn with_attestation(block: Block, committees: &[u64]) -> Block {
     let data = AttestationData {
         slot: block.slot.saturating_sub(1),
@@ -141,7 +141,7 @@ fn unseen(tracker: &InclusionTracker<Arc<Shelf>>) -> u64 {
     tracker.drops.all().into_iter().find(|(name, _)| *name == "block_not_seen").unwrap().1
 }
 
-/// Slots 100 to `last`, one block each, each with our vote of the slot before.
+/// Slots 100 to `last`, one block each, each with our attestation of the slot before.
 fn chain(last: u64) -> Vec<Block> {
     (100..=last).map(|slot| with_attestation(block('a', slot, root('a', slot - 1)), &[0])).collect()
 }
@@ -253,7 +253,7 @@ async fn accounts_are_closed_after_an_epoch_and_written() {
     );
 }
 
-/// A vote that comes late finds its committees although those of many newer slots were learnt before.
+/// A late attestation finds its committees although those of many newer slots were fetched before.
 #[tokio::test]
 async fn the_committees_of_an_old_slot_stay_while_it_is_judged() {
     let ledger = ledger(101..=110);
@@ -349,7 +349,7 @@ async fn no_proposal_is_lost_that_failed_or_whose_slot_was_not_seen() {
 const UNPAID: BlockFault =
     BlockFault { leader: OperatorId(3), flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(STRANGER) };
 
-/// Our block of branch `b`, which names a stranger.
+/// Our block of branch `b`, which names an unknown fee recipient.
 fn signed() -> BlockRecord {
     BlockRecord {
         root: Some(root('b', 102)),

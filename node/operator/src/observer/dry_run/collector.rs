@@ -20,7 +20,7 @@ const MAX_VALUE_BYTES: usize = 32 << 20;
 const MAX_DECISIONS: usize = 4_096;
 const MAX_SIGNING_ROOTS: usize = 16_384;
 
-/// A value that a quorum committed to.
+/// A value that a quorum of operators committed to in QBFT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Decision {
     pub id: MessageId,
@@ -41,6 +41,7 @@ pub(super) struct RunningNodeSignatures {
     pub signing_roots: SigningRoots,
 }
 
+/// The proposed values and commits seen for one QBFT instance.
 #[derive(Default)]
 struct Instance {
     values: BTreeMap<Root, Vec<u8>>,
@@ -48,6 +49,7 @@ struct Instance {
     is_decided: bool,
 }
 
+/// The messages collected for a slot that is being simulated.
 struct OpenSlot {
     instances: BTreeMap<MessageId, Instance>,
     bytes: usize,

@@ -159,6 +159,7 @@ impl Tally {
         self.duties.get(&(role, outcome)).copied().unwrap_or_default()
     }
 
+    /// Counts the outcome of one duty, and keeps the first failure of each kind as an example.
     pub(super) fn end(
         &mut self,
         slot: Slot,

@@ -1,4 +1,5 @@
-//! A dry run for operator 1 of four, with one validator. Messages and the own view are given, so nothing here waits for time.
+//! A dry run for operator 1 of four, with one validator. Messages and our attestation data are given, so
+//! nothing here waits for time.
 
 use std::time::Duration;
 
@@ -182,7 +183,7 @@ impl World {
         ValidatorDuty::without_committee(role, self.key, VALIDATOR, self.slot)
     }
 
-    /// The own beacon node would vote from epoch 4 to epoch 5.
+    /// Our beacon node would attest from epoch 4 to epoch 5.
     fn plan_slot(&self, plan: Plan) -> SlotState {
         let own =
             OwnBeaconVote { view: Ok(LocalAttestationData::new(vote(4, 5), Vec::new())), in_time: Ok(()) };

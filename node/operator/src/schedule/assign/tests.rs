@@ -1,5 +1,6 @@
-//! Four operators run the duties of a plan together, to the objects that beacon nodes get: real keys, real vaults, and machines as the plan
-//! makes them. Whether domains, shares and forks fit each other shows in the signatures at the end.
+//! Four operators run the duties of a plan together, up to the objects that beacon nodes receive: real keys,
+//! real vaults, and runners as the plan builds them. The final signatures show whether domains, shares and
+//! forks match.
 
 use std::collections::{BTreeMap, VecDeque};
 

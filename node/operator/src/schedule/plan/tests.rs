@@ -49,7 +49,8 @@ struct World {
 }
 
 impl World {
-    /// Validators of these numbers are ours and active; all attest, propose and sit in the sync committee in `slot`.
+    /// Validators of these numbers are ours and active; all attest, propose and sit in the sync committee in
+    /// `slot`.
     fn new(slot: Slot, numbers: &[u8]) -> Self {
         let rules = chain();
         let (mut directory, mut statuses, duty_cache) =
@@ -147,7 +148,8 @@ fn who_attests_may_be_selected_to_aggregate() {
     assert!(World::new(slot, &[7]).plan(Slot(3_206)).proposals.is_empty());
 }
 
-/// Who of validators 7 and 8 attests and aggregates, when the share of 8 may not vote and has this floor for blocks.
+/// Which of validators 7 and 8 attest and aggregate, when the share of 8 may not attest and has this
+/// watermark floor for blocks.
 fn attesters_and_aggregators(slot: Slot, highest_block: Slot) -> [Vec<ValidatorIndex>; 2] {
     let (world, waiting) = (World::new(slot, &[7, 8]), key(8));
     let known = PlanInputs {

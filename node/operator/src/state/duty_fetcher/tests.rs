@@ -19,7 +19,7 @@ use crate::state::ranks::tests::{OLD, STRANGER as A_STRANGER, directory as direc
 const ATTESTERS: &str = "/eth/v1/validator/duties/attester/";
 const SUBSCRIPTIONS: &str = "/eth/v1/validator/beacon_committee_subscriptions";
 const SEATS: &str = "/eth/v1/validator/sync_committee_subscriptions";
-/// Where votes, aggregates and contributions are asked for.
+/// The routes for attestation data, aggregates and contributions.
 pub(crate) const DUTY_DATA: [&str; 3] =
     [PATH_DATA, "/eth/v2/validator/aggregate_attestation", "/eth/v1/validator/sync_committee_contribution"];
 
@@ -33,8 +33,8 @@ fn is_about_foreign(seen: &Seen) -> bool {
     String::from_utf8_lossy(&seen.body).contains(&STRANGER.to_string())
 }
 
-/// A beacon node that knows this validator, never answers a question about the stranger, or about proposers or sync committees, and has no
-/// duties and no votes.
+/// A beacon node that knows this validator, never answers a request about the foreign validator, proposers or
+/// sync committees, and has no duties and no attestation data.
 pub(crate) async fn beacon_node(own: PublicKeyBytes) -> FakeNode {
     let (node, far) = (FakeNode::start().await, u64::MAX);
     let known = format!(

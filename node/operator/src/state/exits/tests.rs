@@ -1,4 +1,5 @@
-//! Exits from the event to the history and back. The history is the vault's own; opening the exits over it anew is what a restart does.
+//! Exits from the event to the slashing protection database and back. The database is the vault's own;
+//! opening the exits over it again is what a restart does.
 
 use std::sync::atomic::Ordering;
 
@@ -24,7 +25,7 @@ fn sound(clock: &SlotClock) -> Arc<Vault> {
     Arc::new(vault)
 }
 
-/// The way by which requests come from the registry into the history.
+/// The path by which requests get from the registry into the slashing protection database.
 fn door(vault: &Arc<Vault>, clock: &SlotClock) -> ShareArmer {
     ShareArmer::new(Arc::clone(vault), clock.clone(), JustifiedEpoch::default(), TimeEvidence::default)
 }
@@ -76,8 +77,8 @@ async fn an_exit_survives_a_restart_until_it_is_done() {
     assert!(open().pending().is_empty(), "and it does not come back");
 }
 
-/// What the history does not take the registry is told of: it holds the block back, and asks again after the restart that a failed history
-/// needs.
+/// The registry learns of a request that the database refuses: it holds the block back, and asks again after
+/// the restart that a failed database needs.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_exit_that_is_not_on_disk_is_not_taken_on() {
     let clock = clock();

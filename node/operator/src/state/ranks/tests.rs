@@ -55,7 +55,7 @@ impl Node {
         self.clusters.iter().map(|(number, owner)| (committee(*number), *owner)).collect()
     }
 
-    /// The ranks after a slot in which the clusters' votes were completed or not.
+    /// The ranks after a slot in which the clusters' committee duties succeeded or failed.
     fn after(&mut self, completed: &[bool]) -> Vec<Rank> {
         self.slot = self.slot.next();
         let completed = self.names().into_iter().zip(completed.iter().copied()).collect();
