@@ -53,7 +53,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn last_target(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
-        Ok(history::attestations(&self.history, share)?.last().map(|vote| vote.target))
+        Ok(history::attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
     /// Stores the watermarks of shares that are being armed for signing, in one transaction, and returns
@@ -84,9 +84,7 @@ impl Vault {
                     floors.open(share.share, floor.up_to(watermarks.target));
                 }
                 let row = WatermarksRow { armed, validator: share.validator, watermarks };
-                if old != Some(row) {
-                    tables.set_watermarks(&share.share, &row)?;
-                }
+                tables.update_watermarks(&share.share, old, row)?;
                 recorded.push(watermarks);
             }
             Ok::<_, HistoryError>(recorded)
@@ -132,11 +130,8 @@ impl Vault {
             let mut tables = Tables(transaction);
             for &Signer { validator, share } in firsts {
                 let old = tables.watermarks(&share)?;
-                let unknown = WatermarksRow { armed: false, validator, watermarks: Watermarks::default() };
-                let row = WatermarksRow { validator, ..old.unwrap_or(unknown) };
-                if old != Some(row) {
-                    tables.set_watermarks(&share, &row)?;
-                }
+                let row = WatermarksRow { validator, ..old.unwrap_or_default() };
+                tables.update_watermarks(&share, old, row)?;
             }
             Ok(())
         })
@@ -179,9 +174,7 @@ impl Vault {
                     watermarks: floor.raise(Some(row.watermarks)),
                     ..row
                 };
-                if raised != row {
-                    tables.set_watermarks(share, &raised)?;
-                }
+                tables.update_watermarks(share, Some(row), raised)?;
             }
             Ok(())
         })

@@ -156,9 +156,7 @@ impl Tables<'_, '_> {
                     watermarks: old
                         .map_or(shared.watermarks, |old| old.watermarks.raised_to(shared.watermarks)),
                 };
-                if old != Some(merged) {
-                    self.set_watermarks(&share, &merged)?;
-                }
+                self.update_watermarks(&share, old, merged)?;
             }
             Some((&STARTED, key)) => {
                 let shared = started_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;

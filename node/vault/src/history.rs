@@ -39,7 +39,7 @@ impl Watermarks {
 }
 
 /// A key share's row in the slashing protection database.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WatermarksRow {
     /// Whether the share is armed for signing with its whole watermark floor stored. If not, the next arming
     /// raises its watermarks to a new floor.
@@ -150,6 +150,16 @@ impl Tables<'_, '_> {
         Ok(self.0.put(HistoryTable::Marks, &share.0, &row.encode())?)
     }
 
+    /// Stores a share's row if it differs from `old`, so that an unchanged row causes no disk write.
+    pub(crate) fn update_watermarks(
+        &mut self,
+        share: &PublicKeyBytes,
+        old: Option<WatermarksRow>,
+        new: WatermarksRow,
+    ) -> Result<(), HistoryError> {
+        if old == Some(new) { Ok(()) } else { self.set_watermarks(share, &new) }
+    }
+
     /// Reads the slot that is stored under `key`.
     pub(crate) fn slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
         self.0.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
@@ -173,18 +183,22 @@ impl Tables<'_, '_> {
     pub(crate) fn check_and_record_attestation(
         &mut self,
         share: &PublicKeyBytes,
-        vote: AttestationRecord,
+        attestation: AttestationRecord,
     ) -> Result<Option<Result<Safe, RuleViolation>>, HistoryError> {
         let Some(mut row) = self.watermarks(share)? else { return Ok(None) };
-        let key = record_key(share, vote.target.get(), &vote.root);
+        let key = record_key(share, attestation.target.get(), &attestation.root);
         let recorded = self.0.get(HistoryTable::Attestations, &key)?.is_some();
-        let verdict = rules::attestation(&row.watermarks, vote.source, vote.target, recorded);
+        let verdict = rules::attestation(&row.watermarks, attestation.source, attestation.target, recorded);
         if verdict == Ok(Safe::New) {
-            self.0.put(HistoryTable::Attestations, &key, &vote.source.get().to_le_bytes())?;
-            row.watermarks.source = row.watermarks.source.max(vote.source);
-            row.watermarks.target = row.watermarks.target.max(vote.target);
+            self.0.put(HistoryTable::Attestations, &key, &attestation.source.get().to_le_bytes())?;
+            row.watermarks.source = row.watermarks.source.max(attestation.source);
+            row.watermarks.target = row.watermarks.target.max(attestation.target);
             self.set_watermarks(share, &row)?;
-            self.prune(HistoryTable::Attestations, share, vote.target.get().saturating_sub(KEPT_EPOCHS))?;
+            self.prune(
+                HistoryTable::Attestations,
+                share,
+                attestation.target.get().saturating_sub(KEPT_EPOCHS),
+            )?;
         }
         Ok(Some(verdict))
     }
@@ -349,13 +363,17 @@ pub(crate) fn attestations(
     share: &PublicKeyBytes,
 ) -> Result<Vec<AttestationRecord>, HistoryError> {
     let table = "attestations";
-    let mut votes = Vec::new();
+    let mut records = Vec::new();
     db.visit(HistoryTable::Attestations, &share.0, |key, value| {
         let (target, root) = decode_record_key(key, table)?;
-        votes.push(AttestationRecord { source: Epoch(read_u64(value, table)?), target: Epoch(target), root });
+        records.push(AttestationRecord {
+            source: Epoch(read_u64(value, table)?),
+            target: Epoch(target),
+            root,
+        });
         Ok::<(), HistoryError>(())
     })?;
-    Ok(votes)
+    Ok(records)
 }
 
 /// Decodes a record's key into its target epoch or slot, and its signing root.

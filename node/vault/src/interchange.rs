@@ -13,7 +13,7 @@ use store::HistoryDb;
 use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::error::HistoryError;
-use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow};
+use crate::history::{self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow};
 use crate::rules::is_slashable_pair;
 
 /// The supported version of the EIP-3076 interchange format.
@@ -155,16 +155,9 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
         tables.bind(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
-            let unknown = WatermarksRow {
-                armed: false,
-                validator: PublicKeyBytes::default(),
-                watermarks: Watermarks::default(),
-            };
-            let mut row = old.unwrap_or(unknown);
+            let mut row = old.unwrap_or_default();
             row.watermarks = row.watermarks.raised_to(*watermarks);
-            if old != Some(row) {
-                tables.set_watermarks(share, &row)?;
-            }
+            tables.update_watermarks(share, old, row)?;
         }
         Ok::<(), HistoryError>(())
     })?;
@@ -189,14 +182,12 @@ fn refuse_future(
 
 /// Returns the highest source epoch, target epoch and block slot of an interchange entry.
 fn watermarks_of(entry: &Entry) -> Watermarks {
-    let votes = entry.signed_attestations.iter();
-    let of_votes = votes.fold(Watermarks::default(), |watermarks, vote| Watermarks {
-        source: watermarks.source.max(vote.source_epoch),
-        target: watermarks.target.max(vote.target_epoch),
-        slot: watermarks.slot,
-    });
-    let slot = entry.signed_blocks.iter().map(|block| block.slot).max().unwrap_or_default();
-    Watermarks { slot, ..of_votes }
+    let attestations = || entry.signed_attestations.iter();
+    Watermarks {
+        source: attestations().map(|signed| signed.source_epoch).max().unwrap_or_default(),
+        target: attestations().map(|signed| signed.target_epoch).max().unwrap_or_default(),
+        slot: entry.signed_blocks.iter().map(|block| block.slot).max().unwrap_or_default(),
+    }
 }
 
 /// Exports the watermarks of all shares as an EIP-3076 interchange document.
@@ -272,16 +263,16 @@ pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
 }
 
 fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
-    let votes = history::attestations(db, &share)?;
-    let pair = |vote: &history::AttestationRecord| (vote.source, vote.target);
-    let later = |index: usize| votes.iter().skip(index.saturating_add(1));
-    let slashable = |(index, vote): (usize, &history::AttestationRecord)| {
-        later(index).filter(|other| is_slashable_pair(pair(vote), pair(other))).count()
+    let records = history::attestations(db, &share)?;
+    let pair = |record: &AttestationRecord| (record.source, record.target);
+    let later = |index: usize| records.iter().skip(index.saturating_add(1));
+    let slashable = |(index, record): (usize, &AttestationRecord)| {
+        later(index).filter(|other| is_slashable_pair(pair(record), pair(other))).count()
     };
-    let attestation = |vote: &history::AttestationRecord| SignedAttestation {
-        source_epoch: vote.source,
-        target_epoch: vote.target,
-        signing_root: Some(vote.root),
+    let attestation = |record: &AttestationRecord| SignedAttestation {
+        source_epoch: record.source,
+        target_epoch: record.target,
+        signing_root: Some(record.root),
     };
     Ok(ShareReport {
         share,
@@ -290,7 +281,7 @@ fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<
         source: row.watermarks.source,
         target: row.watermarks.target,
         slot: row.watermarks.slot,
-        slashable_pairs: votes.iter().enumerate().map(slashable).sum(),
-        attestations: votes.iter().map(attestation).collect(),
+        slashable_pairs: records.iter().enumerate().map(slashable).sum(),
+        attestations: records.iter().map(attestation).collect(),
     })
 }

@@ -125,9 +125,7 @@ impl Vault {
                 }
                 let armed = floor.certainty == Certainty::Known;
                 let raised = WatermarksRow { armed, watermarks: floor.raise(Some(row.watermarks)), ..row };
-                if raised != row {
-                    tables.set_watermarks(share, &raised)?;
-                }
+                tables.update_watermarks(share, Some(row), raised)?;
                 settled.push((*share, open, floor));
             }
             Ok::<_, HistoryError>(settled)

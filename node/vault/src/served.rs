@@ -183,21 +183,21 @@ impl Session {
     /// Signs the requests, in order. Attestations and blocks must pass the slashing checks. Voluntary exits
     /// are signed unchecked, because only the node reads the owner's request from the contract.
     pub fn sign(&self, now: Slot, requests: &[Request]) -> Vec<Result<Signed, Refused>> {
-        let (mut votes, mut blocks) = (Vec::new(), Vec::new());
+        let (mut attestations, mut blocks) = (Vec::new(), Vec::new());
         for &Request { signer, ref message } in requests {
             match message {
-                Message::Attestation(data) => votes.push(AttestationRequest { signer, data: *data }),
+                Message::Attestation(data) => attestations.push(AttestationRequest { signer, data: *data }),
                 Message::Block(header) => blocks.push(BlockRequest { signer, header: *header }),
                 Message::Sync(..) | Message::Object(..) => {}
             }
         }
-        let mut votes = self.vault.permit_attestations(now, &votes).into_iter();
+        let mut attestations = self.vault.permit_attestations(now, &attestations).into_iter();
         let mut blocks = self.vault.permit_blocks(now, &blocks).into_iter();
         let permitted =
             |permit: Option<Result<Permit, Refused>>| Ok(permit.ok_or(Refused::NoRecord)??.root());
         let job = |&Request { signer, ref message }: &Request| {
             let root = match message {
-                Message::Attestation(_) => permitted(votes.next()),
+                Message::Attestation(_) => permitted(attestations.next()),
                 Message::Block(_) => permitted(blocks.next()),
                 Message::Sync(..) | Message::Object(..) => Ok(message.signing_root(self.chain())),
             };

@@ -72,7 +72,8 @@ fn a_record_beyond_reach_silences_no_committee() {
     let folder = tempfile::tempdir().unwrap();
     let vault = super::open(folder.path());
     let speakers = [(CommitteeId([1; 32]), RunnerRole::Committee)];
-    let begin = |slot, reach| vault.begin_consensus_within(&speakers, Slot(slot), Slot(max_slot)).unwrap()[0];
+    let begin =
+        |slot, max_slot| vault.begin_consensus_within(&speakers, Slot(slot), Slot(max_slot)).unwrap()[0];
     assert_eq!(begin(400, 464), ConsensusStart::Started);
     assert_eq!(begin(336, 400), ConsensusStart::AlreadyStarted { last: Slot(400) });
     assert_eq!(vault.last_consensus_within(Slot(399)).unwrap(), None);
