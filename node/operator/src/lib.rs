@@ -73,3 +73,10 @@ pub mod block_rounds {
     pub use crate::committee::blocks::round_times::RoundTimes;
     pub use crate::committee::duties::deadlines::cut_off;
 }
+
+/// Earlier names of the safety guards' types.
+#[doc(hidden)]
+pub use self::{
+    DoppelgangerStatus as Observation, DuplicateInstance as SecondCopy, JustifiedEpoch as Justified,
+    ShareArmer as Armory, SlowParty as Slow, TimeEvidence as ChainWitness,
+};

@@ -254,6 +254,10 @@ pub struct ShareReport {
     pub slashable_pairs: usize,
 }
 
+/// Earlier name of [`ShareReport`].
+#[doc(hidden)]
+pub use ShareReport as ShareAccount;
+
 /// Returns a report on every share in the slashing protection database.
 ///
 /// # Errors

@@ -100,5 +100,12 @@ pub use sign::Signed;
 pub use stopwatch::{Awaited, Stopwatch};
 pub use vault::{ConsensusStart, HistoryVersion, Vault};
 
+/// Earlier names of [`Watermarks`], [`PendingSignatures`], [`ConsensusStart`] and [`HistoryVersion`].
+#[doc(hidden)]
+pub use self::{
+    ConsensusStart as Consensus, HistoryVersion as HistoryMark, PendingSignatures as Answers,
+    Watermarks as Marks,
+};
+
 #[cfg(test)]
 mod tests;

@@ -53,6 +53,10 @@ pub enum RuleViolation {
     },
 }
 
+/// Earlier name of [`RuleViolation`].
+#[doc(hidden)]
+pub use RuleViolation as Breach;
+
 /// Checks an attestation against a share's watermarks. `recorded` is `true` if the database already holds an
 /// attestation with the same signing root.
 ///
