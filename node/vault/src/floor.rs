@@ -178,7 +178,7 @@ mod tests {
     /// Compares every attestation that an honest operator could have signed before with every one that the
     /// floor allows.
     #[test]
-    fn no_vote_above_the_floor_is_slashable_with_an_earlier_one() {
+    fn no_attestation_above_the_floor_is_slashable_with_an_earlier_one() {
         let mut compared = 0;
         for (epoch, justified, synced) in situations() {
             let known = synced.then_some(Epoch(justified));
@@ -240,7 +240,7 @@ mod tests {
     /// For every course of justification, compares every attestation of the previous operators until they
     /// stop, on any fork, with every attestation of the new ones.
     #[test]
-    fn no_votes_of_two_committees_are_slashable() {
+    fn no_attestations_of_two_committees_are_slashable() {
         const EPOCHS: usize = 7;
         let network = network();
         let (mut compared, mut waited_for) = (0, 0);

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_needs_its_source_at_and_its_target_above_the_watermarks() {
+    fn an_attestation_needs_its_source_at_and_its_target_above_the_watermarks() {
         let judge = |source, target| attestation(&watermarks(5, 10), Epoch(source), Epoch(target), false);
         assert_eq!(judge(5, 11), Ok(Safe::New));
         assert_eq!(
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_vote_may_be_signed_again_whatever_the_watermarks() {
+    fn the_same_attestation_may_be_signed_again_whatever_the_watermarks() {
         assert_eq!(attestation(&watermarks(5, 10), Epoch(3), Epoch(4), true), Ok(Safe::SameData));
     }
 
@@ -150,7 +150,7 @@ mod tests {
 
     /// For any requests in any order, the granted attestations contain no slashable pair.
     #[test]
-    fn granted_votes_are_never_slashable() {
+    fn granted_attestations_are_never_slashable() {
         let votes: Vec<_> =
             (0..4).flat_map(|source| (0..4).map(move |target| (Epoch(source), Epoch(target)))).collect();
         let mut granted_pairs = 0;

@@ -367,7 +367,7 @@ mod tests {
         assert_eq!(rules.observation(), DoppelgangerStatus::default());
     }
 
-    /// The right column: own messages from before the restart, or another copy that stops.
+    /// The right column: own messages from before the restart, or a duplicate instance that stops.
     #[test]
     fn signs_of_life_start_the_count_anew() {
         let (mut rules, own) = (Doppelganger::default(), own(&[A, B]));

@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn what_this_process_did_not_say_is_another_copys() {
+    fn what_this_process_did_not_say_is_a_duplicate_instance() {
         for message in [prepare(12, 2), bundle(13), prepare(14, 1)] {
             let detector = begun(10);
             let told = detector.subscribe();

@@ -85,7 +85,7 @@ fn only_shares_that_the_history_has_as_armed_need_no_floor() {
     assert!(vault.are_armed(&shares(&[1])).unwrap() && !vault.are_armed(&shares(&[1, 2])).unwrap());
 }
 
-/// A attestation does not name its validator: what a share signs for another one is a partial signature of the one it was made for as well.
+/// An attestation does not name its validator: what a share signs for another one is a partial signature of the one it was made for as well.
 #[test]
 fn a_share_belongs_to_its_first_validator_for_ever() {
     let folder = tempfile::tempdir().unwrap();

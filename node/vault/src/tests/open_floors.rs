@@ -37,7 +37,7 @@ fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
 }
 
 #[test]
-fn a_attestation_under_the_plain_rule_closes_the_floor() {
+fn an_attestation_under_the_plain_rule_closes_the_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();

@@ -160,7 +160,7 @@ fn a_source_may_be_the_target() {
 }
 
 #[test]
-fn the_last_target_is_that_of_a_attestation_and_never_a_floor() {
+fn the_last_target_is_that_of_an_attestation_and_never_a_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
     assert_eq!(vault.last_target(&signer(1).share).unwrap(), None);

@@ -37,7 +37,7 @@ fn shares_pass_through_our_arithmetic_only_by_choice_and_sign_the_same() {
 fn attestations_are_signed_in_order_under_the_attester_domain() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 5);
-    // Two share a attestation, one has its own, two share another, interleaved.
+    // Two share an attestation, one has its own, two share another, interleaved.
     let requests = [
         attestation(1, 9, 11, 1),
         attestation(2, 9, 11, 2),

@@ -95,7 +95,7 @@ fn a_committee_that_never_decides_does_not_work_because_its_operators_paused() {
 
 /// So does an operator whose beacon node is gone: registrations need none.
 #[test]
-fn an_operator_that_sends_registrations_and_no_votes_is_silent_and_still_leads_its_rounds() {
+fn an_operator_that_sends_registrations_and_no_attestations_is_silent_and_still_leads_its_rounds() {
     let ((directory, id), watch, idle) = (directory(), QuorumWatch::default(), OperatorId(4));
     for slot in (1..=20).map(Slot) {
         watch.record_duty(id, slot);
@@ -112,7 +112,7 @@ fn an_operator_that_sends_registrations_and_no_votes_is_silent_and_still_leads_i
 }
 
 #[test]
-fn nobody_is_named_while_the_votes_are_in_the_chain_or_this_node_is_deaf() {
+fn nobody_is_named_while_the_attestations_are_in_the_chain_or_this_node_is_deaf() {
     for (is_in_chain, is_deaf, state) in
         [(false, false, State::NoQuorum), (true, false, State::NotHeard), (false, true, State::NotHeard)]
     {

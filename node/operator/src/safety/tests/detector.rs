@@ -45,7 +45,7 @@ fn a_message_is_signed_where_the_key_is() {
 }
 
 #[test]
-fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_another_copy() {
+fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_a_duplicate_instance() {
     let identity = remote();
     identity.duplicate_detector().detect_after(Slot(10));
     let hear = |slot| {
@@ -59,7 +59,7 @@ fn an_identity_knows_its_own_messages_and_signs_no_more_once_it_has_heard_anothe
 
 /// Sixteen messages a slot for each of 500 committees.
 #[test]
-fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_another_copy() {
+fn the_messages_of_a_busy_slot_do_not_make_a_node_deaf_to_a_duplicate_instance() {
     let detector = DuplicateDetector::default();
     detector.detect_after(Slot(10));
     let mut message = about(11).message;
@@ -78,7 +78,7 @@ fn only_a_machine_with_a_lease_has_slots_of_its_own() {
 }
 
 #[test]
-fn preferences_can_be_said_an_epoch_ahead_and_votes_cannot() {
+fn preferences_can_be_said_an_epoch_ahead_and_committee_messages_cannot() {
     let from = |role| earliest_send_slot(&gloas_chain(7), role, Slot(330));
     assert_eq!([RunnerRole::ProposerPreferences, RunnerRole::Committee].map(from), [Slot(288), Slot(330)]);
 }

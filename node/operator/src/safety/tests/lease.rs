@@ -62,7 +62,7 @@ async fn a_machine_needs_messages_of_its_own_slots_and_of_those_that_may_become_
 }
 
 #[tokio::test]
-async fn only_votes_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
+async fn only_committee_duties_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
     let (_, own) = former_holder().await;
     own.set_last_consensus(Some(Slot(11)));
     let votes = [10, 11, 12, 14].map(|slot| own.is_exclusive(RunnerRole::Committee, Slot(slot)));
@@ -79,7 +79,7 @@ async fn a_group_is_not_alone_if_a_newcomer_has_asked_since_its_claim() {
 }
 
 #[tokio::test]
-async fn a_vote_is_heard_once_and_from_more_operators_of_one_committee_than_may_lie() {
+async fn a_committee_duty_is_reported_once_and_from_more_operators_of_one_committee_than_may_lie() {
     let (group, own) = former_holder().await;
     let heard = |committee, operator, slot| {
         let signers = [OperatorId(operator)].into_iter();

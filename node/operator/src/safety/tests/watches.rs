@@ -106,7 +106,7 @@ fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clo
 }
 
 #[test]
-fn of_two_own_failures_of_a_vote_the_first_is_its_cause() {
+fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
     let (watch, causes) =
         (ResultWatch::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
     for slot in [100, 101] {
