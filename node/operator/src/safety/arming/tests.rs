@@ -221,8 +221,8 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     (data.source.epoch, data.target.epoch) = (floor.target, floor.target.next());
     data.slot = world.clock.rules().network.first_slot(data.target.epoch);
     world.is_disk_broken.store(true, Ordering::Relaxed);
-    let vote = vault::AttestationRequest { signer: signer(&place(1)), data };
-    assert!(world.vault.permit_attestations(data.slot, &[vote])[0].is_err());
+    let request = vault::AttestationRequest { signer: signer(&place(1)), data };
+    assert!(world.vault.permit_attestations(data.slot, &[request])[0].is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
     world.armer.raise_to_present().unwrap();
     assert!(world.watermarks(1).unwrap().slot > floor.slot);

@@ -65,8 +65,8 @@ async fn a_machine_needs_messages_of_its_own_slots_and_of_those_that_may_become_
 async fn only_committee_duties_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
     let (_, own) = former_holder().await;
     own.set_last_consensus(Some(Slot(11)));
-    let votes = [10, 11, 12, 14].map(|slot| own.is_exclusive(RunnerRole::Committee, Slot(slot)));
-    assert_eq!(votes, [false, false, true, false]);
+    let exclusive = [10, 11, 12, 14].map(|slot| own.is_exclusive(RunnerRole::Committee, Slot(slot)));
+    assert_eq!(exclusive, [false, false, true, false]);
     assert!(!own.is_exclusive(RunnerRole::Proposer, Slot(12)));
 }
 
