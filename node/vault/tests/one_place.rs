@@ -1,13 +1,14 @@
-//! Validator signatures are made in the vault alone: no other room or rule of the node calls the signing functions, and nothing signs
-//! bytes that a caller brings.
+//! Validator signatures are made in the vault alone: no other room or rule of the node calls the signing
+//! functions, and nothing signs bytes that a caller brings.
 
 #![allow(clippy::unwrap_used, reason = "a test stops at the first surprise")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// `crypto` defines them and `vault` calls them. `app` splits validator keys and signs owner nonces with them, `testkit`,
-/// `test-support`, `simulator`, `models`, `conformance`, `bench` and `dkg` are no part of a running node's duties.
+/// `crypto` defines them and `vault` calls them. `app` splits validator keys and signs owner nonces with
+/// them, `testkit`, `test-support`, `simulator`, `models`, `conformance`, `bench` and `dkg` are no part of a
+/// running node's duties.
 const MAY_SIGN: [&str; 10] = [
     "crypto",
     "vault",

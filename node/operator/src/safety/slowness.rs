@@ -118,7 +118,8 @@ mod tests {
 
     const STRAINED: Lag = Lag { millis: 200, is_strained: true, is_starved: false };
 
-    /// Who is named for a late committee duty during which these calls, one inside the other, took three seconds.
+    /// Who is named for a late committee duty during which these calls, one inside the other, took three
+    /// seconds.
     async fn named(calls: &[Awaited]) -> Option<SlowParty> {
         let times = SigningTimes::default();
         for quick in [Awaited::History, Awaited::Fence, Awaited::Remote] {

@@ -1,7 +1,8 @@
 //! What Gloas lets a share sign, and what it does not.
 //!
-//! Domains and roots were computed apart from this code, with the executable specification (`eth-consensus-specs` 1.7.0b4), that of the
-//! aggregate from SHA-256 alone: the main network's genesis, version 07000000 from epoch 500000 on.
+//! Domains and roots were computed apart from this code, with the executable specification
+//! (`eth-consensus-specs` 1.7.0b4), that of the aggregate from SHA-256 alone: the main network's genesis,
+//! version 07000000 from epoch 500000 on.
 
 use std::path::Path;
 
@@ -145,7 +146,8 @@ fn two_different_attestations_on_one_payload_are_no_offence() {
     assert_eq!(vault.history_version().generation, generation);
 }
 
-/// From Gloas on the index says whether the payload is there: another index is another attestation, and two attestations for a target are slashable.
+/// From Gloas on the index says whether the payload is there: another index is another attestation, and two
+/// attestations for a target are slashable.
 #[test]
 fn attestations_that_differ_in_the_payload_status_alone_are_slashable() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,8 @@
-//! EIP-3076: the conformance suite (github.com/eth-clients/slashing-protection-interchange-tests), and our own documents.
+//! EIP-3076: the conformance suite (github.com/eth-clients/slashing-protection-interchange-tests), and our
+//! own documents.
 //!
-//! The history keeps watermarks and its own latest attestations, so it must answer as a "minimal" store does: `should_succeed`.
+//! The history keeps watermarks and its own latest attestations, so it must answer as a "minimal" store does:
+//! `should_succeed`.
 
 use std::fs;
 use std::path::Path;

@@ -11,7 +11,8 @@ fn attests(vault: &Vault, number: u8, source: u64, target: u64) -> bool {
     vault.permit_attestations(LATE, &[attestation(number, source, target, number)]).remove(0).is_ok()
 }
 
-/// The old and the new share of one validator, each armed as the registry does it: at a new split of the key both are, for a moment.
+/// The old and the new share of one validator, each armed as the registry does it: at a new split of the key
+/// both are, for a moment.
 #[test]
 fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     let folder = tempfile::tempdir().unwrap();
@@ -37,7 +38,8 @@ fn of_two_shares_of_one_validator_the_new_one_waits_for_a_whole_epoch() {
     assert!(!attests(&vault, 2, 20, 21) && attests(&vault, 2, 20, 23));
 }
 
-/// The first slot of an epoch: the head is of the last one, and its state does not know yet what attestations of this epoch name as source.
+/// The first slot of an epoch: the head is of the last one, and its state does not know yet what attestations
+/// of this epoch name as source.
 #[test]
 fn a_share_that_is_assigned_at_the_border_of_an_epoch_contradicts_no_attestation_of_it() {
     let folder = tempfile::tempdir().unwrap();
@@ -85,7 +87,8 @@ fn only_shares_that_the_history_has_as_armed_need_no_floor() {
     assert!(vault.are_armed(&shares(&[1])).unwrap() && !vault.are_armed(&shares(&[1, 2])).unwrap());
 }
 
-/// An attestation does not name its validator: what a share signs for another one is a partial signature of the one it was made for as well.
+/// An attestation does not name its validator: what a share signs for another one is a partial signature of
+/// the one it was made for as well.
 #[test]
 fn a_share_belongs_to_its_first_validator_for_ever() {
     let folder = tempfile::tempdir().unwrap();

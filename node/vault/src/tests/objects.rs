@@ -1,7 +1,8 @@
 //! Objects that cannot be slashed for: what root each is signed over, and by whom.
 //!
-//! The roots were computed apart from this code, from SHA-256 and the containers of consensus-specs alone, for the chain of these
-//! tests: Capella's version is 03000000, Deneb's (epochs 4000 to 4999) 04000000, Electra's 05000000.
+//! The roots were computed apart from this code, from SHA-256 and the containers of consensus-specs alone,
+//! for the chain of these tests: Capella's version is 03000000, Deneb's (epochs 4000 to 4999) 04000000,
+//! Electra's 05000000.
 
 use crypto::bls;
 use ssz::{BitList, BitVector};

@@ -8,7 +8,8 @@ use vault::Watermarks;
 use super::*;
 use crate::safety::tests::log::Log;
 
-/// A local chain that is a thousand slots old, a vault on it, and a beacon node whose newest block can be chosen.
+/// A local chain that is a thousand slots old, a vault on it, and a beacon node whose newest block can be
+/// chosen.
 struct World {
     clock: SlotClock,
     vault: Arc<Vault>,

@@ -3,7 +3,8 @@ use super::*;
 /// The chain of the tests began at this second, and a slot takes twelve.
 const GENESIS: u64 = 1_000;
 
-/// What comes of our clock at one slot, a share given by a block of another, a newest block, and an offset in milliseconds.
+/// What comes of our clock at one slot, a share given by a block of another, a newest block, and an offset in
+/// milliseconds.
 fn slot(now: u64, given: Option<u64>, head: Option<u64>, ahead: Option<i64>) -> Result<u64, ClockDoubt> {
     let rules = crate::schedule::plan::tests::chain();
     let offset = |ahead: i64| ClockOffset { ahead_micros: ahead * 1_000, error_micros: 5_000 };

@@ -1,4 +1,5 @@
-//! The rule for the tip: against the floor of the next operators, against the rule for the cursor, and on chains with few blocks.
+//! The rule for the tip: against the floor of the next operators, against the rule for the cursor, and on
+//! chains with few blocks.
 
 use std::collections::BTreeSet;
 
@@ -88,7 +89,8 @@ impl Node {
         (10 * epoch..11 * epoch).flat_map(cursors)
     }
 
-    /// Whether operators who were given the validator in a slot, and applied that at once, sign nothing for this one.
+    /// Whether operators who were given the validator in a slot, and applied that at once, sign nothing for
+    /// this one.
     fn next_operators_wait(&self, moved: u64, slot: u64) -> bool {
         let floor = Floor::assigned(&self.network, Epoch(moved / self.epoch), Slot(moved), Some(Epoch(0)));
         Slot(slot) <= floor.slot && Epoch(slot / self.epoch) <= floor.target

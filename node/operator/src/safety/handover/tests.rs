@@ -6,8 +6,8 @@ fn network() -> NetworkRules {
     NetworkRules::builtin("mainnet").unwrap()
 }
 
-/// The first epoch, counted from the removal, in which a validator attests that was removed and registered in one block. The chain is told by
-/// the slots since then, and by how far the source lies back in each epoch.
+/// The first epoch, counted from the removal, in which a validator attests that was removed and registered in
+/// one block. The chain is told by the slots since then, and by how far the source lies back in each epoch.
 fn begins(has_block: impl Fn(u64) -> bool, lag: impl Fn(u64) -> u64) -> Option<u64> {
     let (network, first) = (network(), REMOVED * 32);
     let mut newest = BlockAt { number: 7, slot: Slot(first) };
@@ -65,7 +65,8 @@ fn a_clock_that_was_ahead_prolongs_nothing() {
     assert!(handover.allows(&network, Slot(103 * 32), Some(Epoch(102)), at(103 * 32)));
 }
 
-/// Whether a validator attests in each of these slots, with so many empty ones since it was moved in the last slot of an epoch.
+/// Whether a validator attests in each of these slots, with so many empty ones since it was moved in the last
+/// slot of an epoch.
 fn attests<const N: usize>(network: &NetworkRules, empty: u64, slots: [u64; N]) -> [bool; N] {
     let removed = (REMOVED + 1) * network.slots_per_epoch() - 1;
     let mut handover = Handover::new(network, BlockAt { number: 0, slot: Slot(removed) }, Slot(removed));

@@ -29,7 +29,8 @@ fn shortages(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Vec<Healt
     health(watch, directory, now).filter(|one| one.state == State::NoQuorum).into_iter().collect()
 }
 
-/// The state at the start of each of these slots, with a duty in every `nth` of them, in which `speakers` are heard and nothing is decided.
+/// The state at the start of each of these slots, with a duty in every `nth` of them, in which `speakers` are
+/// heard and nothing is decided.
 fn undecided(watch: &QuorumWatch, slots: std::ops::Range<u64>, nth: u64, speakers: &[u64]) -> Vec<State> {
     let ((directory, id), speakers) =
         (directory(), speakers.iter().copied().map(OperatorId).collect::<Vec<_>>());

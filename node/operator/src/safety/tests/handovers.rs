@@ -19,7 +19,8 @@ use crate::schedule::plan::tests::chain;
 const MOVED_IN: u64 = 100;
 const EPOCH: Duration = Duration::from_secs(384);
 
-/// Validators 1 and 2 came to us in the first slot of [`MOVED_IN`]. Blocks have the numbers of their slots, less the empty ones.
+/// Validators 1 and 2 came to us in the first slot of [`MOVED_IN`]. Blocks have the numbers of their slots,
+/// less the empty ones.
 struct Node {
     registry: watch::Sender<RegistryStatus>,
     handovers: Handovers,
@@ -62,7 +63,8 @@ impl Node {
         });
     }
 
-    /// With every block up to the first slot of this epoch. Without a `source` it is a block that is to be signed.
+    /// With every block up to the first slot of this epoch. Without a `source` it is a block that is to be
+    /// signed.
     fn signs(&self, number: u8, epoch: u64, source: Option<u64>) -> bool {
         self.read(epoch);
         let (signer, duty) = (signer(number), (Slot(epoch * 32), source.map(Epoch)));

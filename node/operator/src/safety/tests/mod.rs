@@ -1,4 +1,5 @@
-//! The guards as the rest of the crate uses them. `scripts/mutants` judges the guards by the tests below `safety` alone.
+//! The guards as the rest of the crate uses them. `scripts/mutants` judges the guards by the tests below
+//! `safety` alone.
 
 mod clocks;
 mod detector;
