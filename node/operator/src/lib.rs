@@ -80,3 +80,38 @@ pub use self::{
     DoppelgangerStatus as Observation, DuplicateInstance as SecondCopy, JustifiedEpoch as Justified,
     ShareArmer as Armory, SlowParty as Slow, TimeEvidence as ChainWitness,
 };
+
+/// Earlier name of [`DirectoryBuilder`].
+#[doc(hidden)]
+pub use DirectoryBuilder as Surveyor;
+/// Earlier name of [`SubnetActivity`].
+#[doc(hidden)]
+pub use SubnetActivity as Hearing;
+/// Earlier name of [`SubnetSilence`].
+#[doc(hidden)]
+pub use SubnetSilence as Unheard;
+
+#[doc(hidden)]
+impl DirectoryBuilder {
+    /// Earlier name of [`Self::build`].
+    pub fn survey(&mut self, set: &registry::ValidatorSet) -> std::sync::Arc<Directory> {
+        self.build(set)
+    }
+}
+
+#[doc(hidden)]
+impl Overview {
+    /// Earlier name of [`Self::subnet_activity`].
+    pub fn hearing(
+        &self,
+        fork: types::SsvFork,
+    ) -> std::collections::BTreeMap<types::SubnetId, SubnetActivity> {
+        self.subnet_activity(fork)
+    }
+}
+
+#[doc(hidden)]
+impl dry_run::DryRun {
+    /// Earlier name of [`Self::DECISION_TIMEOUT_SLOTS`].
+    pub const PATIENCE_SLOTS: u64 = Self::DECISION_TIMEOUT_SLOTS;
+}
