@@ -64,8 +64,7 @@ impl Vault {
         arming: Arming,
     ) -> Result<Vec<Watermarks>, HistoryError> {
         let (floors, mut closed) = (&self.keys.floors, Vec::new());
-        let recorded = self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        let recorded = Tables::transact(&self.history, |tables| {
             let mut recorded = Vec::new();
             for (share, floor) in shares {
                 let old = tables.watermarks(&share.share)?;
@@ -87,7 +86,7 @@ impl Vault {
                 tables.update_watermarks(&share.share, old, row)?;
                 recorded.push(watermarks);
             }
-            Ok::<_, HistoryError>(recorded)
+            Ok(recorded)
         })?;
         floors.close(&closed);
         Ok(recorded)
@@ -100,8 +99,7 @@ impl Vault {
     /// # Errors
     /// The database failed. Nothing is changed then.
     pub fn claim(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             let mut foreign = Vec::new();
             for signer in given {
                 let row = tables.watermarks(&signer.share)?;
@@ -126,8 +124,7 @@ impl Vault {
     /// # Errors
     /// The database failed. Nothing is changed then.
     pub fn rebind(&self, firsts: &[Signer]) -> Result<(), HistoryError> {
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             for &Signer { validator, share } in firsts {
                 let old = tables.watermarks(&share)?;
                 let row = WatermarksRow { validator, ..old.unwrap_or_default() };
@@ -158,8 +155,7 @@ impl Vault {
     /// The database failed.
     pub fn raise_all(&self, floor: Floor) -> Result<(), HistoryError> {
         let shares = history::shares(&self.history)?;
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             for (share, _) in &shares {
                 let open = self.keys.floors.get(share);
                 let Some(row) = tables.watermarks(share)?.filter(|row| row.armed || open.is_some()) else {
@@ -192,8 +188,7 @@ impl Vault {
         if let Some(remote) = &self.remote {
             unused.iter().for_each(|signer| remote.release(**signer));
         }
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             for signer in unused {
                 if let Some(row) = tables.watermarks(&signer.share)?.filter(|row| row.armed) {
                     tables.set_watermarks(&signer.share, &WatermarksRow { armed: false, ..row })?;

@@ -11,8 +11,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
-use crate::floor::Floor;
-use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, read_slot};
+use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, read_rows, read_slot};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
 
@@ -42,9 +41,8 @@ struct Share {
 }
 
 impl Share {
-    /// Returns the saved watermarks as a lower bound for the stored ones.
-    const fn floor(&self) -> Floor {
-        Floor::known(self.source, self.target, self.slot)
+    const fn watermarks(&self) -> Watermarks {
+        Watermarks { source: self.source, target: self.target, slot: self.slot }
     }
 }
 
@@ -81,9 +79,8 @@ impl HistoryBackup {
     /// a chain yet.
     #[must_use]
     pub fn interchange(&self) -> Option<Interchange> {
-        let watermarks =
-            |one: &Share| (one.share, Watermarks { source: one.source, target: one.target, slot: one.slot });
-        Some(Interchange::of_watermarks(self.genesis_validators_root?, self.shares.iter().map(watermarks)))
+        let shares = self.shares.iter().map(|saved| (saved.share, saved.watermarks()));
+        Some(Interchange::of_watermarks(self.genesis_validators_root?, shares))
     }
 
     /// Returns the number of shares in `db` that this backup lacks or has lower watermarks for. Returns zero
@@ -99,12 +96,12 @@ impl HistoryBackup {
             return Err(HistoryError::OtherChain { found, expected });
         }
         let saved: std::collections::BTreeMap<_, _> =
-            self.shares.iter().map(|one| (one.share, one.floor())).collect();
+            self.shares.iter().map(|one| (one.share, one.watermarks())).collect();
         let is_ahead = |(share, row): &&(PublicKeyBytes, WatermarksRow)| {
-            saved.get(share).is_none_or(|floor| floor.raise(Some(row.watermarks)) != floor.raise(None))
+            saved.get(share).is_none_or(|saved| saved.raised_to(row.watermarks) != *saved)
         };
         let is_behind = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
-            saved.get(share).is_some_and(|floor| floor.raise(Some(row.watermarks)) != row.watermarks)
+            saved.get(share).is_some_and(|saved| saved.raised_to(row.watermarks) != row.watermarks)
         };
         let shares = history::shares(db)?;
         Ok(if shares.iter().any(is_behind) { 0 } else { shares.iter().filter(is_ahead).count() })
@@ -116,19 +113,15 @@ impl HistoryBackup {
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure. Nothing is changed then.
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
-        db.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
                 tables.bind(root)?;
                 tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {
-                let old = tables.watermarks(&saved.share)?;
-                let first = old.and_then(|row| row.known_validator());
-                let watermarks = saved.floor().raise(old.map(|row| row.watermarks));
-                let row =
-                    WatermarksRow { armed: false, validator: first.unwrap_or(saved.validator), watermarks };
-                tables.set_watermarks(&saved.share, &row)?;
+                let old = tables.watermarks(&saved.share)?.unwrap_or_default();
+                let merged = old.merged(saved.validator, saved.watermarks());
+                tables.set_watermarks(&saved.share, &WatermarksRow { armed: false, ..merged })?;
             }
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
             {
@@ -144,11 +137,7 @@ impl HistoryBackup {
 
 /// Reads all rows of a table whose values are slots.
 fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
-    let mut rows = Vec::new();
-    db.visit(table, &[], |key, value| {
-        read_slot(value, table).map(|slot| rows.push((key.to_vec(), slot.get())))
-    })?;
-    Ok(rows)
+    read_rows(db, table, &[], |key, value| Ok((key.to_vec(), read_slot(value, table)?.get())))
 }
 
 impl Vault {

@@ -16,7 +16,7 @@ use types::{Address, PublicKeyBytes};
 
 use crate::error::HistoryError;
 use crate::group::SharedRow;
-use crate::history::Tables;
+use crate::history::{Tables, read_rows};
 use crate::vault::Vault;
 
 /// Key prefix in the table `binding`, followed by the owner and the validator. The value is one byte: 0 for
@@ -90,12 +90,10 @@ impl Brakes {
 
 /// Reads all slashing brakes from the database.
 pub(crate) fn stored(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
-    let mut brakes = Vec::new();
-    db.visit(HistoryTable::Binding, PREFIX, |key, value| {
+    read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| Brake::decode(name, value));
-        brake.map(|brake| brakes.push(brake)).ok_or(HistoryError::Layout { table: "binding" })
-    })?;
-    Ok(brakes)
+        brake.ok_or(HistoryError::Layout { table: "binding" })
+    })
 }
 
 impl Tables<'_, '_> {
@@ -178,8 +176,8 @@ impl Vault {
         if brakes.is_empty() {
             return Ok(());
         }
-        self.history.transact(|transaction| {
-            let (mut tables, mut rows) = (Tables(transaction), Vec::new());
+        Tables::transact(&self.history, |tables| {
+            let mut rows = Vec::new();
             for brake in brakes {
                 if tables.raise_brake(brake)? {
                     rows.push(brake.shared());

@@ -13,7 +13,7 @@ use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
 use crate::error::{HistoryError, Refused};
-use crate::history::{Tables, read_slot, stored_slot};
+use crate::history::{Tables, read_rows, read_slot, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
@@ -77,9 +77,8 @@ impl Vault {
         exits: &[PendingExit],
         bound: usize,
     ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
-        let epoch_of = |slot| self.chain().network.epoch_of(slot);
-        self.history().transact(|transaction| {
-            let mut tables = Tables(transaction);
+        let epoch_of = |slot| self.chain.network.epoch_of(slot);
+        Tables::transact(&self.history, |tables| {
             let mut count = tables.exits()?.len();
             let mut answers = Vec::with_capacity(exits.len());
             for exit in exits {
@@ -111,11 +110,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn pending_exits(&self) -> Result<Vec<PendingExit>, HistoryError> {
-        let mut exits = Vec::new();
-        self.history().visit(HistoryTable::Exits, &[], |key, value| {
-            exits.push(pending(key, value)?);
-            Ok::<(), HistoryError>(())
-        })?;
+        let mut exits = read_rows(&self.history, HistoryTable::Exits, &[], decode_exit)?;
         exits.sort_unstable();
         Ok(exits)
     }
@@ -126,8 +121,7 @@ impl Vault {
     /// # Errors
     /// The database failed. The requests stay pending, and will be processed again.
     pub fn end_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
-        self.history().transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             for exit in exits {
                 if tables.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
                     tables.remove_exit(&exit.validator)?;
@@ -143,8 +137,7 @@ impl Vault {
     /// # Errors
     /// The database failed. The requests stay pending then.
     pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
-        self.history().transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             for validator in validators {
                 if tables.exit(validator)?.is_some() {
                     tables.remove_exit(validator)?;
@@ -157,7 +150,7 @@ impl Vault {
     /// Checks that the owner has requested this validator's exit for the epoch of `exit`.
     pub(crate) fn check_exit(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
         match stored_slot(self.history(), HistoryTable::Exits, &signer.validator.0) {
-            Ok(Some(slot)) if self.chain().network.epoch_of(slot) == exit.epoch => Ok(()),
+            Ok(Some(slot)) if self.chain.network.epoch_of(slot) == exit.epoch => Ok(()),
             Ok(_) => Err(Refused::NotRequested),
             Err(error) => {
                 tracing::error!(%error, "cannot read the pending exits: no exit is signed");
@@ -167,7 +160,8 @@ impl Vault {
     }
 }
 
-pub(crate) fn pending(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryError> {
+/// Decodes a stored exit request: the key is the validator, the value the duty's slot.
+pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryError> {
     let validator = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "exits" })?;
     Ok(PendingExit { slot: read_slot(value, HistoryTable::Exits)?, validator })
 }

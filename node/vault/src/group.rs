@@ -74,16 +74,10 @@ impl Vault {
     /// The database failed.
     pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
         let floors = &self.keys.floors;
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
-            for row in rows {
-                let Some((&WATERMARKS, share)) = row.key.split_first() else { continue };
-                let (share, shared) = read_watermarks(share, &row.value)?;
-                if shared.armed {
-                    continue;
-                }
-                let (floor, open) =
-                    (Floor::now(shared.watermarks.target, shared.watermarks.slot, None), floors.get(&share));
+        Tables::transact(&self.history, |tables| {
+            for shared in open_source_floors(rows) {
+                let (share, floor) = shared?;
+                let open = floors.get(&share);
                 let is_below = |own: &WatermarksRow| {
                     (own.armed || open.is_some()) && own.watermarks.source < floor.source
                 };
@@ -109,6 +103,19 @@ impl Vault {
     }
 }
 
+/// Yields the shares that a standby group's rows list as disarmed, each with the watermark floor that the
+/// active member may have enforced from memory.
+fn open_source_floors(
+    rows: &[SharedRow],
+) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
+    rows.iter().filter_map(|row| {
+        let open = |(share, WatermarksRow { armed, watermarks, .. })| {
+            (!armed).then(|| (share, Floor::now(watermarks.target, watermarks.slot, None)))
+        };
+        read_watermarks(row.key.strip_prefix(&[WATERMARKS])?, &row.value).map(open).transpose()
+    })
+}
+
 /// Decodes a share's public key and watermarks from a row of the standby group's shared database.
 fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, WatermarksRow), HistoryError> {
     PublicKeyBytes::try_from(share)
@@ -124,11 +131,8 @@ impl Tables<'_, '_> {
     }
 
     fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
-        Ok(self.0.put(
-            HistoryTable::Binding,
-            MEMBERSHIP,
-            &[group, term, sequence].map(u64::to_le_bytes).concat(),
-        )?)
+        let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
+        Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
     }
 
     /// Writes rows of this transaction to the standby group's shared database. After an error the transaction
@@ -147,15 +151,9 @@ impl Tables<'_, '_> {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = read_watermarks(share, &row.value)?;
                 let old = self.watermarks(&share)?;
-                let first = old.and_then(|old| old.known_validator());
-                let merged = WatermarksRow {
-                    // The flag stays local: each member arms shares from its own registry, with its own
-                    // watermark floor.
-                    armed: old.is_some_and(|old| old.armed),
-                    validator: first.unwrap_or(shared.validator),
-                    watermarks: old
-                        .map_or(shared.watermarks, |old| old.watermarks.raised_to(shared.watermarks)),
-                };
+                // The `armed` flag stays local: each member arms shares from its own registry, with its own
+                // watermark floor.
+                let merged = old.unwrap_or_default().merged(shared.validator, shared.watermarks);
                 self.update_watermarks(&share, old, merged)?;
             }
             Some((&STARTED, key)) => {
@@ -226,8 +224,7 @@ pub fn merge(
     position: Position,
     rows: &[SharedRow],
 ) -> Result<(), HistoryError> {
-    db.transact(|transaction| {
-        let mut tables = Tables(transaction);
+    Tables::transact(db, |tables| {
         tables.bind(chain)?;
         rows.iter().try_for_each(|row| tables.merge(row))?;
         tables.set_position(position)
@@ -246,19 +243,12 @@ pub fn disarm_uncovered(
     rows: &[SharedRow],
     resumed: Option<Epoch>,
 ) -> Result<(), HistoryError> {
-    let mut open = BTreeMap::new();
-    for row in rows {
-        let Some((&WATERMARKS, share)) = row.key.split_first() else { continue };
-        let (share, WatermarksRow { armed, watermarks, .. }) = read_watermarks(share, &row.value)?;
-        if !armed {
-            open.insert(share, Floor::now(watermarks.target, watermarks.slot, None).source);
-        }
-    }
+    let open: BTreeMap<_, _> = open_source_floors(rows).collect::<Result<_, _>>()?;
     let shares = history::shares(db)?;
-    db.transact(|transaction| {
-        let mut tables = Tables(transaction);
+    Tables::transact(db, |tables| {
         for (share, row) in shares {
-            if Some(row.watermarks.target) < resumed || Some(&row.watermarks.source) < open.get(&share) {
+            let source_floor = open.get(&share).map(|floor| floor.source);
+            if Some(row.watermarks.target) < resumed || Some(row.watermarks.source) < source_floor {
                 tables.set_watermarks(&share, &WatermarksRow { armed: false, ..row })?;
             }
         }

@@ -55,14 +55,17 @@ impl WatermarksRow {
         Some(self.validator).filter(|key| *key != PublicKeyBytes::default())
     }
 
+    /// Merges in a share's row from a backup or a standby group. Watermarks are only raised, and a known
+    /// validator is kept.
+    pub(crate) fn merged(self, validator: PublicKeyBytes, watermarks: Watermarks) -> Self {
+        let validator = self.known_validator().unwrap_or(validator);
+        Self { armed: self.armed, validator, watermarks: self.watermarks.raised_to(watermarks) }
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
-        let mut bytes = vec![u8::from(self.armed)];
-        bytes.extend_from_slice(&self.validator.0);
-        for number in [self.watermarks.source.get(), self.watermarks.target.get(), self.watermarks.slot.get()]
-        {
-            bytes.extend_from_slice(&number.to_le_bytes());
-        }
-        bytes
+        let Watermarks { source, target, slot } = self.watermarks;
+        let numbers = [source.get(), target.get(), slot.get()].map(u64::to_le_bytes);
+        [&[u8::from(self.armed)], &self.validator.0[..], numbers.as_flattened()].concat()
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
@@ -76,9 +79,8 @@ impl WatermarksRow {
         };
         let validator =
             head.get(1..).and_then(|key| PublicKeyBytes::try_from(key).ok()).ok_or_else(layout)?;
-        let mut numbers = numbers.chunks_exact(8).map(|chunk| read_u64(chunk, "marks"));
-        let mut next = || numbers.next().unwrap_or_else(|| Err(layout()));
-        let watermarks = Watermarks { source: Epoch(next()?), target: Epoch(next()?), slot: Slot(next()?) };
+        let [source, target, slot] = read_triple(numbers).map_err(|_| layout())?;
+        let watermarks = Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
         Ok(Self { armed, validator, watermarks })
     }
 }
@@ -88,11 +90,10 @@ pub(crate) fn read_u64(bytes: &[u8], table: &'static str) -> Result<u64, History
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// Decodes a value of the table `binding` that consists of three little-endian `u64`.
+/// Decodes three little-endian `u64`. An error names the table `binding`, where most such values are.
 pub(crate) fn read_triple(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
-    let table = "binding";
-    let numbers: Vec<u64> = bytes.chunks(8).map(|chunk| read_u64(chunk, table)).collect::<Result<_, _>>()?;
-    numbers.try_into().map_err(|_| HistoryError::Layout { table })
+    let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
+    Ok([a, b, c].map(u64::from_le_bytes))
 }
 
 /// Decodes a row whose value is a single slot.
@@ -107,6 +108,18 @@ pub(crate) fn stored_slot(
     key: &[u8],
 ) -> Result<Option<Slot>, HistoryError> {
     db.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
+}
+
+/// Decodes every row of a table whose key starts with `prefix`, in the order of the keys.
+pub(crate) fn read_rows<T>(
+    db: &HistoryDb,
+    table: HistoryTable,
+    prefix: &[u8],
+    decode: impl Fn(&[u8], &[u8]) -> Result<T, HistoryError>,
+) -> Result<Vec<T>, HistoryError> {
+    let mut rows = Vec::new();
+    db.visit(table, prefix, |key, value| decode(key, value).map(|row| rows.push(row)))?;
+    Ok(rows)
 }
 
 /// Returns the key of a recorded attestation or block: share, target epoch or slot (big-endian), signing
@@ -134,6 +147,14 @@ pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
 pub(crate) struct Tables<'a, 't>(pub(crate) &'a mut Transaction<'t, HistoryTable>);
 
 impl Tables<'_, '_> {
+    /// Runs `work` in one transaction, which is committed to disk if it returns `Ok`.
+    pub(crate) fn transact<R>(
+        db: &HistoryDb,
+        work: impl FnOnce(&mut Tables<'_, '_>) -> Result<R, HistoryError>,
+    ) -> Result<R, HistoryError> {
+        db.transact(|transaction| work(&mut Tables(transaction)))
+    }
+
     pub(crate) fn watermarks(
         &mut self,
         share: &PublicKeyBytes,
@@ -363,17 +384,10 @@ pub(crate) fn attestations(
     share: &PublicKeyBytes,
 ) -> Result<Vec<AttestationRecord>, HistoryError> {
     let table = "attestations";
-    let mut records = Vec::new();
-    db.visit(HistoryTable::Attestations, &share.0, |key, value| {
+    read_rows(db, HistoryTable::Attestations, &share.0, |key, value| {
         let (target, root) = decode_record_key(key, table)?;
-        records.push(AttestationRecord {
-            source: Epoch(read_u64(value, table)?),
-            target: Epoch(target),
-            root,
-        });
-        Ok::<(), HistoryError>(())
-    })?;
-    Ok(records)
+        Ok(AttestationRecord { source: Epoch(read_u64(value, table)?), target: Epoch(target), root })
+    })
 }
 
 /// Decodes a record's key into its target epoch or slot, and its signing root.
@@ -386,13 +400,10 @@ fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), His
 
 /// Returns every share in the database with its watermarks.
 pub(crate) fn shares(db: &HistoryDb) -> Result<Vec<(PublicKeyBytes, WatermarksRow)>, HistoryError> {
-    let mut shares = Vec::new();
-    db.visit(HistoryTable::Marks, &[], |key, value| {
+    read_rows(db, HistoryTable::Marks, &[], |key, value| {
         let share = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "marks" })?;
-        shares.push((share, WatermarksRow::decode(value)?));
-        Ok::<(), HistoryError>(())
-    })?;
-    Ok(shares)
+        Ok((share, WatermarksRow::decode(value)?))
+    })
 }
 
 #[cfg(test)]

@@ -150,8 +150,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
         *watermarks = watermarks.raised_to(watermarks_of(entry));
     }
     refuse_future(&highest, &history::chain_clock(db)?, now)?;
-    db.transact(|transaction| {
-        let mut tables = Tables(transaction);
+    Tables::transact(db, |tables| {
         tables.bind(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
@@ -159,7 +158,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
             row.watermarks = row.watermarks.raised_to(*watermarks);
             tables.update_watermarks(share, old, row)?;
         }
-        Ok::<(), HistoryError>(())
+        Ok(())
     })?;
     Ok(highest.len())
 }

@@ -105,8 +105,8 @@ impl Vault {
         if shares.is_empty() {
             return Ok(());
         }
-        let settled = self.history.transact(|transaction| {
-            let (mut tables, mut settled) = (Tables(transaction), Vec::new());
+        let settled = Tables::transact(&self.history, |tables| {
+            let mut settled = Vec::new();
             for share in &shares {
                 let (Some(open), Some(row)) = (floors.get(share), tables.watermarks(share)?) else {
                     continue;
@@ -128,7 +128,7 @@ impl Vault {
                 tables.update_watermarks(share, Some(row), raised)?;
                 settled.push((*share, open, floor));
             }
-            Ok::<_, HistoryError>(settled)
+            Ok(settled)
         })?;
         // Memory is updated only after the commit: a waiting share must not sign before its watermark floor
         // is on disk.

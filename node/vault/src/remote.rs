@@ -132,7 +132,7 @@ impl Vault {
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {
             signature.map(|signature| Signed {
                 signer: *signer,
-                root: message.signing_root(self.chain()),
+                root: message.signing_root(&self.chain),
                 signature,
             })
         };

@@ -73,8 +73,7 @@ impl ServedVault {
     /// # Errors
     /// The database is bound to another chain, genesis time or slot length, or it failed.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
-        self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&self.history, |tables| {
             tables.bind(chain.beacon.genesis.genesis_validators_root)?;
             tables.bind_clock(ChainClock::of(&chain))
         })?;
@@ -131,7 +130,7 @@ impl Session {
     /// Returns the chain rules of this session's node.
     #[must_use]
     pub fn chain(&self) -> &ChainRules {
-        self.vault.chain()
+        &self.vault.chain
     }
 
     /// Loads shares, each with the watermarks that the node reports for it, and returns those that can now

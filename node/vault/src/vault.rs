@@ -14,8 +14,8 @@ use crate::brake::Brakes;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
-    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, started_key, started_slot,
-    stored_slot,
+    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, read_rows, started_key,
+    started_slot, stored_slot,
 };
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
@@ -87,8 +87,7 @@ impl Vault {
         fence: Option<Arc<dyn Fence>>,
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
-        history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        Tables::transact(&history, |tables| {
             tables.bind(root)?;
             if fence.is_none() && tables.position()?.is_some() {
                 return Err(HistoryError::InGroup);
@@ -257,8 +256,8 @@ impl Vault {
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
         let _timing = self.timing(Awaited::History);
-        self.history.transact(|transaction| {
-            self.record_consensus_starts(&mut Tables(transaction), committees, slot, max_slot)
+        Tables::transact(&self.history, |tables| {
+            self.record_consensus_starts(tables, committees, slot, max_slot)
         })
     }
 
@@ -301,12 +300,8 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn last_consensus_within(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
-        let mut last = None;
-        self.history.visit(HistoryTable::Started, &[], |_, value| {
-            last = last.max(Some(started_slot(value)?).filter(|slot| *slot <= max_slot));
-            Ok::<(), HistoryError>(())
-        })?;
-        Ok(last)
+        let slots = read_rows(&self.history, HistoryTable::Started, &[], |_, value| started_slot(value))?;
+        Ok(slots.into_iter().filter(|slot| *slot <= max_slot).max())
     }
 
     /// Returns the latest slot for which the start of consensus is recorded for one committee and role.
@@ -372,10 +367,6 @@ impl Vault {
         &self.history
     }
 
-    pub(crate) fn chain(&self) -> &ChainRules {
-        &self.chain
-    }
-
     /// Runs the slashing checks and records the requests in one transaction. Permits are created only after
     /// the commit.
     fn permit<W>(
@@ -391,12 +382,11 @@ impl Vault {
             return Vec::new();
         }
         let _timing = self.timing(Awaited::History);
-        let recorded = self.history.transact(|transaction| {
-            let mut tables = Tables(transaction);
+        let recorded = Tables::transact(&self.history, |tables| {
             let mut decide = |asked: &Result<Checked<W>, Refused>| match asked {
                 Err(refused) => Ok(Err(*refused)),
                 Ok(asked) => {
-                    let (verdict, root) = check(&mut tables, asked)?;
+                    let (verdict, root) = check(tables, asked)?;
                     Ok(match verdict {
                         None => Err(Refused::NoRecord),
                         Some(Ok(Safe::New | Safe::SameData)) => Ok((asked.signer, root)),

@@ -100,9 +100,9 @@ fn a_request_that_is_not_on_disk_is_not_held() {
 
 #[test]
 fn rows_of_another_layout_are_refused() {
-    assert!(crate::exits::pending(&[1; 47], &[0; 8]).is_err());
-    assert!(crate::exits::pending(&[1; 48], &[0; 7]).is_err());
-    let row = crate::exits::pending(&[1; 48], &7_u64.to_le_bytes()).unwrap();
+    assert!(crate::exits::decode_exit(&[1; 47], &[0; 8]).is_err());
+    assert!(crate::exits::decode_exit(&[1; 48], &[0; 7]).is_err());
+    let row = crate::exits::decode_exit(&[1; 48], &7_u64.to_le_bytes()).unwrap();
     assert_eq!(row, PendingExit { slot: Slot(7), validator: PublicKeyBytes([1; 48]) });
 }
 
