@@ -38,6 +38,7 @@ pub struct Brake {
 }
 
 impl Brake {
+    /// Returns the slashing brake's database key: `prefix`, owner, validator.
     fn key(&self, prefix: &[u8]) -> Vec<u8> {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }

@@ -172,6 +172,7 @@ impl Tables<'_, '_> {
         self.slot(HistoryTable::Exits, &validator.0)
     }
 
+    /// Returns the rows of all pending exit requests.
     fn exits(&mut self) -> Result<Vec<store::Row>, HistoryError> {
         // Keys are 48 bytes long, so this range covers all of them.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)

@@ -130,6 +130,7 @@ impl Tables<'_, '_> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
+    /// Stores the version of the standby group's shared database that the local one includes.
     fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)

@@ -369,6 +369,7 @@ pub(crate) struct AttestationRecord {
     pub root: Root,
 }
 
+/// Decodes the stored genesis validators root.
 fn decode_chain(bytes: &[u8]) -> Result<Root, HistoryError> {
     Root::try_from(bytes).map_err(|_| HistoryError::Layout { table: "binding" })
 }

@@ -124,7 +124,7 @@ impl From<store::StoreError> for ImportError {
 /// itself is allowed, because a newly registered validator's watermarks are that far ahead.
 ///
 /// # Errors
-/// [`ImportError`]; nothing is changed then.
+/// Any [`ImportError`]. The database is unchanged then.
 pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize, ImportError> {
     history::bound_chain(db)?.ok_or(ImportError::Unbound)?;
     import_and_bind(db, document, now)
@@ -265,6 +265,7 @@ pub fn show(db: &HistoryDb) -> Result<Vec<ShareReport>, HistoryError> {
     history::shares(db)?.into_iter().map(|(share, row)| report(db, share, &row)).collect()
 }
 
+/// Returns a share's watermarks and recorded attestations, and counts the slashable pairs among them.
 fn report(db: &HistoryDb, share: PublicKeyBytes, row: &WatermarksRow) -> Result<ShareReport, HistoryError> {
     let records = history::attestations(db, &share)?;
     let pair = |record: &AttestationRecord| (record.source, record.target);

@@ -8,7 +8,7 @@ use types::{PublicKeyBytes, Root, SignatureBytes};
 pub struct Signer {
     /// The validator.
     pub validator: PublicKeyBytes,
-    /// Our share of its key.
+    /// The public key of our share.
     pub share: PublicKeyBytes,
 }
 
@@ -41,7 +41,7 @@ pub struct BlockRequest {
 /// # }
 /// ```
 ///
-/// It cannot be used twice:
+/// A permit cannot be used twice:
 ///
 /// ```compile_fail
 /// # fn twice(vault: &vault::Vault, permit: vault::Permit) {

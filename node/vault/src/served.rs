@@ -27,7 +27,7 @@ pub const MAX_SERVED_SHARES: usize = 1 << 16;
 pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
-    /// Locked while shares are loaded.
+    /// Locked during a load, so that concurrent nodes cannot exceed the limit of shares.
     loads: Arc<Mutex<Loads>>,
     fast: Option<FastArithmetic>,
 }

@@ -213,21 +213,25 @@ fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
     None
 }
 
+/// Converts the registry's pair of validator and share public keys to the vault's.
 const fn signer(place: &SharePlace) -> Signer {
     Signer { validator: place.validator, share: place.share }
 }
 
 impl Armer for ShareArmer {
+    /// Binds each share to its validator, and returns those that already belong to another validator.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(signer).collect();
         let foreign = self.recovered_vault().claim(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
+    /// Corrects the validators to which these shares are bound.
     fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
         Ok(self.recovered_vault().rebind(&firsts.iter().map(signer).collect::<Vec<_>>())?)
     }
 
+    /// Loads shares into the vault, each with its watermark floor.
     fn arm(&self, shares: Vec<ShareToArm>, arming: Arming) -> Result<(), ArmFailed> {
         let now = self.checked_slot(shares.iter().filter_map(|share| share.since).max());
         let (mut plain, mut encrypted) = (Vec::new(), Vec::new());
@@ -260,6 +264,7 @@ impl Armer for ShareArmer {
         Ok(())
     }
 
+    /// Unloads shares from the vault. Their watermarks are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
         self.recovered_vault().disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
         Ok(())
@@ -269,6 +274,7 @@ impl Armer for ShareArmer {
         Ok(self.recovered_vault().remove_exits(validators)?)
     }
 
+    /// Stores the owners' voluntary exit requests durably.
     fn keep_exits(&self, requests: &[ExitRequest]) -> Result<(), ArmFailed> {
         if requests.is_empty() {
             return Ok(());

@@ -71,7 +71,7 @@ impl TimeEvidence {
     /// Collects the current head slots and clock offsets of the beacon nodes that are on our chain.
     #[must_use]
     pub fn of(status: &Status) -> Self {
-        // A node without a score is not known to be on our chain.
+        // A beacon node has a score only once it is known to be on our chain.
         let nodes = status.nodes.iter().filter(|node| node.score.is_some());
         let heads = nodes.clone().filter_map(|node| Some((node.head_slot?, node.syncing)));
         Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::of_heads(&heads) }

@@ -66,6 +66,7 @@ struct ValidatorCheck {
 impl ValidatorCheck {
     const NEW: Self = Self { remaining: QUIET_EPOCHS, saw_quorum: false, alive: false };
 
+    /// Returns `true` if the validator has passed the doppelganger check.
     const fn is_safe(self) -> bool {
         self.remaining == 0 || self.saw_quorum
     }
@@ -204,6 +205,7 @@ impl Doppelganger {
         Root::from(<[u8; 32]>::from(hash.finalize()))
     }
 
+    /// Returns the progress of the doppelganger check.
     pub(crate) fn observation(&self) -> DoppelgangerStatus {
         let open = || self.validators.values().filter(|watched| !watched.is_safe());
         DoppelgangerStatus {
@@ -224,6 +226,7 @@ impl DoppelgangerWatch {
         Self(is_on.then(Arc::default))
     }
 
+    /// Returns `true` if doppelganger protection is enabled.
     pub(crate) const fn is_on(&self) -> bool {
         self.0.is_some()
     }

@@ -105,6 +105,7 @@ impl Freshness {
         self.age_in(self.clock.slot())
     }
 
+    /// Returns the registry's age at the start of `slot`, and what it is waiting for.
     fn age_in(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
         let coverage = self.coverage(&status, |_| true);
@@ -202,10 +203,12 @@ struct Coverage<'a> {
 }
 
 impl Coverage<'_> {
+    /// Returns `true` if the registry is recent enough to sign for `slot`.
     fn covers(&self, slot: Slot) -> bool {
         !self.age_at(slot).is_too_old()
     }
 
+    /// Returns the registry's age at the start of `slot`, with the applicable limit.
     fn age_at(&self, slot: Slot) -> RegistryAge {
         let seconds = self.read.map(|read| start_of(self.clock, slot).saturating_sub(read));
         RegistryAge { seconds, limit_seconds: self.limit, ..RegistryAge::default() }

@@ -90,7 +90,7 @@ impl Handover {
             (source.is_none_or(|source| source > self.removed), false)
         };
         if !is_only_branch {
-            // A clock that is ahead must not prolong the wait.
+            // Limit the epoch by the newest block, so that a fast clock does not prolong the wait.
             let now = epoch.min(network.epoch_of(newest.slot).next());
             self.from = self.from.max(now.saturating_add(2));
         }
@@ -231,6 +231,7 @@ impl Handovers {
         Some(BlockAt { number, slot: self.slot_of(time) })
     }
 
+    /// Returns the slot of a block timestamp in Unix seconds, or slot 0 before genesis.
     fn slot_of(&self, time: u64) -> Slot {
         self.clock.rules().slot_at(time.saturating_mul(1_000)).unwrap_or(Slot(0))
     }

@@ -89,6 +89,7 @@ impl OwnSlots {
         is_granted
     }
 
+    /// Returns `true` if this process has claimed `slot` in its standby group.
     pub(crate) fn contains(&self, slot: Slot) -> bool {
         self.claimed.lock().slots.contains(&slot)
     }

@@ -39,7 +39,7 @@ struct LastSlots(VecDeque<Slot>);
 impl LastSlots {
     /// Appends a slot, and drops the oldest ones beyond the capacity.
     fn add(&mut self, slot: Slot) {
-        // The clock may have been set back.
+        // Later slots exist only if the clock was set back, and are dropped.
         self.0.retain(|known| *known < slot);
         self.0.push_back(slot);
         let surplus = self.0.len().saturating_sub(KEPT_SLOTS);
@@ -94,7 +94,7 @@ impl Activity {
     /// first missed duty.
     fn update_evidence(&mut self, members: &[OperatorId], now: Slot) {
         let evidence = &mut self.evidence;
-        // The clock may have been set back.
+        // Discard evidence for future slots, in case the clock was set back.
         evidence.decided = evidence.decided.min(Some(now));
         evidence.deaf_at = evidence.deaf_at.min(Some(now));
         evidence.undecided = evidence.undecided.filter(|(_, last)| *last <= now);
@@ -130,7 +130,7 @@ impl QuorumWatch {
     pub(crate) fn record_duty(&self, committee: CommitteeId, slot: Slot) {
         let mut all = self.0.lock();
         let activity = all.entry(committee).or_insert_with(|| Activity::new(slot));
-        // The clock may have been set back.
+        // A duty can precede the first recorded one if the clock was set back.
         activity.evidence.first = activity.evidence.first.min(slot);
         activity.duties.add(slot);
     }

@@ -30,7 +30,7 @@ const RECENT_SLOTS: u64 = 4;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Failure {
     pub reason: FailureReason,
-    /// Whether the cause lies with this node.
+    /// Whether this node caused the failure.
     pub is_own: bool,
     /// The operators whose messages were missing.
     pub missing: Vec<OperatorId>,
