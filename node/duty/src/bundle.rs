@@ -1,10 +1,10 @@
 //! Bundles of partial signatures on their way in and out.
 
-use qbft::Unsigned;
+use qbft::{Committee, Unsigned};
 use types::{
     ByteList, Decode, Encode, List, MessageId, MsgType, OperatorId, PartialSignatureMessage,
     PartialSignatureMessages, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage, Slot,
-    SsvFork, SsvMessage,
+    SsvFork, SsvMessage, ValidatorIndex,
 };
 
 use crate::collector::SignatureId;
@@ -12,7 +12,7 @@ use crate::refusal::Refusal;
 
 /// Opens a message that carries partial signatures, by the rules that need no state (`ssv-spec ssv/validator.go`,
 /// `ssv/committee.go`): it decodes, has one signer, and its entries are that signer's (19, 18, 17, 42).
-pub(crate) fn open(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
+pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
     let bundle = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
         .map_err(|_| Refusal::Undecodable)?;
     let [signer] = message.operator_ids.as_slice() else { return Err(Refusal::NotOneSigner) };
@@ -32,7 +32,7 @@ pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Resul
 }
 
 /// One entry of a bundle.
-pub(crate) const fn entry(
+pub(crate) const fn new_entry(
     signer: OperatorId,
     id: SignatureId,
     partial_signature: SignatureBytes,
@@ -45,23 +45,35 @@ pub(crate) const fn entry(
     }
 }
 
-/// What an own bundle says beside its entries.
-pub(crate) struct Head {
-    pub fork: SsvFork,
-    pub id: MessageId,
-    pub kind: PartialSignatureType,
-    pub slot: Slot,
+/// Refuses a bundle whose signer is not an operator of the committee.
+pub(crate) fn check_signer(committee: &Committee, signer: OperatorId) -> Result<(), Refusal> {
+    if committee.contains(signer) { Ok(()) } else { Err(Refusal::ForeignSigner) }
+}
+
+/// Refuses a bundle that holds a partial signature for any other validator than `validator`.
+pub(crate) fn check_validator(
+    bundle: &PartialSignatureMessages,
+    validator: ValidatorIndex,
+) -> Result<(), RefusalCode> {
+    let is_ours = bundle.messages.iter().all(|entry| entry.validator_index == validator);
+    if is_ours { Ok(()) } else { Err(RefusalCode::UnknownValidatorIndex) }
 }
 
 /// Puts the own partial signatures into a message.
-pub(crate) fn close(head: &Head, messages: Vec<PartialSignatureMessage>) -> Result<Unsigned, Refusal> {
-    if messages.len() > PartialSignatureMessages::max_messages(head.fork) {
+pub(crate) fn encode(
+    fork: SsvFork,
+    msg_id: MessageId,
+    msg_type: PartialSignatureType,
+    slot: Slot,
+    messages: Vec<PartialSignatureMessage>,
+) -> Result<Unsigned, Refusal> {
+    if messages.len() > PartialSignatureMessages::max_messages(fork) {
         return Err(Refusal::TooManySignatures);
     }
     let messages = List::new(messages).map_err(|_| Refusal::TooManySignatures)?;
-    let bundle = PartialSignatureMessages { msg_type: head.kind, slot: head.slot, messages };
+    let bundle = PartialSignatureMessages { msg_type, slot, messages };
     let data = ByteList::new(bundle.as_ssz_bytes()).map_err(|_| Refusal::TooManySignatures)?;
-    let message = SsvMessage { msg_type: MsgType::PartialSignature, msg_id: head.id, data };
+    let message = SsvMessage { msg_type: MsgType::PartialSignature, msg_id, data };
     Ok(Unsigned { message, full_data: ByteList::empty() })
 }
 

@@ -77,10 +77,15 @@ pub(crate) struct Consensus {
 }
 
 /// Opens a message of consensus by the rules that need no state.
-pub(crate) fn open(message: &SignedSsvMessage) -> Result<ProcessingMessage, Refusal> {
+pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Refusal> {
     let message = ProcessingMessage::new(message.clone()).map_err(|_| Refusal::Undecodable)?;
     message.qbft().validate()?;
     Ok(message)
+}
+
+/// Wraps encoded bytes as a QBFT value, or refuses them if they exceed the limit of a message's full data.
+pub(crate) fn value_from_bytes(bytes: Vec<u8>) -> Result<Value, Refusal> {
+    Ok(Value::new(bytes).map_err(|_| qbft::Refusal::TooLarge)?)
 }
 
 impl Consensus {
@@ -178,18 +183,13 @@ impl Consensus {
         }
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
-        let mut result = ConsensusStep::default();
-        if step.refusal.is_none()
-            && kind == QbftMessageType::Proposal
-            && let Some(leader) = leader
-        {
+        let accepted = step.refusal.is_none() && kind == QbftMessageType::Proposal;
+        let mut result = self.translate(step);
+        if accepted && let Some(leader) = leader {
             self.saw_proposal = true;
-            let proposal = Milestone::Proposal { round, leader };
-            result.outputs.push(Output::Effect(Effect::Reached(proposal)));
+            result.outputs.insert(0, Output::Effect(Effect::Reached(Milestone::Proposal { round, leader })));
         }
-        let rest = self.translate(step);
-        result.outputs.extend(rest.outputs);
-        Ok(ConsensusStep { refusal: rest.refusal, ..result })
+        Ok(result)
     }
 
     /// The controller looks at the identifier first (31).
@@ -225,7 +225,7 @@ impl Consensus {
                     result.outputs.push(Output::Effect(Effect::PublishDecided(message)));
                 }
                 qbft::Effect::Broadcast(_) | qbft::Effect::PublishDecided(_) => {}
-                qbft::Effect::Decided(message) => match open(&message) {
+                qbft::Effect::Decided(message) => match decode(&message) {
                     Ok(opened) => {
                         let height = opened.qbft().height;
                         self.decided |= height == self.slot;

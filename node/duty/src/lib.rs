@@ -14,6 +14,7 @@
 
 #![deny(clippy::arithmetic_side_effects)]
 
+mod acceptance;
 mod answer;
 mod bundle;
 pub mod collector;
@@ -24,6 +25,7 @@ pub mod reason;
 pub mod recombine;
 mod refusal;
 pub mod runner;
+mod setup;
 pub mod sign_only;
 mod signature_exchange;
 mod step;
@@ -40,5 +42,6 @@ pub use reason::{DutyPhase, FailureReason};
 pub use recombine::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys, recombine, recombine_each};
 pub use refusal::Refusal;
 pub use runner::Runner;
+pub use setup::CommonSetup;
 pub use step::{Effect, End, Input, Milestone, Outcome, Stage, Step};
 pub use warning::Warning;

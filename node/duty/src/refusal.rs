@@ -79,6 +79,7 @@ impl Refusal {
                 RefusalCode::NoProposalForCurrentRound
                     | RefusalCode::WrongMessageRound
                     | RefusalCode::FutureMessage
+                    | RefusalCode::NoRunningDuty
                     | RefusalCode::NoDecidedValue
                     | RefusalCode::NoRunningConsensusInstance
                     | RefusalCode::PartialSigMessageFutureSlot

@@ -1,14 +1,16 @@
 //! One exchange of partial signatures, before consensus or after it: bundles go in, quorums come out, bad parts are dropped.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use qbft::Committee;
-use types::{OperatorId, PartialSignatureMessage, SignatureBytes, Thresholds};
+use types::{OperatorId, PartialSignatureMessage, PartialSignatureMessages, SignatureBytes, Thresholds};
 
+use crate::answer::Withheld;
 use crate::bundle::signature_id;
 use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
-use crate::step::Effect;
+use crate::step::{Effect, Milestone, Stage};
 
 /// How many partial signatures of this committee make the whole one.
 pub(crate) fn quorum_size(committee: &Committee) -> usize {
@@ -19,7 +21,7 @@ pub(crate) fn quorum_size(committee: &Committee) -> usize {
 #[derive(Debug, Default)]
 pub(crate) struct SortedResults {
     /// Verified signatures.
-    pub whole: Vec<(SignatureId, SignatureBytes)>,
+    pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// Those that did not verify.
     pub failed: Vec<SignatureId>,
     /// Those of the failed ones that are worth another try at once.
@@ -29,14 +31,37 @@ pub(crate) struct SortedResults {
 /// The partial signatures of one phase.
 #[derive(Debug, Clone)]
 pub(crate) struct SignatureExchange {
+    stage: Stage,
+    keys: Arc<CommitteeKeys>,
     collector: Collector,
     /// How many parts the last try at each signature had.
     tried: BTreeMap<SignatureId, usize>,
+    saw_quorum: bool,
+    /// The number of [`Effect::Recombine`] that [`Self::recombine`] has emitted and that are not answered yet.
+    pub recombining: usize,
+    /// Whether any recombined signature has failed verification.
+    pub saw_invalid: bool,
+    /// Why this node did not make one of its partial signatures.
+    pub withheld: Option<Withheld>,
 }
 
 impl SignatureExchange {
-    pub(crate) const fn new(quorum: usize, per_signer: usize) -> Self {
-        Self { collector: Collector::with_limits(quorum, per_signer), tried: BTreeMap::new() }
+    pub(crate) fn new(
+        stage: Stage,
+        committee: &Committee,
+        per_signer: usize,
+        keys: &Arc<CommitteeKeys>,
+    ) -> Self {
+        Self {
+            stage,
+            keys: Arc::clone(keys),
+            collector: Collector::with_limits(quorum_size(committee), per_signer),
+            tried: BTreeMap::new(),
+            saw_quorum: false,
+            recombining: 0,
+            saw_invalid: false,
+            withheld: None,
+        }
     }
 
     /// What is held.
@@ -44,26 +69,27 @@ impl SignatureExchange {
         &self.collector
     }
 
-    /// Holds one signature as it was held before.
+    /// Stores the partial signatures of a restored duty.
     #[cfg(any(test, feature = "restore"))]
-    pub(crate) fn put_back(&mut self, id: SignatureId, signer: OperatorId, signature: SignatureBytes) {
-        let _ = self.collector.insert(signer, id, signature);
+    pub(crate) fn restore(&mut self, signatures: Vec<(SignatureId, OperatorId, SignatureBytes)>) {
+        for (id, signer, signature) in signatures {
+            let _ = self.collector.insert(signer, id, signature);
+        }
     }
 
     /// Holds the entries of one operator's bundle, and reports bad signatures that they replace. Returns what newly has a quorum, in the
     /// order of the bundle.
-    pub(crate) fn count(
+    pub(crate) fn insert_bundle(
         &mut self,
         signer: OperatorId,
-        entries: &[PartialSignatureMessage],
-        keys: &CommitteeKeys,
+        bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
     ) -> Vec<SignatureId> {
         let mut quorate = Vec::new();
-        for entry in entries {
+        for entry in bundle.messages.iter() {
             let id = signature_id(entry);
             let mut answer = self.collector.insert(signer, id, entry.partial_signature);
-            if answer == Insert::Conflict && self.should_replace(signer, entry, keys) {
+            if answer == Insert::Conflict && self.should_replace(signer, entry) {
                 out.push(Effect::BadPartialSignature { operator: signer, validator: id.validator });
                 self.collector.remove(id, signer);
                 answer = self.collector.insert(signer, id, entry.partial_signature);
@@ -76,37 +102,46 @@ impl SignatureExchange {
     }
 
     /// Two different signatures of one operator: the first stays, unless only the second is one.
-    fn should_replace(
-        &self,
-        signer: OperatorId,
-        entry: &PartialSignatureMessage,
-        keys: &CommitteeKeys,
-    ) -> bool {
+    fn should_replace(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
         let id = signature_id(entry);
-        let verifies = |signature: &SignatureBytes| keys.verifies(id.validator, signer, id.root, signature);
+        let verifies = |signature| self.keys.verifies(id.validator, signer, id.root, signature);
         let held = self.collector.signature(id, signer);
-        held.is_some_and(|held| !verifies(&held)) && verifies(&entry.partial_signature)
+        held.as_ref().is_some_and(|held| !verifies(held)) && verifies(&entry.partial_signature)
     }
 
     /// The work that makes whole signatures of these.
-    pub(crate) fn tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
+    pub(crate) fn recombine_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
         let task = |id| RecombineTask { id, parts: self.collector.signatures(id) };
         let tasks: Vec<_> = ids.into_iter().map(task).collect();
         self.tried.extend(tasks.iter().map(|task| (task.id, task.parts.len())));
         tasks
     }
 
+    /// Emits an [`Effect::Recombine`] for `ids`, if there are any. The first one also reports the quorum.
+    pub(crate) fn recombine(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+        if ids.is_empty() {
+            return;
+        }
+        if !std::mem::replace(&mut self.saw_quorum, true) {
+            out.push(Effect::Reached(Milestone::Quorum(self.stage)));
+        }
+        self.recombining = self.recombining.saturating_add(1);
+        out.push(Effect::Recombine { stage: self.stage, tasks: self.recombine_tasks(ids) });
+    }
+
     /// Sorts the results of [`Self::tasks`]. Bad parts are dropped, and their operators reported.
-    pub(crate) fn sort(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SortedResults {
+    pub(crate) fn sort_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SortedResults {
+        self.recombining = self.recombining.saturating_sub(1);
         let mut sorted = SortedResults::default();
         for Recombined { id, result } in results {
             match result {
-                Ok(signature) => sorted.whole.push((id, signature)),
+                Ok(signature) => sorted.verified.push((id, signature)),
                 Err(liars) => {
                     let validator = id.validator;
                     out.extend(
                         liars.iter().map(|&operator| Effect::BadPartialSignature { operator, validator }),
                     );
+                    self.saw_invalid = true;
                     sorted.failed.push(id);
                     if self.remove_invalid(id, &liars) {
                         sorted.retry.push(id);
@@ -139,16 +174,18 @@ mod tests {
     #[test]
     fn a_quorum_that_failed_without_a_culprit_is_tried_again_when_there_is_more() {
         let id = SignatureId { validator: ValidatorIndex(5), root: Root::repeat_byte(7) };
-        let mut exchange = SignatureExchange::new(3, 8);
+        let members = [1, 2, 3, 4].map(OperatorId).to_vec();
+        let committee = Committee::new(OperatorId(1), members, Thresholds::of_size(4));
+        let mut exchange = SignatureExchange::new(Stage::Post, &committee, 8, &Arc::default());
         let put = |exchange: &mut SignatureExchange, operator: u8| {
-            exchange.put_back(id, OperatorId(operator.into()), SignatureBytes([operator; 96]));
+            exchange.restore(vec![(id, OperatorId(operator.into()), SignatureBytes([operator; 96]))]);
         };
         [1, 2, 3].into_iter().for_each(|operator| put(&mut exchange, operator));
-        assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 3);
+        assert_eq!(exchange.recombine_tasks(vec![id])[0].parts.len(), 3);
         assert!(!exchange.remove_invalid(id, &[]), "the same again would fail again");
         put(&mut exchange, 4);
         assert!(exchange.remove_invalid(id, &[]), "the fourth part came while the three were tried");
-        assert_eq!(exchange.tasks(vec![id])[0].parts.len(), 4);
+        assert_eq!(exchange.recombine_tasks(vec![id])[0].parts.len(), 4);
         assert!(!exchange.remove_invalid(id, &[]));
     }
 }

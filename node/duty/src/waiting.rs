@@ -9,10 +9,9 @@
 
 use std::collections::VecDeque;
 
-use types::{RefusalCode, SignedSsvMessage};
+use types::SignedSsvMessage;
 
 use crate::quotas::{Quota, Quotas};
-use crate::refusal::Refusal;
 
 /// How many messages of one operator wait for one duty: an honest one sends at most four in each of twelve rounds.
 const MAX_MESSAGES: usize = 48;
@@ -45,33 +44,21 @@ impl EarlyMessages {
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }
 
-    /// Keeps a refused message if it may fit later. Before the own start, 4 means "not yet".
-    pub(crate) fn keep_if_early(&mut self, message: SignedSsvMessage, refusal: &Refusal, begun: bool) {
-        let not_begun = !begun && refusal.code() == Some(RefusalCode::NoRunningDuty);
-        if not_begun || refusal.is_retryable() {
-            self.keep(qbft::without_unused_full_data(message));
-        }
-    }
-
     /// Keeps a message; false if there is no place.
-    fn keep(&mut self, message: SignedSsvMessage) -> bool {
-        let has_place = self.quotas.take(&message);
-        if has_place {
+    pub(crate) fn push(&mut self, message: SignedSsvMessage) -> bool {
+        let has_capacity = self.quotas.take(&message);
+        if has_capacity {
             self.messages.push_back(message);
         } else {
             self.dropped = self.dropped.saturating_add(1);
         }
-        has_place
+        has_capacity
     }
 
     /// Takes everything out, in arrival order.
     pub(crate) fn take(&mut self) -> VecDeque<SignedSsvMessage> {
         self.messages.iter().for_each(|message| self.quotas.give_back(message));
         std::mem::take(&mut self.messages)
-    }
-
-    pub(crate) fn is_empty(&self) -> bool {
-        self.messages.is_empty()
     }
 
     /// Messages dropped for want of a place.
@@ -98,11 +85,11 @@ mod tests {
     #[test]
     fn the_newest_of_an_operator_is_dropped_and_counted() {
         let mut waiting = EarlyMessages::for_committee_duty();
-        assert!((0..MAX_MESSAGES).all(|_| waiting.keep(message(1, 0))));
-        assert!(!waiting.keep(message(1, 0)));
-        assert!(waiting.keep(message(2, 0)));
+        assert!((0..MAX_MESSAGES).all(|_| waiting.push(message(1, 0))));
+        assert!(!waiting.push(message(1, 0)));
+        assert!(waiting.push(message(2, 0)));
         assert_eq!((waiting.take().len(), waiting.dropped()), (MAX_MESSAGES + 1, 1));
-        assert!(waiting.keep(message(1, 0)), "what was taken out has left its place");
+        assert!(waiting.push(message(1, 0)), "what was taken out has left its place");
     }
 
     #[test]
@@ -112,9 +99,9 @@ mod tests {
             (EarlyMessages::for_other_duty(), MAX_OTHER_DUTY_BYTES),
         ] {
             // Each carries one byte beside its full data.
-            assert!(waiting.keep(message(1, bytes - 1)));
-            assert!(!waiting.keep(message(1, 0)));
-            assert!(waiting.keep(message(2, bytes - 1)));
+            assert!(waiting.push(message(1, bytes - 1)));
+            assert!(!waiting.push(message(1, 0)));
+            assert!(waiting.push(message(2, bytes - 1)));
         }
     }
 }

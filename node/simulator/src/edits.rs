@@ -743,7 +743,7 @@ pub const DEFECTS: &[Defect] = &[
         rule: "blocks",
         file: "duty/src/runner/accept.rs",
         sound: "self.sign_decided(decision, out)",
-        broken: "self.own_block.take_if(|_| self.setup.leader.leader(decided.height, decided.round) != self.setup.committee.own()); self.sign_decided(decision, out)",
+        broken: "self.own_block.take_if(|_| self.setup.common.leader.leader(decided.height, decided.round) != self.setup.common.committee.own()); self.sign_decided(decision, out)",
         is_masked: false,
     },
     Defect {

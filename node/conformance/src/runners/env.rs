@@ -10,7 +10,7 @@ use duty::runner::{
     Claim, Domains, Plan, ProposalForm, RunnerSetup, Selection, ShareRequest, ShareTask, Subject,
     ValueCheckContext,
 };
-use duty::{Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
+use duty::{CommonSetup, Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use qbft::Committee;
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::signing::BeaconDomainType;
@@ -73,9 +73,8 @@ impl<'a> Env<'a> {
         Ok(Self { archive, member, shares, verifier, aggregators, slashable })
     }
 
-    /// What the machine of a committee's votes is told.
-    pub(super) fn committee_setup(&self, slot: Slot) -> Setup {
-        Setup {
+    fn common_setup(&self) -> CommonSetup {
+        CommonSetup {
             fork: self.archive.fork,
             domain: self.member.domain,
             committee_id: self.member.committee_id,
@@ -84,6 +83,13 @@ impl<'a> Env<'a> {
             verifier: Arc::<qbft::CommitteeKeys>::clone(&self.verifier),
             cut_off: CUT_OFF,
             keys: self.shares.keys(),
+        }
+    }
+
+    /// What the machine of a committee's votes is told.
+    pub(super) fn committee_setup(&self, slot: Slot) -> Setup {
+        Setup {
+            common: self.common_setup(),
             attester_domain: Domains::default().of(BeaconDomainType::Attester),
             sync_domain: Domains::default().of(BeaconDomainType::SyncCommittee),
             attestation_index: beacon::attestation_index(slot),
@@ -93,14 +99,7 @@ impl<'a> Env<'a> {
     /// What every other machine is told.
     pub(super) fn runner_setup(&self, slot: Slot) -> RunnerSetup {
         RunnerSetup {
-            fork: self.archive.fork,
-            domain: self.member.domain,
-            committee_id: self.member.committee_id,
-            committee: Committee::from(&self.member),
-            leader: Arc::new(FixedLeader(LOCAL)),
-            verifier: Arc::<qbft::CommitteeKeys>::clone(&self.verifier),
-            cut_off: CUT_OFF,
-            keys: self.shares.keys(),
+            common: self.common_setup(),
             domains: Domains::default(),
             preset: PresetName::Mainnet,
             beacon_fork: beacon::fork_at(slot),

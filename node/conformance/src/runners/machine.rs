@@ -224,13 +224,13 @@ fn votes_controller(env: &Env<'_>, runner: &BaseRunnerJson, duty: &CommitteeDuty
     let setup = env.committee_setup(duty.slot);
     let check: Arc<dyn ValueCheck> =
         Arc::new(BeaconVoteCheck::new(&beacon::view(duty.validator_duties.len())));
-    controller(runner.controller.as_ref(), setup.qbft_config(), setup.message_id(), &check)
+    controller(runner.controller.as_ref(), setup.common.qbft_config(), setup.message_id(), &check)
 }
 
 fn plan_controller(env: &Env<'_>, runner: &BaseRunnerJson, plan: &Plan) -> Result<Controller> {
     let setup = env.runner_setup(plan.slot());
     let check = setup.value_check(plan);
-    controller(runner.controller.as_ref(), setup.qbft_config(), setup.message_id(plan), &check)
+    controller(runner.controller.as_ref(), setup.common.qbft_config(), setup.message_id(plan), &check)
 }
 
 fn controller(

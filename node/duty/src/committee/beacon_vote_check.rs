@@ -20,10 +20,11 @@ impl LocalAttestationData {
     /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
     /// voting; the vault refuses it by itself. Where no share may sign, all stay, and the vote is refused.
     #[must_use]
-    pub fn new(vote: impl Into<AnyBeaconVote>, marks: Vec<Watermark>) -> Self {
+    pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
-        let (idle, able): (Vec<_>, Vec<_>) = marks.into_iter().partition(|mark| is_slashable(&vote, *mark));
-        Self::with_all_watermarks(vote, if able.is_empty() { idle } else { able })
+        let (blocked, able): (Vec<_>, Vec<_>) =
+            watermarks.into_iter().partition(|watermark| is_slashable(&vote, *watermark));
+        Self::with_all_watermarks(vote, if able.is_empty() { blocked } else { able })
     }
 
     /// The view with all of these marks.
@@ -34,7 +35,7 @@ impl LocalAttestationData {
 }
 
 /// The payload of an earlier head is there.
-const FULL: CommitteeIndex = CommitteeIndex(1);
+const PAYLOAD_PRESENT: CommitteeIndex = CommitteeIndex(1);
 
 /// The value check of one slot, with everything it needs inside.
 #[derive(Debug, Clone)]
@@ -47,8 +48,8 @@ pub struct BeaconVoteCheck {
 impl BeaconVoteCheck {
     /// A check against the own view.
     #[must_use]
-    pub fn new(view: &LocalAttestationData) -> Self {
-        Self { own: view.vote, slot_block: view.slot_block, watermarks: view.watermarks.clone() }
+    pub fn new(data: &LocalAttestationData) -> Self {
+        Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
     /// The same for a consensus that goes on: whether a block is of the slot is looked at once, when it begins. An operator must not refuse to
@@ -63,7 +64,7 @@ impl BeaconVoteCheck {
     /// # Errors
     /// The first rule that refuses it.
     pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
-        if vote.index.is_some_and(|index| index > FULL) {
+        if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
         }
         let (beacon, own) = (&vote.beacon, &self.own.beacon);
@@ -73,7 +74,7 @@ impl BeaconVoteCheck {
                 "source epoch not before target epoch",
             );
         }
-        if vote.index == Some(FULL) && self.slot_block == Some(beacon.block_root) {
+        if vote.index == Some(PAYLOAD_PRESENT) && self.slot_block == Some(beacon.block_root) {
             return refuse_without_code("the payload is marked present for a block from the same slot");
         }
         if beacon.source.epoch != own.source.epoch {
@@ -88,7 +89,7 @@ impl BeaconVoteCheck {
                 "target epoch differs from the local beacon node's",
             );
         }
-        if self.watermarks.iter().any(|mark| is_slashable(vote, *mark)) {
+        if self.watermarks.iter().any(|watermark| is_slashable(vote, *watermark)) {
             return refuse(
                 RefusalCode::SlashableAttestation,
                 "a local share has already signed an attestation at or beyond these epochs",
@@ -108,8 +109,8 @@ impl ValueCheck for BeaconVoteCheck {
 }
 
 /// Double vote, surrounding or surrounded vote against everything below the watermark (EIP-3076, minimal form).
-fn is_slashable(vote: &AnyBeaconVote, mark: Watermark) -> bool {
-    vote.beacon.source.epoch < mark.source || vote.beacon.target.epoch <= mark.target
+fn is_slashable(vote: &AnyBeaconVote, watermark: Watermark) -> bool {
+    vote.beacon.source.epoch < watermark.source || vote.beacon.target.epoch <= watermark.target
 }
 
 #[cfg(test)]
@@ -126,8 +127,8 @@ mod tests {
         }
     }
 
-    fn check(own: (u64, u64), mark: (u64, u64), judged: (u64, u64)) -> Option<RefusalCode> {
-        let watermarks = vec![Watermark { source: Epoch(mark.0), target: Epoch(mark.1) }];
+    fn check(own: (u64, u64), watermark: (u64, u64), judged: (u64, u64)) -> Option<RefusalCode> {
+        let watermarks = vec![Watermark { source: Epoch(watermark.0), target: Epoch(watermark.1) }];
         let check =
             BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote(own.0, own.1), watermarks));
         check.check(&vote(judged.0, judged.1).as_ssz_bytes()).err().and_then(|refusal| refusal.code)
@@ -144,22 +145,22 @@ mod tests {
     }
 
     #[test]
-    fn a_share_that_may_not_vote_keeps_no_other_from_voting() {
-        let mark = |source, target| Watermark { source: Epoch(source), target: Epoch(target) };
-        let judge = |marks: &[Watermark]| {
-            BeaconVoteCheck::new(&LocalAttestationData::new(vote(5, 11), marks.to_vec()))
+    fn a_share_that_may_not_attest_keeps_no_other_from_attesting() {
+        let watermark = |source, target| Watermark { source: Epoch(source), target: Epoch(target) };
+        let judge = |watermarks: &[Watermark]| {
+            BeaconVoteCheck::new(&LocalAttestationData::new(vote(5, 11), watermarks.to_vec()))
                 .judge(&vote(5, 11).into())
                 .map_err(|refusal| refusal.code)
         };
-        let (able, source_too_high, has_voted) = (mark(5, 10), mark(9, 10), mark(5, 11));
+        let (able, source_too_high, has_attested) = (watermark(5, 10), watermark(9, 10), watermark(5, 11));
         assert_eq!(judge(&[able, able]), Ok(()));
-        assert_eq!(judge(&[able, source_too_high, able, has_voted]), Ok(()));
+        assert_eq!(judge(&[able, source_too_high, able, has_attested]), Ok(()));
         let refused = Err(Some(RefusalCode::SlashableAttestation));
-        assert_eq!(judge(&[source_too_high, has_voted]), refused, "nobody is left to vote");
+        assert_eq!(judge(&[source_too_high, has_attested]), refused, "nobody is left to attest");
     }
 
     #[test]
-    fn what_is_no_vote_is_refused() {
+    fn what_is_no_beacon_vote_is_refused() {
         let check = BeaconVoteCheck::new(&LocalAttestationData::with_all_watermarks(vote(1, 2), vec![]));
         for bytes in [vec![], vec![0; 111], vec![0; 113], vec![0; 120]] {
             assert_eq!(check.check(&bytes).unwrap_err().code, Some(RefusalCode::DecodeBeaconVote));
@@ -174,10 +175,10 @@ mod tests {
     #[test]
     fn rules_of_gloas_in_their_order() {
         let watermarks = vec![Watermark { source: Epoch(4), target: Epoch(4) }];
-        let view = LocalAttestationData::with_all_watermarks(gloas(4, 5, 0), watermarks);
-        let own_block = Some(view.vote.beacon.block_root);
+        let data = LocalAttestationData::with_all_watermarks(gloas(4, 5, 0), watermarks);
+        let own_block = Some(data.vote.beacon.block_root);
         let judge = |slot_block, vote: GloasBeaconVote| {
-            let check = BeaconVoteCheck::new(&LocalAttestationData { slot_block, ..view.clone() });
+            let check = BeaconVoteCheck::new(&LocalAttestationData { slot_block, ..data.clone() });
             check.check(&vote.as_ssz_bytes()).map_err(|refusal| refusal.code)
         };
         // What the payload status is, the leader says; without a view of the slot's block nobody contradicts.
@@ -190,7 +191,7 @@ mod tests {
         assert_eq!(judge(Some(Root::repeat_byte(1)), gloas(4, 5, 1)), Ok(()), "another block");
         assert_eq!(judge(None, gloas(3, 5, 1)), Err(Some(RefusalCode::CheckpointMismatch)));
         // A vote of the other length is none, on either side of the fork.
-        let check = BeaconVoteCheck::new(&view);
+        let check = BeaconVoteCheck::new(&data);
         for bytes in [vote(4, 5).as_ssz_bytes(), vec![0; 119], vec![0; 121]] {
             assert_eq!(check.check(&bytes).unwrap_err().code, Some(RefusalCode::DecodeBeaconVote));
         }

@@ -29,6 +29,7 @@
 //!   so the other validators keep their quorum.
 //! * Attestations and sync committee messages are submitted independently of each other's success.
 
+mod accept;
 mod attestation_data;
 mod beacon_vote;
 mod beacon_vote_check;
@@ -46,12 +47,13 @@ use std::sync::Arc;
 use qbft::Controller;
 use types::{BeaconRole, CommitteeDuty, ValidatorIndex};
 
+use crate::acceptance::ConsensusRunner;
 use crate::answer::Withheld;
 use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{SignatureExchange, quorum_size};
+use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
 
@@ -96,7 +98,6 @@ pub struct CommitteeRunner {
     waiting: EarlyMessages,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
     blocked_by: Option<FailureReason>,
-    saw_post_quorum: bool,
 }
 
 impl CommitteeRunner {
@@ -106,7 +107,7 @@ impl CommitteeRunner {
     /// The first rule that the duty breaks: 24 for an empty duty, 25 if none of its validators is ours, and those of
     /// [`CommitteeDuty::validate`].
     pub fn new(setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
-        let earlier = Controller::new(setup.qbft_config(), setup.message_id());
+        let earlier = Controller::new(setup.common.qbft_config(), setup.message_id());
         Self::after(earlier, setup, duty)
     }
 
@@ -115,38 +116,24 @@ impl CommitteeRunner {
     ///
     /// # Errors
     /// Those of [`CommitteeRunner::new`].
-    pub fn after(earlier: Controller, setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
-        if duty.validator_duties.is_empty() {
-            return Err(types::RefusalCode::NoBeaconDuties.into());
-        }
-        let ours = |entry: &types::ValidatorDuty| setup.keys.get(entry.validator_index).is_some();
-        let duty = CommitteeDuty {
-            slot: duty.slot,
-            validator_duties: duty.validator_duties.into_iter().filter(ours).collect(),
-        };
-        if duty.validator_duties.is_empty() {
-            return Err(types::RefusalCode::NoValidatorShares.into());
-        }
-        duty.validate(setup.fork)?;
+    pub fn after(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
+        setup.common.retain_known(&mut duty.validator_duties)?;
+        duty.validate(setup.common.fork)?;
         let pending =
             duty.validator_duties.iter().map(|entry| (duty_key(entry), PendingDuty::default())).collect();
-        let per_signer = types::PartialSignatureMessages::max_messages(setup.fork);
-        let post = SignatureExchange::new(quorum_size(&setup.committee), per_signer);
-        let consensus = Consensus::new(earlier, duty.slot);
         Ok(Self {
+            consensus: Consensus::new(earlier, duty.slot),
+            post: setup.common.signature_exchange(Stage::Post),
             setup,
             duty,
-            consensus,
             begun: false,
             local_data: None,
             earlier_data: None,
             check: None,
             decision: None,
-            post,
             waiting: EarlyMessages::for_committee_duty(),
             pending,
             blocked_by: None,
-            saw_post_quorum: false,
         })
     }
 
@@ -193,45 +180,35 @@ impl CommitteeRunner {
         self.waiting.dropped()
     }
 
-    /// Feeds one input.
+    /// Processes one input, and returns the effects to perform.
     pub fn step(&mut self, input: Input) -> Step {
-        let mut effects = Vec::new();
-        let refusal = self.dispatch(input, &mut effects).err();
-        if refusal.is_none() {
-            self.offer_waiting(&mut effects);
-        }
-        Step { effects, refusal }
+        self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
-            Input::Begin => self.begin(out),
+            Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(permitted) => {
                 self.consensus.permit(permitted);
-                self.start_if_ready(out)
+                self.start_if_ready(out)?;
             }
-            Input::EarlierAttestationData(view) => self.on_earlier_attestation_data(view, out),
-            Input::AttestationData(view) => self.on_attestation_data(view, out),
-            Input::Message(message) => self.on_message(message, out),
-            Input::Timeout { round } => self.on_timeout(round, out),
-            Input::CommitteeDutySigned(signed) => self.on_signed(&signed, out),
-            Input::Recombined { stage: Stage::Post, results } => self.on_recombined(results, out),
-            Input::CommitteeDutySubmitted { objects, result } => {
-                self.on_submitted(&objects, result, out);
-                Ok(())
-            }
-            Input::GiveUp => {
-                self.fail_pending(out);
-                Ok(())
-            }
+            Input::EarlierAttestationData(data) => self.on_earlier_attestation_data(data, out)?,
+            Input::AttestationData(data) => self.on_attestation_data(data, out)?,
+            Input::Message(message) => self.on_message(message, out)?,
+            Input::Timeout { round } => self.on_timeout(round, out)?,
+            Input::CommitteeDutySigned(signed) => self.on_signed(&signed, out)?,
+            Input::Recombined { stage: Stage::Post, results } => self.on_recombined(results, out)?,
+            Input::CommitteeDutySubmitted { objects, result } => self.on_submitted(&objects, result, out),
+            Input::GiveUp => self.fail_pending(out),
             Input::Recombined { stage: Stage::Pre, .. }
             | Input::SkipFirstRound
             | Input::Fetched(_)
             | Input::PayloadAttestationData(_)
             | Input::Signed { .. }
             | Input::ObjectsSigned(_)
-            | Input::Submitted { .. } => Ok(()),
+            | Input::Submitted { .. } => {}
         }
+        Ok(())
     }
 
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {

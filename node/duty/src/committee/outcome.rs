@@ -10,7 +10,7 @@ use crate::step::{Effect, End, Outcome};
 impl CommitteeRunner {
     /// What each entry that has not ended would fail for if the duty expired now.
     pub fn obstacles(&self) -> impl Iterator<Item = FailureReason> {
-        self.pending.values().map(|open| self.failure_reason(*open))
+        self.pending.values().map(|state| self.failure_reason(*state))
     }
 
     pub(super) fn on_submitted(
@@ -29,17 +29,17 @@ impl CommitteeRunner {
 
     /// Everything open ends as failed, with the reason that stands in its way.
     pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
-        for ((validator, role), open) in std::mem::take(&mut self.pending) {
-            let end = End::Failed(self.failure_reason(open));
+        for ((validator, role), state) in std::mem::take(&mut self.pending) {
+            let end = End::Failed(self.failure_reason(state));
             out.push(Effect::Ended(Outcome { validator, role, end }));
         }
     }
 
-    fn failure_reason(&self, open: PendingDuty) -> FailureReason {
+    fn failure_reason(&self, state: PendingDuty) -> FailureReason {
         if !self.begun {
             return FailureReason::NeverStarted;
         }
-        if open.submitting {
+        if state.submitting {
             return FailureReason::SubmissionUnanswered;
         }
         if let Some(blocked_by) = self.blocked_by {
@@ -50,8 +50,8 @@ impl CommitteeRunner {
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,
-            (_, Some(_)) if open.saw_invalid => FailureReason::PartialSignaturesInvalid,
-            (_, Some(_)) => open.withheld.map_or(FailureReason::PartialSignaturesMissing, Withheld::reason),
+            (_, Some(_)) if state.saw_invalid => FailureReason::PartialSignaturesInvalid,
+            (_, Some(_)) => state.withheld.map_or(FailureReason::PartialSignaturesMissing, Withheld::reason),
         }
     }
 }

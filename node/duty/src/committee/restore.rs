@@ -39,11 +39,9 @@ impl CommitteeRunner {
         let mut runner = Self::new(setup, duty)?;
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, runner.duty.slot, progress.running);
-        runner.check = progress.view.as_ref().map(|view| Arc::new(BeaconVoteCheck::new(view)));
+        runner.check = progress.view.as_ref().map(|data| Arc::new(BeaconVoteCheck::new(data)));
         runner.local_data = progress.view;
-        for (id, signer, signature) in progress.post {
-            runner.post.put_back(id, signer, signature);
-        }
+        runner.post.restore(progress.post);
         if let Some(bytes) = progress.decided_value {
             let vote = runner.decode_beacon_vote(&bytes)?;
             runner.store_decision(vote);

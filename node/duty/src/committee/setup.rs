@@ -1,13 +1,10 @@
 //! The fixed parameters of a committee's duty.
 
-use std::sync::Arc;
-
-use qbft::{Committee, Config, INSTANCE_CAPACITY, Leader, VerifySigner};
 use types::signing::BeaconDomain;
-use types::{CommitteeId, CommitteeIndex, DomainType, MessageId, Round, RunnerRole, SsvFork, ValidatorDuty};
+use types::{CommitteeIndex, MessageId, RunnerRole, ValidatorDuty};
 
 use super::beacon_vote::AnyBeaconVote;
-use crate::recombine::CommitteeKeys;
+use crate::setup::CommonSetup;
 
 /// Which index an attestation's data carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,22 +37,8 @@ impl AttestationIndex {
 /// Everything about the committee, the fork and the network that the duty needs.
 #[derive(Debug, Clone)]
 pub struct Setup {
-    /// The fork of the duty's epoch; it does not change during the duty.
-    pub fork: SsvFork,
-    /// The domain of that fork.
-    pub domain: DomainType,
-    /// The name of the committee.
-    pub committee_id: CommitteeId,
-    /// Its operators, and which one is this node.
-    pub committee: Committee,
-    /// Who proposes, by that fork's formula.
-    pub leader: Arc<dyn Leader>,
-    /// Verifies RSA signatures inside messages.
-    pub verifier: Arc<dyn VerifySigner>,
-    /// The round at which consensus stops.
-    pub cut_off: Round,
-    /// Public keys of the validators in the duty, and of their shares.
-    pub keys: Arc<CommitteeKeys>,
+    /// The SSV fork, the operator committee and the validators' keys.
+    pub common: CommonSetup,
     /// The beacon domain of attestations at the duty's epoch.
     pub attester_domain: BeaconDomain,
     /// The beacon domain of sync committee messages at the duty's epoch.
@@ -68,18 +51,6 @@ impl Setup {
     /// The message id of this committee's duties.
     #[must_use]
     pub fn message_id(&self) -> MessageId {
-        MessageId::committee(self.domain, RunnerRole::Committee, &self.committee_id)
-    }
-
-    /// The configuration of its consensus.
-    #[must_use]
-    pub fn qbft_config(&self) -> Config {
-        Config {
-            committee: self.committee.clone(),
-            leader: Arc::clone(&self.leader),
-            verifier: Arc::clone(&self.verifier),
-            cut_off: self.cut_off,
-            capacity: INSTANCE_CAPACITY,
-        }
+        MessageId::committee(self.common.domain, RunnerRole::Committee, &self.common.committee_id)
     }
 }

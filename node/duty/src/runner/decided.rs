@@ -182,7 +182,7 @@ fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: Share
 }
 
 fn validator_public_key(setup: &RunnerSetup, validator: ValidatorIndex) -> Option<PublicKeyBytes> {
-    setup.keys.get(validator).map(|keys| keys.validator.to_bytes())
+    setup.common.keys.get(validator).map(|keys| keys.validator.to_bytes())
 }
 
 fn committee_aggregate<P: Preset>(
@@ -190,12 +190,13 @@ fn committee_aggregate<P: Preset>(
     aggregator: &AssignedAggregator,
     preset: PresetName,
 ) -> Result<AggregateObject, Refusal> {
-    let place = data
+    let position = data
         .aggregators_committee_indexes
         .iter()
         .position(|index| *index == aggregator.committee_index)
         .ok_or(RefusalCode::AggCommCommIdxMismatch)?;
-    let bytes = data.aggregated_attestations.get(place).ok_or(RefusalCode::AggCommAggCommIdxCntMismatch)?;
+    let bytes =
+        data.aggregated_attestations.get(position).ok_or(RefusalCode::AggCommAggCommIdxCntMismatch)?;
     let fork: BeaconFork = data.version.fork().ok_or(RefusalCode::UnknownBlockVersion)?;
     let (aggregator_index, selection_proof) = (aggregator.validator_index, aggregator.selection_proof);
     if fork.has_electra_attestations() {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use types::{PartialSignatureMessage, RefusalCode, Root, ValidatorIndex};
+use types::{PartialSignatureMessage, RefusalCode, Root};
 
 use super::object::Domains;
 use super::request::ShareTask;
@@ -59,12 +59,8 @@ impl ExpectedSignatures {
     /// root, or one twice, makes it invalid (41).
     pub(super) fn check_proposal_bundle(
         &self,
-        validator: ValidatorIndex,
         entries: &[PartialSignatureMessage],
     ) -> Result<(), RefusalCode> {
-        if entries.iter().any(|entry| entry.validator_index != validator) {
-            return Err(RefusalCode::UnknownValidatorIndex);
-        }
         if entries.len() > self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);
         }
@@ -78,14 +74,7 @@ impl ExpectedSignatures {
     }
 
     /// One validator's bundle is exactly what is expected: its index (48), the count (49), the roots in any order (41).
-    pub(super) fn check_exact_match(
-        &self,
-        validator: ValidatorIndex,
-        entries: &[PartialSignatureMessage],
-    ) -> Result<(), RefusalCode> {
-        if entries.iter().any(|entry| entry.validator_index != validator) {
-            return Err(RefusalCode::UnknownValidatorIndex);
-        }
+    pub(super) fn check_exact_match(&self, entries: &[PartialSignatureMessage]) -> Result<(), RefusalCode> {
         if entries.len() != self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);
         }

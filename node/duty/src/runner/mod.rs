@@ -69,10 +69,12 @@ use types::beacon::AnyContribution;
 use types::beacon::gloas::proposal::OwnPayload;
 use types::{BeaconRole, CommitteeIndex, MessageId, OperatorId, RefusalCode, SignatureBytes, ValidatorIndex};
 
+use crate::acceptance::ConsensusRunner;
 use crate::collector::{Collector, SignatureId};
 use crate::consensus::Consensus;
 use crate::reason::FailureReason;
 use crate::refusal::Refusal;
+use crate::signature_exchange::SignatureExchange;
 use crate::step::{Effect, Input, Stage, Step, duty_key};
 use crate::waiting::EarlyMessages;
 
@@ -88,7 +90,6 @@ use decided::Decision;
 use expected::ExpectedSignatures;
 use outcome::PendingDuty;
 use own_block::OwnBlock;
-use stage::StageState;
 use value::SelectedAggregator;
 
 /// The machine of one duty.
@@ -100,8 +101,10 @@ pub struct Runner {
     begun: bool,
     /// The previous duty of the same role; a newer one must begin.
     past: Option<types::Slot>,
-    pre: StageState,
-    post: StageState,
+    pre: SignatureExchange,
+    pre_expected: ExpectedSignatures,
+    post: SignatureExchange,
+    post_expected: ExpectedSignatures,
     consensus: Consensus,
     /// Whole signatures from before consensus.
     proofs: BTreeMap<SignatureId, SignatureBytes>,
@@ -116,7 +119,7 @@ pub struct Runner {
     /// The same for contributions.
     contributions: Vec<AnyContribution>,
     /// The own beacon node was asked at least once: there is something to agree on.
-    asked: bool,
+    fetch_started: bool,
     /// Operators of which a round change came before the own start.
     round_change_senders: BTreeSet<OperatorId>,
     own_block: Option<OwnBlock>,
@@ -125,7 +128,7 @@ pub struct Runner {
     own_value: Option<Vec<u8>>,
     decision: Option<Decision>,
     /// Operators whose selection proofs came.
-    seen: BTreeSet<OperatorId>,
+    proof_senders: BTreeSet<OperatorId>,
     /// Operators of one validator's duty that signed something else than we did before consensus.
     disagreeing: BTreeSet<OperatorId>,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
@@ -145,18 +148,19 @@ impl Runner {
     pub fn new(setup: RunnerSetup, plan: Plan, past: PreviousDuty) -> Result<Self, Refusal> {
         let plan = validate_plan(&setup, plan)?;
         let id = setup.message_id(&plan);
-        let controller = past.controller.unwrap_or_else(|| setup.controller(id));
+        let controller = past.controller.unwrap_or_else(|| Controller::new(setup.common.qbft_config(), id));
         let pending = plan.entries().iter().map(|duty| (duty_key(duty), PendingDuty::default())).collect();
-        let (pre, post, slot) = (StageState::new(&setup), StageState::new(&setup), plan.slot());
         Ok(Self {
+            pre: setup.common.signature_exchange(Stage::Pre),
+            pre_expected: ExpectedSignatures::default(),
+            post: setup.common.signature_exchange(Stage::Post),
+            post_expected: ExpectedSignatures::default(),
+            consensus: Consensus::new(controller, plan.slot()),
             setup,
             plan,
             id,
             begun: false,
             past: past.slot,
-            pre,
-            post,
-            consensus: Consensus::new(controller, slot),
             proofs: BTreeMap::new(),
             unselected: BTreeSet::new(),
             selected: Vec::new(),
@@ -164,13 +168,13 @@ impl Runner {
             pending_fetches: 0,
             aggregates: Vec::new(),
             contributions: Vec::new(),
-            asked: false,
+            fetch_started: false,
             round_change_senders: BTreeSet::new(),
             own_block: None,
             own_payload: None,
             own_value: None,
             decision: None,
-            seen: BTreeSet::new(),
+            proof_senders: BTreeSet::new(),
             disagreeing: BTreeSet::new(),
             pending,
             unfinished_in_spec: false,
@@ -209,8 +213,8 @@ impl Runner {
     #[must_use]
     pub const fn signatures(&self, stage: Stage) -> &Collector {
         match stage {
-            Stage::Pre => self.pre.exchange.collector(),
-            Stage::Post => self.post.exchange.collector(),
+            Stage::Pre => self.pre.collector(),
+            Stage::Post => self.post.collector(),
         }
     }
 
@@ -240,48 +244,38 @@ impl Runner {
         PreviousDuty { controller: Some(self.consensus.into_controller()), slot }
     }
 
-    /// Feeds one input.
+    /// Processes one input, and returns the effects to perform.
     pub fn step(&mut self, input: Input) -> Step {
-        let mut effects = Vec::new();
-        let refusal = self.dispatch(input, &mut effects).err();
-        if refusal.is_none() {
-            self.offer_waiting(&mut effects);
-        }
-        Step { effects, refusal }
+        self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
-            Input::Begin => self.begin(out),
+            Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(may_send) => {
                 self.consensus.permit(may_send);
-                self.start_if_ready(out)
+                self.start_if_ready(out)?;
             }
-            Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out),
-            Input::Fetched(fetched) => self.on_fetched(fetched, out),
-            Input::Message(message) => self.on_message(message, out),
+            Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out)?,
+            Input::Fetched(fetched) => self.on_fetched(fetched, out)?,
+            Input::Message(message) => self.on_message(message, out)?,
             Input::Timeout { round } => {
                 let step = self.consensus.on_timeout(round);
-                self.apply(step, out)
+                self.apply(step, out)?;
             }
-            Input::SkipFirstRound => self.skip_first_round(out),
-            Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out),
-            Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out),
-            Input::Submitted { ids, result } => {
-                self.on_submitted(&ids, result, out);
-                Ok(())
-            }
-            Input::GiveUp => {
-                self.fail_pending(out);
-                Ok(())
-            }
+            Input::SkipFirstRound => self.skip_first_round(out)?,
+            Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out)?,
+            Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out)?,
+            Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
+            Input::GiveUp => self.fail_pending(out),
             Input::EarlierAttestationData(_)
             | Input::AttestationData(_)
             | Input::CommitteeDutySigned(_)
             | Input::CommitteeDutySubmitted { .. }
             | Input::PayloadAttestationData(_)
-            | Input::ObjectsSigned(_) => Ok(()),
+            | Input::ObjectsSigned(_) => {}
         }
+        Ok(())
     }
 
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
@@ -295,18 +289,18 @@ impl Runner {
             return Err(RefusalCode::DutyAlreadyPassed.into());
         }
         self.begun = true;
-        self.pre.expected = ExpectedSignatures::new(
+        self.pre_expected = ExpectedSignatures::new(
             pre_tasks::pre_consensus_tasks(&self.plan, &self.setup),
             &self.setup.domains,
         );
-        if self.pre.expected.is_empty() {
+        if self.pre_expected.is_empty() {
             self.end_before_consensus(out);
             return Ok(());
         }
         if self.plan.has_consensus() {
             out.push(Effect::BeginConsensus);
         }
-        let tasks = self.pre.expected.tasks().to_vec();
+        let tasks = self.pre_expected.tasks().to_vec();
         out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot, tasks }));
         Ok(())
     }
@@ -322,15 +316,15 @@ impl Runner {
 }
 
 fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
-    let ours = |validator| setup.keys.get(validator).is_some();
+    let ours = |validator| setup.common.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {
         // The reference's constructors look at the shares before there is a duty (`ssv/proposer.go` `NewProposerRunner`).
-        let held = setup.keys.len();
+        let held = setup.common.keys.len();
         if held != 1 {
             return Err(Refusal::NotOneShare { held });
         }
         for entry in plan.entries() {
-            entry.validate(setup.fork)?;
+            entry.validate(setup.common.fork)?;
             if entry.role != plan.beacon_role() {
                 return Err(RefusalCode::WrongBeaconRoleType.into());
             }
@@ -338,13 +332,7 @@ fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
         let is_ours = plan.validator().is_some_and(|duty| ours(duty.validator_index));
         return if is_ours { Ok(plan) } else { Err(RefusalCode::NoValidatorShares.into()) };
     };
-    if duty.validator_duties.is_empty() {
-        return Err(RefusalCode::NoBeaconDuties.into());
-    }
-    duty.validator_duties.retain(|entry| ours(entry.validator_index));
-    if duty.validator_duties.is_empty() {
-        return Err(RefusalCode::NoValidatorShares.into());
-    }
+    setup.common.retain_known(&mut duty.validator_duties)?;
     duty.validate(ours)?;
     Ok(Plan::AggregatorCommittee(duty))
 }

@@ -44,16 +44,16 @@ impl Runner {
     ) {
         let failed = result.err().map(SubmitError::reason);
         let mut ended = Vec::new();
-        for (key, open) in &mut self.pending {
+        for (key, state) in &mut self.pending {
             let mut touched = false;
             for id in ids {
-                if open.submitted.contains(id) && open.outstanding.remove(id) {
+                if state.submitted.contains(id) && state.outstanding.remove(id) {
                     touched = true;
-                    open.failed = open.failed.or(failed);
+                    state.failed = state.failed.or(failed);
                 }
             }
-            if touched && open.outstanding.is_empty() {
-                ended.push((*key, open.failed.map_or(End::Submitted, End::Failed)));
+            if touched && state.outstanding.is_empty() {
+                ended.push((*key, state.failed.map_or(End::Submitted, End::Failed)));
             }
         }
         for (key, end) in ended {
@@ -80,8 +80,7 @@ impl Runner {
 
     fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> End {
         let mut proofs = self
-            .pre
-            .expected
+            .pre_expected
             .iter()
             .filter(|(task, _)| task.validator == key.0 && task.object.selects_for() == Some(key.1));
         if proofs.all(|(_, id)| self.unselected.contains(&id)) {
@@ -100,7 +99,7 @@ impl Runner {
 
     /// What the decided data do not hold is not going to be signed.
     pub(super) fn end_duties_not_decided(&mut self, out: &mut Vec<Effect>) {
-        let left_out = self.pending.iter().filter(|(_, open)| open.outstanding.is_empty());
+        let left_out = self.pending.iter().filter(|(_, state)| state.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
             let end = if self.was_selected(key) {
                 End::Failed(FailureReason::NotInDecidedValue)
@@ -115,7 +114,7 @@ impl Runner {
     /// Everything open ends as failed, with the reason that stands in its way.
     pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
         let reasons: Vec<_> =
-            self.pending.iter().map(|(key, open)| (*key, self.failure_reason(open))).collect();
+            self.pending.iter().map(|(key, state)| (*key, self.failure_reason(state))).collect();
         for (key, reason) in reasons {
             self.end(key, End::Failed(reason), out);
         }
@@ -124,19 +123,19 @@ impl Runner {
 
     /// Whether those who signed as we did and those who signed something else would have been a quorum together.
     fn disagreement_is_decisive(&self) -> bool {
-        let agreeing = |id: SignatureId| self.pre.exchange.collector().count(id);
-        let fewest = self.pre.expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
+        let agreeing = |id: SignatureId| self.pre.collector().count(id);
+        let fewest = self.pre_expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
-            && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.committee)
+            && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.common.committee)
     }
 
     /// The phase in which an entry of the duty stands.
-    fn phase(&self, open: &PendingDuty) -> DutyPhase {
+    fn phase(&self, state: &PendingDuty) -> DutyPhase {
         if !self.begun {
             return DutyPhase::Schedule;
         }
-        let is_unanswered = open.submitted.iter().any(|id| open.outstanding.contains(id));
-        if is_unanswered || (!open.submitted.is_empty() && !self.is_proposal_post_consensus(Stage::Post)) {
+        let is_unanswered = state.submitted.iter().any(|id| state.outstanding.contains(id));
+        if is_unanswered || (!state.submitted.is_empty() && !self.is_proposal_post_consensus(Stage::Post)) {
             return DutyPhase::Submission;
         }
         let has_value = self.saw_own_value || self.consensus.is_started();
@@ -148,11 +147,11 @@ impl Runner {
         }
     }
 
-    fn failure_reason(&self, open: &PendingDuty) -> FailureReason {
-        if let Some(failed) = open.failed {
+    fn failure_reason(&self, state: &PendingDuty) -> FailureReason {
+        if let Some(failed) = state.failed {
             return failed;
         }
-        let phase = self.phase(open);
+        let phase = self.phase(state);
         match (phase, self.blocked_by) {
             (DutyPhase::Schedule, _) => FailureReason::NeverStarted,
             (DutyPhase::Submission, _) => FailureReason::SubmissionUnanswered,

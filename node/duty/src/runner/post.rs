@@ -4,7 +4,7 @@ use types::beacon::gloas::proposal::OwnPayload;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
 use types::{
     BeaconRole, Decode, Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode,
-    RunnerRole, SignatureBytes,
+    SignatureBytes,
 };
 
 use super::decided::Decision;
@@ -12,7 +12,7 @@ use super::expected::ExpectedSignatures;
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{ShareRequest, ShareTask, SignedShareObject, Submission};
-use super::{Runner, duty_key};
+use super::{Plan, Runner, duty_key};
 use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
@@ -47,12 +47,12 @@ impl Runner {
 
     pub(super) fn store_decision(&mut self, decision: Decision) {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
-        self.post.expected = ExpectedSignatures::new(tasks, &self.setup.domains);
+        self.post_expected = ExpectedSignatures::new(tasks, &self.setup.domains);
         let roles = decision.items.iter().map(|(_, role)| *role);
-        let (post, payload) = (&self.post.expected, self.own_payload.as_ref());
+        let (post, payload) = (&self.post_expected, self.own_payload.as_ref());
         for ((task, id), role) in post.iter().zip(roles).filter(|((task, _), _)| can_submit(task, payload)) {
-            if let Some(open) = self.pending.get_mut(&(task.validator, role)) {
-                open.add_outstanding(id);
+            if let Some(state) = self.pending.get_mut(&(task.validator, role)) {
+                state.add_outstanding(id);
             }
         }
         self.decision = Some(decision);
@@ -65,8 +65,7 @@ impl Runner {
         let is_own = |task: &ShareTask, role: BeaconRole| {
             self.plan.entries().iter().any(|duty| duty_key(duty) == (task.validator, role))
         };
-        self.post
-            .expected
+        self.post_expected
             .iter()
             .zip(roles)
             .filter(|((task, _), role)| is_own(task, *role))
@@ -81,21 +80,15 @@ impl Runner {
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        match self.plan.role() {
-            RunnerRole::ValidatorRegistration => {
+        match self.plan {
+            Plan::Registration(..) => {
                 return Err(RefusalCode::ValidatorRegistrationNoPostConsensusPhase.into());
             }
-            RunnerRole::VoluntaryExit => {
-                return Err(RefusalCode::ValidatorExitNoPostConsensusPhase.into());
-            }
-            RunnerRole::Committee
-            | RunnerRole::Aggregator
-            | RunnerRole::Proposer
-            | RunnerRole::SyncCommitteeContribution
-            | RunnerRole::AggregatorCommittee
-            | RunnerRole::PayloadAttester
-            | RunnerRole::ProposerPreferences
-            | RunnerRole::Other(_) => {}
+            Plan::Exit(..) => return Err(RefusalCode::ValidatorExitNoPostConsensusPhase.into()),
+            Plan::Proposal(_)
+            | Plan::Aggregation(_)
+            | Plan::Contribution(_)
+            | Plan::AggregatorCommittee(_) => {}
         }
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());
@@ -109,19 +102,18 @@ impl Runner {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
         bundle::check_slot(bundle, decision.slot)?;
-        if !self.setup.committee.contains(signer) {
-            return Err(Refusal::ForeignSigner);
-        }
+        bundle::check_signer(&self.setup.common.committee, signer)?;
         if let Some(duty) = self.plan.validator() {
+            bundle::check_validator(bundle, duty.validator_index)?;
             if self.is_proposal_post_consensus(Stage::Post) {
-                self.post.expected.check_proposal_bundle(duty.validator_index, &bundle.messages)?;
+                self.post_expected.check_proposal_bundle(&bundle.messages)?;
             } else {
-                self.post.expected.check_exact_match(duty.validator_index, &bundle.messages)?;
+                self.post_expected.check_exact_match(&bundle.messages)?;
             }
         }
-        let quorate = self.count(Stage::Post, signer, bundle, out);
-        let known = quorate.into_iter().filter(|id| self.post.expected.contains(*id)).collect();
-        self.recombine(Stage::Post, known, out);
+        let mut quorate = self.post.insert_bundle(signer, bundle, out);
+        quorate.retain(|id| self.post_expected.contains(*id));
+        self.post.recombine(quorate, out);
         Ok(())
     }
 
@@ -132,9 +124,9 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (whole, all_whole) = self.process_recombined(Stage::Post, results, out);
-        self.submit_decided(&whole, out);
-        if all_whole {
+        let (verified, all_verified) = self.process_recombined(Stage::Post, results, out);
+        self.submit_decided(&verified, out);
+        if all_verified {
             return Ok(());
         }
         Err(if self.is_aggregator_committee() {
@@ -145,42 +137,38 @@ impl Runner {
     }
 
     /// Aggregates first, contributions then, each slot once.
-    fn submit_decided(&mut self, whole: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
+    fn submit_decided(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
-        for (id, signature) in whole {
+        for &(id, signature) in verified {
             let found = self
-                .post
-                .expected
+                .post_expected
                 .iter()
                 .zip(&decision.items)
-                .find_map(|((task, at), (_, role))| (at == *id).then_some((task, *role)));
+                .find_map(|((task, at), (_, role))| (at == id).then_some((task, *role)));
             let Some((task, role)) = found else { continue };
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;
             }
             // What the own duty does not know is submitted too: the committee signed it.
             let wanted =
-                self.pending.get_mut(&(task.validator, role)).is_none_or(|open| open.mark_submitted(*id));
+                self.pending.get_mut(&(task.validator, role)).is_none_or(|state| state.mark_submitted(id));
             if !wanted {
                 continue;
             }
             if let (ShareObject::Envelope(_), Some(payload)) = (&task.object, &self.own_payload) {
-                let contents = Box::new(payload.clone().sign(*signature));
-                out.push(Effect::Submit(Submission::Envelope { id: *id, contents }));
+                let contents = Box::new(payload.clone().sign(signature));
+                out.push(Effect::Submit(Submission::Envelope { id, contents }));
                 continue;
             }
             if let Some(block) = &decision.block {
                 let own = self.own_block.as_ref().filter(|own| own.proposed() == block);
-                let proposal = Box::new(own.map_or(block, OwnBlock::full).clone().sign(*signature));
-                out.push(Effect::Submit(Submission::Block {
-                    id: *id,
-                    proposal,
-                    decided: Box::new(block.clone()),
-                }));
+                let proposal = Box::new(own.map_or(block, OwnBlock::full).clone().sign(signature));
+                let decided = Box::new(block.clone());
+                out.push(Effect::Submit(Submission::Block { id, proposal, decided }));
                 continue;
             }
-            let object = SignedShareObject { id: *id, object: task.object.clone(), signature: *signature };
+            let object = SignedShareObject { id, object: task.object.clone(), signature };
             if role == BeaconRole::Aggregator { &mut aggregates } else { &mut contributions }.push(object);
         }
         for objects in [aggregates, contributions] {

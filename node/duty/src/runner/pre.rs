@@ -30,29 +30,28 @@ impl Runner {
             if self.consensus.is_started() || self.consensus.is_decided() {
                 return Ok(());
             }
-            self.seen.insert(signer);
+            self.proof_senders.insert(signer);
         }
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         bundle::check_slot(bundle, self.plan.slot())?;
-        if !self.setup.committee.contains(signer) {
-            return Err(Refusal::ForeignSigner);
-        }
+        bundle::check_signer(&self.setup.common.committee, signer)?;
         if let Some(validator) = self.plan.validator().map(|duty| duty.validator_index) {
-            let refusal = self.pre.expected.check_exact_match(validator, &bundle.messages).err();
+            bundle::check_validator(bundle, validator)?;
+            let refusal = self.pre_expected.check_exact_match(&bundle.messages).err();
             if refusal == Some(RefusalCode::WrongSigningRoot) {
                 self.report_disagreement(signer, bundle, out);
             }
             refusal.map_or(Ok(()), Err)?;
         }
-        let quorate = self.count(Stage::Pre, signer, bundle, out);
+        let mut quorate = self.pre.insert_bundle(signer, bundle, out);
         if quorate.is_empty() {
             self.end_if_all_operators_sent(out);
             return Ok(());
         }
-        let known = quorate.into_iter().filter(|id| self.pre.expected.contains(*id)).collect();
-        self.recombine(Stage::Pre, known, out);
+        quorate.retain(|id| self.pre_expected.contains(*id));
+        self.pre.recombine(quorate, out);
         Ok(())
     }
 
@@ -63,10 +62,9 @@ impl Runner {
         bundle: &PartialSignatureMessages,
         out: &mut Vec<Effect>,
     ) {
-        let theirs = bundle.messages.iter().map(|entry| entry.signing_root);
-        let ours = |root: &types::Root| self.pre.expected.iter().any(|(_, id)| id.root == *root);
-        let (Some(root), Some(duty)) = (theirs.into_iter().find(|root| !ours(root)), self.plan.validator())
-        else {
+        let mut theirs = bundle.messages.iter().map(|entry| entry.signing_root);
+        let ours = |root: &types::Root| self.pre_expected.iter().any(|(_, id)| id.root == *root);
+        let (Some(root), Some(duty)) = (theirs.find(|root| !ours(root)), self.plan.validator()) else {
             return;
         };
         let validator = duty.validator_index;
@@ -82,14 +80,14 @@ impl Runner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let (whole, all_whole) = self.process_recombined(Stage::Pre, results, out);
-        let fresh: BTreeSet<SignatureId> = whole.iter().map(|(id, _)| *id).collect();
-        self.proofs.extend(whole);
+        let (verified, all_verified) = self.process_recombined(Stage::Pre, results, out);
+        let fresh: BTreeSet<SignatureId> = verified.iter().map(|(id, _)| *id).collect();
+        self.proofs.extend(verified);
         if !fresh.is_empty() {
             self.on_pre_consensus_signatures(&fresh, out);
         }
         self.start_if_ready(out)?;
-        if all_whole { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
+        if all_verified { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
     /// Goes on with the new whole signatures: submits them, or asks the beacon node for a value.
@@ -99,14 +97,15 @@ impl Runner {
             Plan::Proposal(duty) => {
                 let slot = duty.slot;
                 let proof = fresh.iter().find_map(|id| self.proofs.get(id)).copied();
-                if let (Some(randao_reveal), false) = (proof, self.asked) {
-                    (self.fetching, self.asked) = (true, true);
+                if let (Some(randao_reveal), false) = (proof, self.fetch_started) {
+                    self.fetching = true;
+                    self.fetch_started = true;
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }
             }
             Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.select_and_fetch(fresh, out),
             Plan::Contribution(_) => {
-                let all = self.pre.expected.distinct();
+                let all = self.pre_expected.distinct();
                 if all.iter().all(|id| self.proofs.contains_key(id)) {
                     self.select_and_fetch(&all, out);
                 }
@@ -118,15 +117,11 @@ impl Runner {
         let Some(key) = self.plan.validator().map(duty_key) else { return };
         let mut objects = Vec::new();
         for id in fresh {
-            let task = self.pre.expected.task(*id);
-            if let (Some(task), Some(signature)) = (task, self.proofs.get(id))
-                && self.pending.get_mut(&key).is_some_and(|open| open.mark_submitted(*id))
+            let task = self.pre_expected.task(*id);
+            if let (Some(task), Some(&signature)) = (task, self.proofs.get(id))
+                && self.pending.get_mut(&key).is_some_and(|state| state.mark_submitted(*id))
             {
-                objects.push(SignedShareObject {
-                    id: *id,
-                    object: task.object.clone(),
-                    signature: *signature,
-                });
+                objects.push(SignedShareObject { id: *id, object: task.object.clone(), signature });
             }
         }
         if !objects.is_empty() {
@@ -148,7 +143,7 @@ impl Runner {
             order.sort_by_key(|id| (id.root, id.validator));
         } else {
             order = fresh.iter().copied().collect();
-            order.sort_by_key(|id| self.pre.expected.position(*id));
+            order.sort_by_key(|id| self.pre_expected.position(*id));
         }
         let selected: Vec<SelectedAggregator> =
             order.iter().flat_map(|id| self.selections_for_proof(*id)).collect();
@@ -159,7 +154,8 @@ impl Runner {
         if self.fetching && selected == self.selected {
             return;
         }
-        (self.fetching, self.asked) = (true, true);
+        self.fetching = true;
+        self.fetch_started = true;
         self.pending_fetches = self.pending_fetches.saturating_add(1);
         let committees: BTreeSet<_> = selected.iter().filter_map(|s| s.committee()).collect();
         let subcommittees: BTreeSet<_> = selected.iter().filter_map(|s| s.subcommittee()).collect();
@@ -174,7 +170,7 @@ impl Runner {
     /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
     /// subcommittee counts twice, as in the reference.
     fn selections_for_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
-        let (Some(task), Some(proof)) = (self.pre.expected.task(id), self.proofs.get(&id).copied()) else {
+        let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
         };
         let validator = id.validator;
@@ -214,7 +210,7 @@ impl Runner {
     }
 
     fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
-        if self.pre.expected.distinct().is_subset(&self.unselected) {
+        if self.pre_expected.distinct().is_subset(&self.unselected) {
             self.end_before_consensus(out);
         } else {
             self.end_if_all_operators_sent(out);
@@ -224,9 +220,9 @@ impl Runner {
     /// A committee of which everybody was heard, and nobody was selected, waits for nothing more. If somebody was, and only the
     /// beacon node failed, others may still decide. Whoever is selected by a proof on the crypto pool is not known yet.
     fn end_if_all_operators_sent(&mut self, out: &mut Vec<Effect>) {
-        let members = self.setup.committee.members();
+        let members = self.setup.common.committee.members();
         let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
-        if nobody && members.iter().all(|member| self.seen.contains(member)) {
+        if nobody && members.iter().all(|member| self.proof_senders.contains(member)) {
             self.end_before_consensus(out);
         }
     }

@@ -41,12 +41,9 @@ impl Runner {
         runner.begun = true;
         runner.consensus = Consensus::restore(progress.controller, slot, progress.running);
         let tasks = pre_tasks::pre_consensus_tasks(&runner.plan, &runner.setup);
-        runner.pre.expected = ExpectedSignatures::new(tasks, &runner.setup.domains);
-        for (side, held) in [(&mut runner.pre, progress.pre), (&mut runner.post, progress.post)] {
-            for (id, signer, signature) in held {
-                side.exchange.put_back(id, signer, signature);
-            }
-        }
+        runner.pre_expected = ExpectedSignatures::new(tasks, &runner.setup.domains);
+        runner.pre.restore(progress.pre);
+        runner.post.restore(progress.post);
         if let Some(bytes) = progress.decided_value {
             let decision = decided::read(&runner.plan, &runner.setup, &bytes)?;
             runner.store_decision(decision);

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use qbft::{Committee, Config, Controller, INSTANCE_CAPACITY, Leader, ValueCheck, VerifySigner};
+use qbft::{Controller, ValueCheck};
 use types::beacon::{ValidatorRegistration, VoluntaryExit};
 use types::{
-    AggregatorCommitteeDuty, BeaconFork, BeaconRole, CommitteeId, DomainType, Epoch, MessageId,
-    PartialSignatureType, PresetName, PublicKeyBytes, Round, RunnerRole, Slot, SsvFork, ValidatorDuty,
+    AggregatorCommitteeDuty, BeaconFork, BeaconRole, Epoch, MessageId, PartialSignatureType, PresetName,
+    PublicKeyBytes, RunnerRole, Slot, ValidatorDuty,
 };
 
 use super::check::{AggregationCheck, DutyCheck};
@@ -14,8 +14,8 @@ use super::decided;
 use super::object::Domains;
 use super::request::ShareTask;
 use super::selection::Selection;
-use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
+use crate::setup::CommonSetup;
 
 /// What the duty is.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -141,23 +141,8 @@ pub struct ValueCheckContext {
 /// Everything about the committee, the forks and the network that the duty needs.
 #[derive(Debug, Clone)]
 pub struct RunnerSetup {
-    /// The SSV fork of the duty's epoch; it does not change during the duty.
-    pub fork: SsvFork,
-    /// The domain of that fork.
-    pub domain: DomainType,
-    /// The name of the committee.
-    pub committee_id: CommitteeId,
-    /// Its operators, and which one is this node.
-    pub committee: Committee,
-    /// Who proposes, by that fork's formula.
-    pub leader: Arc<dyn Leader>,
-    /// Verifies RSA signatures inside messages.
-    pub verifier: Arc<dyn VerifySigner>,
-    /// The round at which consensus stops.
-    pub cut_off: Round,
-    /// Public keys of the validators in the duty, and of their shares: of exactly one for the duty of one validator, of all that
-    /// the committee serves for its aggregation.
-    pub keys: Arc<CommitteeKeys>,
+    /// The SSV fork, the operator committee and the validators' keys.
+    pub common: CommonSetup,
     /// What beacon domains are made of.
     pub domains: Domains,
     /// Sizes of the beacon containers.
@@ -178,8 +163,8 @@ impl RunnerSetup {
     pub fn message_id(&self, plan: &Plan) -> MessageId {
         let executor: Option<&PublicKeyBytes> = plan.validator().map(|duty| &duty.public_key);
         match executor {
-            Some(key) => MessageId::validator(self.domain, plan.role(), key),
-            None => MessageId::committee(self.domain, plan.role(), &self.committee_id),
+            Some(key) => MessageId::validator(self.common.domain, plan.role(), key),
+            None => MessageId::committee(self.common.domain, plan.role(), &self.common.committee_id),
         }
     }
 
@@ -189,7 +174,7 @@ impl RunnerSetup {
         match plan.validator() {
             None => Arc::new(AggregationCheck { preset: self.preset, beacon_fork: self.beacon_fork }),
             Some(duty) => Arc::new(DutyCheck {
-                fork: self.fork,
+                fork: self.common.fork,
                 beacon_fork: self.beacon_fork,
                 preset: self.preset,
                 role: plan.beacon_role(),
@@ -211,22 +196,6 @@ impl RunnerSetup {
 
     pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {
         Epoch(slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0))
-    }
-
-    pub(super) fn controller(&self, id: MessageId) -> Controller {
-        Controller::new(self.qbft_config(), id)
-    }
-
-    /// The configuration of its consensus.
-    #[must_use]
-    pub fn qbft_config(&self) -> Config {
-        Config {
-            committee: self.committee.clone(),
-            leader: Arc::clone(&self.leader),
-            verifier: Arc::clone(&self.verifier),
-            cut_off: self.cut_off,
-            capacity: INSTANCE_CAPACITY,
-        }
     }
 }
 

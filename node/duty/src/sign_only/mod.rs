@@ -31,12 +31,12 @@ use types::{
     SsvFork, ValidatorDuty,
 };
 
-use crate::answer::Withheld;
 use crate::collector::SignatureId;
 use crate::recombine::CommitteeKeys;
 use crate::refusal::Refusal;
 use crate::runner::{Domains, ShareObject};
-use crate::signature_exchange::{SignatureExchange, quorum_size};
+use crate::signature_exchange::SignatureExchange;
+use crate::step::Stage;
 
 /// Different preferences that gossip takes of one operator for a proposal.
 pub const MAX_PREFERENCES: usize = 4;
@@ -86,9 +86,7 @@ pub struct SignOnly {
     submitted: BTreeSet<SignatureId>,
     parts: SignatureExchange,
     /// The vote or the preferences that each operator signed last, to tell who disagrees.
-    seen: BTreeMap<OperatorId, SignatureId>,
-    withheld: Option<Withheld>,
-    saw_invalid: bool,
+    last_signed: BTreeMap<OperatorId, SignatureId>,
     ended: bool,
     /// The slot is over.
     is_over: bool,
@@ -117,9 +115,10 @@ impl SignOnly {
         if setup.keys.get(duty.validator_index).is_none() {
             return Err(RefusalCode::NoValidatorShares.into());
         }
-        let quorum = quorum_size(&setup.committee);
+
         Ok(Self {
             id: MessageId::validator(setup.domain, role, &duty.public_key),
+            parts: SignatureExchange::new(Stage::Pre, &setup.committee, per_signer, &setup.keys),
             setup,
             duty,
             objects,
@@ -128,10 +127,7 @@ impl SignOnly {
             asked: Vec::new(),
             signed: BTreeMap::new(),
             submitted: BTreeSet::new(),
-            parts: SignatureExchange::new(quorum, per_signer),
-            seen: BTreeMap::new(),
-            withheld: None,
-            saw_invalid: false,
+            last_signed: BTreeMap::new(),
             ended: false,
             is_over: false,
         })

@@ -3,6 +3,7 @@
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
 use super::{MAX_PREFERENCES, RequestedObject, SignOnly};
+use crate::acceptance::validate_envelope;
 use crate::answer::{SubmitError, Withheld};
 use crate::bundle;
 use crate::collector::SignatureId;
@@ -33,29 +34,21 @@ impl SignOnly {
             Input::Begin if self.objects.is_empty() => {
                 self.fetching = true;
                 out.push(Effect::FetchPayloadAttestationData);
-                Ok(())
             }
-            Input::Begin => self.begin(self.objects.clone(), out),
+            Input::Begin => self.begin(self.objects.clone(), out)?,
             Input::PayloadAttestationData(Some(data)) => {
-                self.begin(vec![ShareObject::PayloadAttestation(data)], out)
+                self.begin(vec![ShareObject::PayloadAttestation(data)], out)?;
             }
-            Input::PayloadAttestationData(None) => {
-                self.end(End::NotSelected, out);
-                Ok(())
-            }
-            Input::ObjectsSigned(answers) => self.on_signed(&answers, out),
-            Input::Message(message) => self.on_message(&message, out),
-            Input::Recombined { results, .. } => self.on_recombined(results, out),
-            Input::Submitted { ids, result } => {
-                self.on_submitted(&ids, result, out);
-                Ok(())
-            }
+            Input::PayloadAttestationData(None) => self.end(End::NotSelected, out),
+            Input::ObjectsSigned(answers) => self.on_signed(&answers, out)?,
+            Input::Message(message) => self.on_message(&message, out)?,
+            Input::Recombined { results, .. } => self.on_recombined(results, out)?,
+            Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
             Input::GiveUp => {
                 if !std::mem::replace(&mut self.is_over, true) {
                     self.report_disagreements(out);
                 }
                 self.fail_pending(out);
-                Ok(())
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
@@ -65,8 +58,9 @@ impl SignOnly {
             | Input::CommitteeDutySigned(_)
             | Input::CommitteeDutySubmitted { .. }
             | Input::Fetched(_)
-            | Input::Signed { .. } => Ok(()),
+            | Input::Signed { .. } => {}
         }
+        Ok(())
     }
 
     fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
@@ -116,35 +110,27 @@ impl SignOnly {
                 continue;
             };
             match signature {
-                Ok(signature) => entries.push((asked.kind, bundle::entry(signer, asked.id, *signature))),
-                Err(withheld) => self.withheld = Some(*withheld),
+                Ok(signature) => entries.push((asked.kind, bundle::new_entry(signer, asked.id, *signature))),
+                Err(withheld) => self.parts.withheld = Some(*withheld),
             }
         }
         for kind in KINDS {
             let of_kind: Vec<_> =
                 entries.iter().filter(|(other, _)| *other == kind).map(|(_, entry)| *entry).collect();
             if !of_kind.is_empty() {
-                let (fork, slot) = (self.setup.fork, self.duty.slot);
-                let head = bundle::Head { fork, id: self.id, kind, slot };
-                out.push(Effect::Broadcast(bundle::close(&head, of_kind)?));
+                let message = bundle::encode(self.setup.fork, self.id, kind, self.duty.slot, of_kind)?;
+                out.push(Effect::Broadcast(message));
             }
         }
         Ok(())
     }
 
     fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        message.validate()?;
-        let id = message.ssv_message.msg_id;
-        if id.role() != self.id.role() {
-            return Err(Refusal::WrongRole);
-        }
-        if id.validator_key() != self.duty.public_key {
-            return Err(Refusal::ForeignValidator);
-        }
+        validate_envelope(message, self.id)?;
         if message.ssv_message.msg_type != MsgType::PartialSignature {
             return Err(Refusal::UnknownType);
         }
-        let (signer, bundle) = bundle::open(message)?;
+        let (signer, bundle) = bundle::decode(message)?;
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         let is_known = match bundle.msg_type {
             PartialSignatureType::PayloadAttestation => is_payload_attestation,
@@ -164,16 +150,13 @@ impl SignOnly {
             return Err(Refusal::WrongPhase);
         }
         bundle::check_slot(&bundle, self.duty.slot)?;
-        if !self.setup.committee.contains(signer) {
-            return Err(Refusal::ForeignSigner);
-        }
-        if bundle.messages.iter().any(|entry| entry.validator_index != self.duty.validator_index) {
-            return Err(RefusalCode::UnknownValidatorIndex.into());
-        }
+        bundle::check_signer(&self.setup.committee, signer)?;
+        bundle::check_validator(&bundle, self.duty.validator_index)?;
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
-            self.seen.extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
+            self.last_signed
+                .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
         }
-        let quorate = self.parts.count(signer, &bundle.messages, &self.setup.keys, out);
+        let quorate = self.parts.insert_bundle(signer, &bundle, out);
         self.recombine(quorate, out);
         Ok(())
     }
@@ -186,17 +169,17 @@ impl SignOnly {
                 && !self.submitted.contains(id)
         });
         if !ids.is_empty() {
-            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.tasks(ids) });
+            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.recombine_tasks(ids) });
         }
     }
 
     /// # Errors
     /// 32 if any did not verify, whatever became of the others.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let SortedResults { whole, failed, retry } = self.parts.sort(results, out);
-        self.saw_invalid |= !failed.is_empty();
+        let SortedResults { verified, failed, retry } = self.parts.sort_results(results, out);
+
         for kind in KINDS {
-            let objects: Vec<_> = whole
+            let objects: Vec<_> = verified
                 .iter()
                 .filter_map(|(id, signature)| self.take_for_submission(kind, *id, *signature))
                 .collect();
@@ -247,7 +230,7 @@ impl SignOnly {
     fn report_disagreements(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
-        for (&operator, &id) in &self.seen {
+        for (&operator, &id) in &self.last_signed {
             let agrees = id == ours.id || self.parts.collector().signature(ours.id, operator).is_some();
             if !agrees && !self.signed.contains_key(&id) {
                 out.push(Effect::Disagrees { operator, id });
@@ -274,12 +257,12 @@ impl SignOnly {
         if self.submitted.contains(&main.id) {
             return FailureReason::SubmissionUnanswered;
         }
-        if self.saw_invalid {
+        if self.parts.saw_invalid {
             FailureReason::PreSignaturesInvalid
-        } else if self.seen.len() >= quorum_size(&self.setup.committee) {
+        } else if self.last_signed.len() >= quorum_size(&self.setup.committee) {
             FailureReason::PreSignaturesDisagree
         } else {
-            self.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
+            self.parts.withheld.map_or(FailureReason::PreSignaturesMissing, Withheld::reason)
         }
     }
 }

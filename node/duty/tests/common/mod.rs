@@ -13,9 +13,9 @@ use crypto::bls::{SecretKey, sign};
 use crypto::threshold::CoefficientCache;
 use duty::committee::Progress;
 use duty::{
-    AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, Input, LocalAttestationData,
-    Outcome, Setup, SignRequest, Signed, SignedObject, SigningObject, SubmitError, Watermark, Withheld,
-    recombine,
+    AnyBeaconVote, AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Effect, Input,
+    LocalAttestationData, Outcome, Setup, SignRequest, Signed, SignedObject, SigningObject, SubmitError,
+    Watermark, Withheld, recombine,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller, RoundRobin};
 use rand_chacha::ChaCha20Rng;
@@ -140,14 +140,16 @@ impl Sim {
         let keys: Arc<CommitteeKeys> = Arc::new(keys.into_iter().collect());
         let (attester_domain, sync_domain) = (BeaconDomain([1; 32]), BeaconDomain([7; 32]));
         let setup = |own| Setup {
-            fork: SsvFork::Alan,
-            domain: DomainType([0, 0, 4, 2]),
-            committee_id: CommitteeId::of(&operators),
-            committee: Committee::new(own, operators.clone(), thresholds),
-            leader: Arc::new(RoundRobin::new(operators.clone(), None)),
-            verifier: Arc::new(Tag),
-            cut_off: CUT_OFF_ROUND,
-            keys: Arc::clone(&keys),
+            common: CommonSetup {
+                fork: SsvFork::Alan,
+                domain: DomainType([0, 0, 4, 2]),
+                committee_id: CommitteeId::of(&operators),
+                committee: Committee::new(own, operators.clone(), thresholds),
+                leader: Arc::new(RoundRobin::new(operators.clone(), None)),
+                verifier: Arc::new(Tag),
+                cut_off: CUT_OFF_ROUND,
+                keys: Arc::clone(&keys),
+            },
             attester_domain,
             sync_domain,
             attestation_index,
@@ -309,7 +311,7 @@ impl Sim {
     /// The consensus of the committee's earlier slots up to `height`, as a node has it.
     pub fn earlier(&self, place: usize, height: Slot) -> Controller {
         let setup = &self.setups[place];
-        Controller::restore(Arc::new(setup.qbft_config()), setup.message_id(), height, Vec::new())
+        Controller::restore(Arc::new(setup.common.qbft_config()), setup.message_id(), height, Vec::new())
     }
 
     /// A node's runner for the same duty at `slot`, after the consensus of earlier ones.

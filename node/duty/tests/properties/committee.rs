@@ -5,8 +5,8 @@ use std::sync::Arc;
 use duty::collector::Collector;
 use duty::committee::Progress;
 use duty::{
-    AttestationIndex, CommitteeRunner, Effect, Input, LocalAttestationData, Milestone, Setup, SignRequest,
-    Signed, SigningObject, Watermark,
+    AttestationIndex, CommitteeRunner, CommonSetup, Effect, Input, LocalAttestationData, Milestone, Setup,
+    SignRequest, Signed, SigningObject, Watermark,
 };
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::signing::{BeaconDomain, signing_root};
@@ -28,14 +28,16 @@ pub struct Attesting {
 
 fn setup(fork: SsvFork, own: Own) -> Setup {
     Setup {
-        fork,
-        domain: DomainType([0, 0, 4, 2]),
-        committee_id: STANDING.committee_id,
-        committee: Committee::new(own.operator, STANDING.operators.clone(), STANDING.thresholds),
-        leader: Arc::clone(&STANDING.leader),
-        verifier: Arc::new(Tag),
-        cut_off: CUT_OFF_ROUND,
-        keys: Arc::clone(&STANDING.keys),
+        common: CommonSetup {
+            fork,
+            domain: DomainType([0, 0, 4, 2]),
+            committee_id: STANDING.committee_id,
+            committee: Committee::new(own.operator, STANDING.operators.clone(), STANDING.thresholds),
+            leader: Arc::clone(&STANDING.leader),
+            verifier: Arc::new(Tag),
+            cut_off: CUT_OFF_ROUND,
+            keys: Arc::clone(&STANDING.keys),
+        },
         attester_domain: ATTESTER,
         sync_domain: SYNC,
         attestation_index: AttestationIndex::Zero,

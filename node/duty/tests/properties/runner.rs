@@ -7,7 +7,7 @@ use duty::runner::{
     Claim as Selected, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner,
     RunnerSetup, Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
-use duty::{Effect, Input, Milestone, Stage};
+use duty::{CommonSetup, Effect, Input, Milestone, Stage};
 use qbft::{CUT_OFF_ROUND, Committee, Controller};
 use types::beacon::{AnyContribution, AnyContributionAndProof, AnyProposedBlock};
 use types::{BeaconFork, DomainType, Epoch, PresetName, Slot, SsvFork};
@@ -141,21 +141,23 @@ fn submit(submission: &Submission, rng: &mut Rng) -> Done {
 
 pub fn setup(recipe: &Recipe, own: Own) -> RunnerSetup {
     RunnerSetup {
-        fork: recipe.fork,
-        domain: DomainType([0, 0, 4, 2]),
-        committee_id: STANDING.committee_id,
-        committee: Committee::new(own.operator, STANDING.operators.clone(), STANDING.thresholds),
-        leader: Arc::clone(&STANDING.leader),
-        verifier: Arc::new(Tag),
-        cut_off: CUT_OFF_ROUND,
-        keys: Arc::clone(match &recipe.plan {
-            Plan::AggregatorCommittee(_) => &STANDING.keys,
-            Plan::Proposal(_)
-            | Plan::Aggregation(_)
-            | Plan::Contribution(_)
-            | Plan::Registration(..)
-            | Plan::Exit(..) => &STANDING.first_keys,
-        }),
+        common: CommonSetup {
+            fork: recipe.fork,
+            domain: DomainType([0, 0, 4, 2]),
+            committee_id: STANDING.committee_id,
+            committee: Committee::new(own.operator, STANDING.operators.clone(), STANDING.thresholds),
+            leader: Arc::clone(&STANDING.leader),
+            verifier: Arc::new(Tag),
+            cut_off: CUT_OFF_ROUND,
+            keys: Arc::clone(match &recipe.plan {
+                Plan::AggregatorCommittee(_) => &STANDING.keys,
+                Plan::Proposal(_)
+                | Plan::Aggregation(_)
+                | Plan::Contribution(_)
+                | Plan::Registration(..)
+                | Plan::Exit(..) => &STANDING.first_keys,
+            }),
+        },
         domains: Domains::default(),
         preset: PresetName::Mainnet,
         beacon_fork: recipe.beacon_fork,

@@ -106,7 +106,7 @@ fn a_committee_looks_at_its_id_and_its_slot_first() {
     let mut world = begun(&COMMITTEE);
     let kind = world.plan.pre_type();
     let foreign = types::CommitteeId([9; 32]);
-    let (domain, ours) = (world.setups[0].domain, world.setups[0].committee_id);
+    let (domain, ours) = (world.setups[0].common.domain, world.setups[0].common.committee_id);
     let mut message = bundle(&world, kind, Slot(1), &[(100, WRONG)]);
     assert_eq!(world.refusal(0, message.clone()), Some(20));
     message.ssv_message.msg_id = MessageId::committee(domain, RunnerRole::Proposer, &foreign);
@@ -146,7 +146,7 @@ fn a_decided_value_without_its_consensus() {
 #[test]
 fn strangers_are_refused_whatever_they_sign() {
     let mut world = begun(&PROPOSAL);
-    let committee: &Committee = &world.setups[0].committee;
+    let committee: &Committee = &world.setups[0].common.committee;
     assert!(!committee.contains(types::OperatorId(5)));
     let mut message = bundle(&world, PartialSignatureType::Randao, SLOT, &[(100, WRONG)]);
     message.operator_ids = List::new(vec![types::OperatorId(5)]).unwrap();
@@ -169,7 +169,7 @@ fn the_duty_of_one_validator_takes_one_share() {
     let made = |recipe: &Recipe, indices: &[u64]| {
         let world = World::new(1, recipe, &[Conduct::Honest; 4]);
         let mut setup = world.setups[0].clone();
-        setup.keys = of(indices);
+        setup.common.keys = of(indices);
         Runner::new(setup, world.plan, PreviousDuty::default()).err()
     };
     let nobody: Refusal = RefusalCode::NoValidatorShares.into();

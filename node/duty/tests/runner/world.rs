@@ -10,7 +10,7 @@ use duty::runner::{
     Claim, Domains, Fetch, Fetched, Plan, PreviousDuty, Progress, ProposalForm, Runner, RunnerSetup,
     Selection, ShareObject, ShareRequest, Submission, ValueCheckContext,
 };
-use duty::{CommitteeKeys, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
+use duty::{CommitteeKeys, CommonSetup, Effect, Input, Outcome, Stage, SubmitError, Withheld, recombine};
 use qbft::{CUT_OFF_ROUND, Committee, RoundRobin};
 use rand_chacha::ChaCha20Rng;
 use rand_chacha::rand_core::{RngCore, SeedableRng};
@@ -139,14 +139,16 @@ impl World {
         let keys: Arc<CommitteeKeys> =
             Arc::new(keys.into_iter().filter(|(index, _)| in_duty(*index)).collect());
         let setup = |own| RunnerSetup {
-            fork: recipe.fork,
-            domain: DomainType([0, 0, 4, 2]),
-            committee_id: CommitteeId::of(&operators),
-            committee: Committee::new(own, operators.clone(), thresholds),
-            leader: Arc::new(RoundRobin::new(operators.clone(), None)),
-            verifier: Arc::new(Tag),
-            cut_off: CUT_OFF_ROUND,
-            keys: Arc::clone(&keys),
+            common: CommonSetup {
+                fork: recipe.fork,
+                domain: DomainType([0, 0, 4, 2]),
+                committee_id: CommitteeId::of(&operators),
+                committee: Committee::new(own, operators.clone(), thresholds),
+                leader: Arc::new(RoundRobin::new(operators.clone(), None)),
+                verifier: Arc::new(Tag),
+                cut_off: CUT_OFF_ROUND,
+                keys: Arc::clone(&keys),
+            },
             domains: Domains::default(),
             preset: PresetName::Mainnet,
             beacon_fork: recipe.beacon_fork,
@@ -156,7 +158,7 @@ impl World {
         };
         let setups: Vec<_> = operators.iter().map(|id| setup(*id)).collect();
         let nodes = setups.iter().zip(conducts).zip(shares).map(|((setup, conduct), shares)| Node {
-            id: setup.committee.own(),
+            id: setup.common.committee.own(),
             conduct: *conduct,
             machine: Runner::new(setup.clone(), plan_of(*conduct, &plan), PreviousDuty::default()).unwrap(),
             refused: Vec::new(),
@@ -190,7 +192,7 @@ impl World {
 
     /// The place of who proposes in a round.
     pub fn leader(&self, round: Round) -> usize {
-        let leader = self.setups[0].leader.leader(SLOT, round);
+        let leader = self.setups[0].common.leader.leader(SLOT, round);
         self.nodes.iter().position(|node| node.id == leader).unwrap()
     }
 

@@ -16,7 +16,7 @@ use duty::runner::{
     Claim, Domains, Fetched, Plan, PreviousDuty, ProposalForm, RunnerSetup, Selection, Submission,
     ValueCheckContext,
 };
-use duty::{CommitteeKeys, Effect, Runner, recombine};
+use duty::{CommitteeKeys, CommonSetup, Effect, Runner, recombine};
 use operator::block_rounds::cut_off;
 use qbft::{Committee, ProcessingMessage, RoundRobin};
 use rand::SeedableRng;
@@ -73,14 +73,16 @@ impl Operators {
         members.sort_unstable();
         let operator = |own| {
             let setup = RunnerSetup {
-                fork: SsvFork::Alan,
-                domain: DomainType([0, 0, 4, 2]),
-                committee_id: CommitteeId::of(&members),
-                committee: Committee::new(own, members.clone(), Thresholds::of_size(4)),
-                leader: Arc::new(RoundRobin::new(members.clone(), None)),
-                verifier: Arc::new(Tag),
-                cut_off: cut_off(&CHAIN, RunnerRole::Proposer, SLOT),
-                keys: Arc::clone(&keys),
+                common: CommonSetup {
+                    fork: SsvFork::Alan,
+                    domain: DomainType([0, 0, 4, 2]),
+                    committee_id: CommitteeId::of(&members),
+                    committee: Committee::new(own, members.clone(), Thresholds::of_size(4)),
+                    leader: Arc::new(RoundRobin::new(members.clone(), None)),
+                    verifier: Arc::new(Tag),
+                    cut_off: cut_off(&CHAIN, RunnerRole::Proposer, SLOT),
+                    keys: Arc::clone(&keys),
+                },
                 domains: Domains::default(),
                 preset: PresetName::Mainnet,
                 beacon_fork: BeaconFork::Capella,

@@ -8,7 +8,7 @@ use duty::runner::{
     ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnly};
-use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, Refusal, Runner, Setup};
+use duty::{AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Refusal, Runner, Setup};
 use qbft::RoundRobin;
 use types::beacon::gloas::preferences::{BuilderRequestAuth, ProposerPreferences};
 use types::rules::ChainRules;
@@ -177,12 +177,22 @@ impl RunnerFactory<'_> {
         qbft::Committee::new(self.own, members, thresholds)
     }
 
-    fn verifier(&self) -> Arc<dyn qbft::VerifySigner> {
-        Arc::<qbft::CommitteeKeys>::clone(&self.committee.keys)
+    /// Returns the fork, committee and keys with which a duty of this role and slot runs.
+    fn common_setup(&self, role: RunnerRole, slot: Slot, keys: Arc<CommitteeKeys>) -> CommonSetup {
+        CommonSetup {
+            fork: self.rules.network.fork_at(slot),
+            domain: self.rules.network.domain_at(slot),
+            committee_id: self.committee.id,
+            committee: self.members(),
+            leader: self.leader(),
+            verifier: Arc::<qbft::CommitteeKeys>::clone(&self.committee.keys),
+            cut_off: deadlines::cut_off(self.rules, role, slot),
+            keys,
+        }
     }
 
     fn committee_duty_setup(&self, keys: Arc<CommitteeKeys>) -> Setup {
-        let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(self.slot));
+        let epoch = self.rules.network.epoch_of(self.slot);
         let fork = self.rules.beacon.fork_at(epoch);
         let attestation_index = match (fork.is_gloas(), fork.has_electra_attestations()) {
             (true, _) => AttestationIndex::Decided,
@@ -190,14 +200,7 @@ impl RunnerFactory<'_> {
             (false, false) => AttestationIndex::OfDuty,
         };
         Setup {
-            fork: network.fork_at(self.slot),
-            domain: network.domain_at(self.slot),
-            committee_id: self.committee.id,
-            committee: self.members(),
-            leader: self.leader(),
-            verifier: self.verifier(),
-            cut_off: deadlines::cut_off(self.rules, RunnerRole::Committee, self.slot),
-            keys,
+            common: self.common_setup(RunnerRole::Committee, self.slot, keys),
             attester_domain: self.rules.beacon.domain(BeaconDomainType::Attester, epoch),
             sync_domain: self.rules.beacon.domain(BeaconDomainType::SyncCommittee, epoch),
             attestation_index,
@@ -214,14 +217,7 @@ impl RunnerFactory<'_> {
     ) -> RunnerSetup {
         let (network, epoch) = (&self.rules.network, self.rules.network.epoch_of(slot));
         RunnerSetup {
-            fork: network.fork_at(slot),
-            domain: network.domain_at(slot),
-            committee_id: self.committee.id,
-            committee: self.members(),
-            leader: self.leader(),
-            verifier: self.verifier(),
-            cut_off: deadlines::cut_off(self.rules, role, slot),
-            keys,
+            common: self.common_setup(role, slot, keys),
             domains: domains(self.rules, epoch),
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),

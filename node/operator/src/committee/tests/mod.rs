@@ -35,7 +35,7 @@ use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
 use duty::{
-    AttestationIndex, CommitteeKeys, CommitteeRunner, Effect, End, LocalAttestationData, Setup,
+    AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Effect, End, LocalAttestationData, Setup,
     ValidatorKeys, Warning,
 };
 use journal::DutyLog;
@@ -294,15 +294,17 @@ impl World {
         let rules = self.context.clock.rules();
         let epoch = rules.network.epoch_of(self.slot);
         Setup {
-            fork: SsvFork::Alan,
-            domain: rules.network.domain_at(self.slot),
-            committee_id: id(),
-            committee: qbft::Committee::new(self.own, members(), Thresholds::of_size(4)),
-            leader: Arc::new(qbft::RoundRobin::new(members(), None)),
-            verifier: Arc::<qbft::CommitteeKeys>::clone(&listed(&self.rsa).keys)
-                as Arc<dyn qbft::VerifySigner>,
-            cut_off: rules.network.timeouts.cutoff_round,
-            keys,
+            common: CommonSetup {
+                fork: SsvFork::Alan,
+                domain: rules.network.domain_at(self.slot),
+                committee_id: id(),
+                committee: qbft::Committee::new(self.own, members(), Thresholds::of_size(4)),
+                leader: Arc::new(qbft::RoundRobin::new(members(), None)),
+                verifier: Arc::<qbft::CommitteeKeys>::clone(&listed(&self.rsa).keys)
+                    as Arc<dyn qbft::VerifySigner>,
+                cut_off: rules.network.timeouts.cutoff_round,
+                keys,
+            },
             attester_domain: rules.beacon.domain(BeaconDomainType::Attester, epoch),
             sync_domain: rules.beacon.domain(BeaconDomainType::SyncCommittee, epoch),
             attestation_index: AttestationIndex::Zero,
@@ -332,9 +334,9 @@ impl World {
             validator_sync_committee_indices: List::empty(),
         };
         let epoch = self.context.clock.rules().network.epoch_of(self.slot);
-        self.context.ledger.schedule(epoch, setup.committee_id, std::slice::from_ref(&duty));
+        self.context.ledger.schedule(epoch, setup.common.committee_id, std::slice::from_ref(&duty));
         let duty = CommitteeDuty { slot: self.slot, validator_duties: vec![duty] };
-        let keys = Arc::clone(&setup.keys);
+        let keys = Arc::clone(&setup.common.keys);
         let machine = DutyRunner::Committee(Box::new(CommitteeRunner::new(setup, duty).unwrap()));
         Assignment::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
     }

@@ -65,7 +65,8 @@ impl Voter {
     }
 
     pub(super) fn assignment(&self, world: &World) -> Assignment {
-        let setup = Setup { committee_id: self.committee, ..world.setup(Arc::clone(&self.keys)) };
+        let mut setup = world.setup(Arc::clone(&self.keys));
+        setup.common.committee_id = self.committee;
         world.assignment_of(setup, self.index, self.signer)
     }
 

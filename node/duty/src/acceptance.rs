@@ -1,0 +1,117 @@
+//! How [`CommitteeRunner`](crate::CommitteeRunner) and [`Runner`](crate::Runner) accept a message: the checks
+//! that do not depend on the duty, and the buffering of messages that arrive too early.
+//!
+//! The order of the checks decides the refusal code, and is that of ssv-spec (`ssv/validator.go`,
+//! `ssv/committee.go`).
+
+use qbft::ProcessingMessage;
+use types::{
+    MessageId, MsgType, OperatorId, PartialSignatureMessages, RefusalCode, RunnerRole, SignedSsvMessage, Slot,
+};
+
+use crate::bundle;
+use crate::consensus::{self, ConsensusStep, Decided};
+use crate::refusal::Refusal;
+use crate::step::{Effect, Step};
+use crate::waiting::EarlyMessages;
+
+/// A duty runner that takes part in QBFT. The provided methods validate, route and buffer its messages.
+pub(crate) trait ConsensusRunner {
+    /// Returns the message id and the slot of the runner's duty.
+    fn message_id_and_slot(&self) -> (MessageId, Slot);
+
+    /// Returns the buffer of early messages, or `None` once the duty has ended and nothing is retried.
+    fn early_messages(&mut self) -> Option<&mut EarlyMessages>;
+
+    /// Handles a well-formed QBFT message that is addressed to this runner.
+    fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+
+    /// Handles a well-formed bundle of partial signatures that is addressed to this runner.
+    fn on_partial_signatures(
+        &mut self,
+        signer: OperatorId,
+        bundle: &PartialSignatureMessages,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal>;
+
+    /// Handles the value that QBFT decided.
+    fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+
+    /// Runs the handler of one input. Unless it refuses the input, the buffered messages are retried until
+    /// none of them is accepted any more.
+    fn run_step(&mut self, handle: impl FnOnce(&mut Self, &mut Vec<Effect>) -> Result<(), Refusal>) -> Step {
+        let mut effects = Vec::new();
+        let refusal = handle(self, &mut effects).err();
+        let mut progressed = refusal.is_none();
+        while progressed && let Some(early) = self.early_messages() {
+            progressed = false;
+            for message in early.take() {
+                progressed |= self.on_message(message, &mut effects).is_ok();
+            }
+        }
+        Step { effects, refusal }
+    }
+
+    /// Handles a message, and buffers it if it was refused only for arriving too early.
+    fn on_message(&mut self, message: SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        let result = self.validate_and_route(&message, out);
+        if result.as_ref().is_err_and(Refusal::is_retryable)
+            && let Some(early) = self.early_messages()
+        {
+            early.push(qbft::without_unused_full_data(message));
+        }
+        result
+    }
+
+    /// Validates and decodes a message, and passes it to the handler of its type.
+    fn validate_and_route(
+        &mut self,
+        message: &SignedSsvMessage,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal> {
+        let (id, slot) = self.message_id_and_slot();
+        validate_envelope(message, id)?;
+        if message.ssv_message.data.is_empty() {
+            return Err(Refusal::Empty);
+        }
+        // In ssv-spec a committee has one runner per slot, and looks it up before any other check of the slot.
+        let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
+        match message.ssv_message.msg_type {
+            MsgType::Consensus => match consensus::decode(message)? {
+                message if has_no_runner(message.qbft().height) => Err(RefusalCode::NoRunnerForSlot.into()),
+                message => self.on_consensus(message, out),
+            },
+            MsgType::PartialSignature => match bundle::decode(message)? {
+                (_, bundle) if has_no_runner(bundle.slot) => Err(RefusalCode::NoRunnerForSlot.into()),
+                (signer, bundle) => self.on_partial_signatures(signer, &bundle, out),
+            },
+            MsgType::Dkg | MsgType::Other(_) => Err(Refusal::UnknownType),
+        }
+    }
+
+    /// Appends the effects of a QBFT step to `out`, and handles a decision among them.
+    fn apply(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        step.apply(out, |decided, out| self.on_decided(decided, out))
+    }
+}
+
+/// Checks that a message is well-formed, and has the role and the committee or validator of `expected`.
+/// As in ssv-spec, a committee id is compared before the role, and a validator's key after it.
+pub(crate) fn validate_envelope(message: &SignedSsvMessage, expected: MessageId) -> Result<(), Refusal> {
+    message.validate()?;
+    let id = message.ssv_message.msg_id;
+    match is_addressed_by_committee(expected) {
+        true if id.committee_id() != expected.committee_id() => {
+            Err(RefusalCode::MessageIdCommitteeIdMismatch.into())
+        }
+        true if id.role() != expected.role() => Err(RefusalCode::CommitteeWrongRole.into()),
+        false if id.role() != expected.role() => Err(Refusal::WrongRole),
+        false if id.validator_key() != expected.validator_key() => Err(Refusal::ForeignValidator),
+        true | false => Ok(()),
+    }
+}
+
+/// Returns `true` if the message id holds a committee id, and `false` if it holds a validator's public key.
+const fn is_addressed_by_committee(id: MessageId) -> bool {
+    matches!(id.role(), RunnerRole::Committee | RunnerRole::AggregatorCommittee)
+}

@@ -1,0 +1,71 @@
+//! How the committee duty handles QBFT messages, partial signatures and the decided beacon vote.
+
+use qbft::ProcessingMessage;
+use types::{MessageId, OperatorId, PartialSignatureMessages, PartialSignatureType, RefusalCode, Slot};
+
+use super::CommitteeRunner;
+use crate::acceptance::ConsensusRunner;
+use crate::bundle;
+use crate::consensus::Decided;
+use crate::reason::FailureReason;
+use crate::refusal::Refusal;
+use crate::step::{Effect, Milestone};
+use crate::waiting::EarlyMessages;
+
+impl ConsensusRunner for CommitteeRunner {
+    fn message_id_and_slot(&self) -> (MessageId, Slot) {
+        (self.setup.message_id(), self.duty.slot)
+    }
+
+    fn early_messages(&mut self) -> Option<&mut EarlyMessages> {
+        (!self.is_finished()).then_some(&mut self.waiting)
+    }
+
+    fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        // A decided message is not followed before our start: checking its beacon vote needs attestation data.
+        let step = self.consensus.on_message(message, !self.is_finished(), false)?;
+        self.apply(step, out)
+    }
+
+    fn on_partial_signatures(
+        &mut self,
+        signer: OperatorId,
+        bundle: &PartialSignatureMessages,
+        out: &mut Vec<Effect>,
+    ) -> Result<(), Refusal> {
+        if bundle.msg_type != PartialSignatureType::PostConsensus {
+            return Err(Refusal::WrongPhase);
+        }
+        if !self.begun || self.is_finished() {
+            return Err(RefusalCode::NoRunningDuty.into());
+        }
+        let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
+        // Only a restored duty can have a decided value without these two.
+        if !self.consensus.is_started() {
+            return Err(RefusalCode::NoRunningConsensusInstance.into());
+        }
+        if !self.consensus.is_decided() {
+            return Err(RefusalCode::ConsensusInstanceNotDecided.into());
+        }
+        bundle::check_signer(&self.setup.common.committee, signer)?;
+        let mut quorate = self.post.insert_bundle(signer, bundle, out);
+        quorate.retain(|id| decision.expected.contains_key(id));
+        self.post.recombine(quorate, out);
+        Ok(())
+    }
+
+    /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is
+    /// not kept, so partial signatures of it are refused with 43, as in the reference.
+    fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+        let vote = self.decode_beacon_vote(&decided.message.full_data)?;
+        out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
+        if let Some(Err(refusal)) = self.check.as_ref().map(|check| check.judge(&vote)) {
+            self.blocked_by = Some(FailureReason::DecidedValueRefused);
+            return Err(qbft::Refusal::Value(refusal).into());
+        }
+        let request = self.store_decision(vote);
+        self.blocked_by = None;
+        out.push(Effect::SignCommitteeDuty(request));
+        Ok(())
+    }
+}
