@@ -118,14 +118,14 @@ impl BlockFetch<'_> {
         // If the chain has a block of this slot, the other operators decided and we missed their messages.
         let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_of(slot);
         while is_wanted() && unix_millis() < start.saturating_add(rules.network.slot_millis() / 2) {
-            let asked = unix_millis().saturating_sub(start);
+            let elapsed = unix_millis().saturating_sub(start);
             let request = BlockRequest {
                 graffiti: settings.graffiti,
                 boost: settings.boost(),
                 builders: context.builders_for(scope),
                 fee_recipient,
-                wait: Duration::from_millis(times.wait(asked)),
-                last_resort: Duration::from_millis(times.last_resort(asked)),
+                wait: Duration::from_millis(times.best_block_wait_millis(elapsed)),
+                last_resort: Duration::from_millis(times.local_fallback_millis(elapsed)),
                 ..BlockRequest::new(slot, randao)
             };
             match context.time_beacon_request(scope, Box::pin(context.beacon.produce_block(&request))).await {

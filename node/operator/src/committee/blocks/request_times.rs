@@ -27,7 +27,7 @@ pub(crate) struct BlockTimes {
     /// From the start of the slot until the best block so far is taken.
     deadline: u64,
     /// The same from the request.
-    patience: u64,
+    max_wait: u64,
     /// From the start of the slot until only a local block can still be in time.
     last_resort: u64,
     /// The least that a beacon node is given before that.
@@ -43,23 +43,23 @@ impl BlockTimes {
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
         // An operator without a relay begins its round as soon as it has a block, and gives the leader up when that round ends.
         let round = rules.timeouts.proposer_ms;
-        let patience = if settings.boost() == LOCAL {
+        let max_wait = if settings.boost() == LOCAL {
             building / 2
         } else {
             round.saturating_sub(round / CONSENSUS_ROUND_DIVISOR)
         };
         let last_resort = deadline.saturating_add(building);
-        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, patience, last_resort, round }
+        Self { delay: delay.min(deadline.saturating_sub(building)), deadline, max_wait, last_resort, round }
     }
 
     /// How long better blocks are waited for, when they are asked for so long after the start of the slot.
-    pub(crate) fn wait(self, asked: u64) -> u64 {
-        self.patience.min(self.deadline.saturating_sub(asked))
+    pub(crate) fn best_block_wait_millis(self, elapsed: u64) -> u64 {
+        self.max_wait.min(self.deadline.saturating_sub(elapsed))
     }
 
     /// How long a beacon node is given for its block, likewise.
-    pub(crate) fn last_resort(self, asked: u64) -> u64 {
-        self.round.max(self.last_resort.saturating_sub(asked))
+    pub(crate) fn local_fallback_millis(self, elapsed: u64) -> u64 {
+        self.round.max(self.last_resort.saturating_sub(elapsed))
     }
 }
 
@@ -83,19 +83,23 @@ mod tests {
 
     #[test]
     fn a_node_is_asked_again_only_a_second_before_the_attestations_and_never_within_a_round() {
-        let given =
-            |fork| [100, 1_000, 2_000].map(|asked| times(fork, &Proposals::default()).last_resort(asked));
+        let given = |fork| {
+            [100, 1_000, 2_000]
+                .map(|elapsed| times(fork, &Proposals::default()).local_fallback_millis(elapsed))
+        };
         assert_eq!(given(BeaconFork::Fulu), [2_900, 2_000, 1_500]);
         assert_eq!(given(BeaconFork::Gloas), [1_900, 1_500, 1_500]);
     }
 
     #[test]
     fn the_wait_ends_within_the_round_and_before_the_forks_deadline() {
-        let waits =
-            |fork| [100, 1_000, 2_000, 3_000].map(|asked| times(fork, &Proposals::default()).wait(asked));
+        let waits = |fork| {
+            [100, 1_000, 2_000, 3_000]
+                .map(|elapsed| times(fork, &Proposals::default()).best_block_wait_millis(elapsed))
+        };
         assert_eq!(waits(BeaconFork::Fulu), [1_250, 1_250, 500, 0]);
         assert_eq!(waits(BeaconFork::Gloas), [1_250, 500, 0, 0]);
         let local = Proposals { builder: false, ..Proposals::default() };
-        assert_eq!(times(BeaconFork::Fulu, &local).wait(100), 250);
+        assert_eq!(times(BeaconFork::Fulu, &local).best_block_wait_millis(100), 250);
     }
 }
