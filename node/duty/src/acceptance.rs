@@ -74,7 +74,7 @@ pub(crate) trait ConsensusRunner {
         if message.ssv_message.data.is_empty() {
             return Err(Refusal::Empty);
         }
-        // In ssv-spec a committee has one runner per slot, and looks it up before any other check of the slot.
+        // In ssv-spec a committee has one runner per slot, and looks it up before any further check.
         let has_no_runner = |message_slot| is_addressed_by_committee(id) && message_slot != slot;
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {

@@ -1,36 +1,37 @@
-//! Why the vault gave no signature, or the beacon nodes did not take an object.
+//! Failures reported to a runner: a partial signature was not made, or a submission was not accepted.
 
 use crate::reason::FailureReason;
 use crate::warning::Warning;
 
-/// Why there is no partial signature of ours.
+/// Why this node did not make a partial signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Withheld {
-    /// The vault refused it.
+    /// The vault refused to sign, for example because of slashing protection.
     #[error("signing was refused")]
     Refused,
-    /// The remote signer refused it, or did not answer.
+    /// The remote signer refused to sign, or did not answer.
     #[error("the remote signer gave no signature")]
     SignerFailed,
-    /// The validator came from other operators, who may still be signing on another branch.
+    /// The validator was moved here from other operators, who may still be signing on another branch of the
+    /// chain.
     #[error("the moved validator waits for the chain")]
     HeldAfterMove,
-    /// The validator is under observation, because it may be running elsewhere too.
+    /// The doppelganger check has not finished: the validator may also be running elsewhere.
     #[error("doppelganger check in progress for this validator")]
     Doppelganger,
-    /// The registry is not recent enough: the validator may have other operators by now.
+    /// Our copy of the SSV registry is stale, so the validator may have moved to other operators.
     #[error("the registry is stale: contract event sync is behind")]
     RegistryTooOld,
-    /// The own beacon nodes know the head only as optimistic: no execution client has verified it.
+    /// Our beacon nodes have imported the head only optimistically: no execution client has verified it.
     #[error("the head is optimistic: no execution client has verified it")]
     HeadUnverified,
-    /// A validator of its owner was slashed, and nobody has released the brake.
+    /// Another validator of the same owner was slashed, and the slashing brake has not been released.
     #[error("the slashing brake is engaged for this validator's owner")]
     SlashingBrake,
 }
 
 impl Withheld {
-    /// What a duty failed for when this signature was missing.
+    /// Returns the reason to record if the duty fails for lack of this signature.
     #[must_use]
     pub const fn reason(self) -> FailureReason {
         match self {
@@ -44,7 +45,7 @@ impl Withheld {
         }
     }
 
-    /// What is to be said of the duty, whether the others complete it or not.
+    /// Returns the warning to attach to the duty, whether or not the other operators complete it.
     #[must_use]
     pub const fn warning(self) -> Option<Warning> {
         match self {
@@ -57,10 +58,10 @@ impl Withheld {
     }
 }
 
-/// How a submission failed.
+/// Why a submission to the beacon nodes failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SubmitError {
-    /// A beacon node answered, and refused.
+    /// A beacon node answered, and rejected the submission.
     #[error("the beacon nodes rejected the submission")]
     Refused,
     /// No beacon node answered.
@@ -69,7 +70,7 @@ pub enum SubmitError {
 }
 
 impl SubmitError {
-    /// What a duty fails for that was submitted like this.
+    /// Returns the reason to record for a duty whose submission failed with this error.
     pub(crate) const fn reason(self) -> FailureReason {
         match self {
             Self::Refused => FailureReason::SubmissionRefused,

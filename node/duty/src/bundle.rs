@@ -1,4 +1,5 @@
-//! Bundles of partial signatures on their way in and out.
+//! Decoding, checking and encoding of bundles. A bundle is ssv-spec's `PartialSignatureMessages`: the partial
+//! signatures that one operator sends for one stage of a duty.
 
 use qbft::{Committee, Unsigned};
 use types::{
@@ -10,8 +11,9 @@ use types::{
 use crate::collector::SignatureId;
 use crate::refusal::Refusal;
 
-/// Opens a message that carries partial signatures, by the rules that need no state (`ssv-spec ssv/validator.go`,
-/// `ssv/committee.go`): it decodes, has one signer, and its entries are that signer's (19, 18, 17, 42).
+/// Decodes a message of partial signatures and applies the stateless checks of ssv-spec (`ssv/validator.go`,
+/// `ssv/committee.go`): the message has exactly one signer, and holds at least one partial signature, all
+/// from that signer.
 pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialSignatureMessages), Refusal> {
     let bundle = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
         .map_err(|_| Refusal::Undecodable)?;
@@ -20,7 +22,7 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialS
     Ok((*signer, bundle))
 }
 
-/// Refuses a bundle of an earlier (46) or a later slot (47).
+/// Refuses a bundle of partial signatures whose slot is before or after `slot`.
 pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Result<(), RefusalCode> {
     if bundle.slot < slot {
         return Err(RefusalCode::PartialSigMessageInvalidSlot);
@@ -31,7 +33,7 @@ pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Resul
     Ok(())
 }
 
-/// One entry of a bundle.
+/// Builds one `PartialSignatureMessage` for a bundle.
 pub(crate) const fn new_entry(
     signer: OperatorId,
     id: SignatureId,
@@ -45,7 +47,7 @@ pub(crate) const fn new_entry(
     }
 }
 
-/// Refuses a bundle whose signer is not an operator of the committee.
+/// Refuses a bundle of partial signatures whose signer is not an operator of the committee.
 pub(crate) fn check_signer(committee: &Committee, signer: OperatorId) -> Result<(), Refusal> {
     if committee.contains(signer) { Ok(()) } else { Err(Refusal::ForeignSigner) }
 }
@@ -59,7 +61,7 @@ pub(crate) fn check_validator(
     if is_ours { Ok(()) } else { Err(RefusalCode::UnknownValidatorIndex) }
 }
 
-/// Puts the own partial signatures into a message.
+/// Encodes our partial signatures as an SSV message that still needs the operator's RSA signature.
 pub(crate) fn encode(
     fork: SsvFork,
     msg_id: MessageId,
@@ -77,7 +79,7 @@ pub(crate) fn encode(
     Ok(Unsigned { message, full_data: ByteList::empty() })
 }
 
-/// What an entry is a signature of.
+/// Returns the validator index and signing root of a partial signature.
 pub(crate) fn signature_id(entry: &PartialSignatureMessage) -> SignatureId {
     SignatureId { validator: entry.validator_index, root: entry.signing_root }
 }

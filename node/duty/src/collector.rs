@@ -1,20 +1,21 @@
-//! Partial signatures of one duty, until a quorum signs the same root for the same validator.
+//! Collects the partial signatures of one duty until a quorum has signed the same root for the same
+//! validator.
 //!
-//! Signatures are not verified when they arrive: the collector only counts. When a (validator, root) newly reaches
-//! quorum, the signatures held for it are recombined and the result is verified, which costs one check instead of one
-//! for each operator. Only when that fails are the bad ones searched, dropped by [`Collector::remove`], and the count can reach
-//! quorum again with what comes later.
+//! Partial signatures are not verified on arrival. When a validator and signing root reach a quorum, the
+//! signatures are recombined and only the result is verified, which costs one verification instead of one per
+//! operator. If that fails, the invalid partial signatures are identified and dropped with
+//! [`Collector::remove`], and later ones can complete the quorum again.
 //!
 //! Source: ssv-spec `ssv/partial_sig_container.go`, `ssv/runner.go` (`basePartialSigMsgProcessing`).
 //!
-//! **Bound**: at most [`Collector::with_limits`]`.per_signer` entries are held for each operator of the committee; what comes
-//! beyond is refused with [`Insert::Full`]. An honest operator sends one bundle a phase, which has at most that many entries.
+//! **Bound**: at most `per_signer` signatures ([`Collector::with_limits`]) are stored per operator; more are
+//! refused with [`Insert::Full`]. An honest operator sends one bundle per stage, which fits this limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
-/// What a signature in the collector belongs to.
+/// Identifies a validator's signature, and the partial signatures that it is recombined from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SignatureId {
     /// The validator that signs.
@@ -23,34 +24,37 @@ pub struct SignatureId {
     pub root: Root,
 }
 
-/// The answer to [`Collector::insert`].
+/// The result of adding a partial signature with [`Collector::insert`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Insert {
-    /// Held; the quorum is not complete, or was complete before.
+    /// The partial signature was stored. Its quorum is still incomplete, or was already complete.
     Held,
-    /// Held, and it completes the quorum, or comes to one that made no signature ([`Collector::wait_for_more`]).
+    /// The partial signature was stored and recombination is due: it completes the quorum, or is the first to
+    /// arrive after [`Collector::wait_for_more`].
     NewlyQuorate,
-    /// This operator's signature for this slot is the one already held.
+    /// The same partial signature from this operator is already stored.
     Same,
-    /// This operator has another signature for this slot: the caller decides which of the two verifies.
+    /// A different partial signature from this operator is already stored for this validator and root. The
+    /// caller must verify both to choose between them.
     Conflict,
-    /// The operator holds as many entries as a bundle may have.
+    /// The operator has reached its limit of stored partial signatures.
     Full,
 }
 
-/// Partial signatures by validator, root and operator.
+/// Stores partial signatures by validator, signing root and operator.
 #[derive(Debug, Clone)]
 pub struct Collector {
     quorum: usize,
     per_signer: usize,
     held: BTreeMap<SignatureId, BTreeMap<OperatorId, SignatureBytes>>,
     counts: BTreeMap<OperatorId, usize>,
-    /// Quorums that made no signature although none of their parts is known to be bad.
+    /// Signatures whose recombination failed although none of the partial signatures is known to be invalid.
     awaiting_more: BTreeSet<SignatureId>,
 }
 
 impl Collector {
-    /// An empty collector: `quorum` signatures make one, `per_signer` entries are held for an operator.
+    /// Creates an empty collector. `quorum` is the number of partial signatures needed for recombination, and
+    /// `per_signer` the maximum number stored per operator.
     #[must_use]
     pub const fn with_limits(quorum: usize, per_signer: usize) -> Self {
         Self {
@@ -62,7 +66,7 @@ impl Collector {
         }
     }
 
-    /// Adds one operator's signature; the first one stays unless it is removed.
+    /// Adds one operator's partial signature. One that is already stored is never overwritten.
     pub fn insert(&mut self, signer: OperatorId, id: SignatureId, signature: SignatureBytes) -> Insert {
         if let Some(known) = self.signature(id, signer) {
             return if known == signature { Insert::Same } else { Insert::Conflict };
@@ -78,14 +82,15 @@ impl Collector {
         if signatures.len() == self.quorum || is_more { Insert::NewlyQuorate } else { Insert::Held }
     }
 
-    /// This quorum made no signature, and nobody is to blame: the next part that comes to it is worth another try.
+    /// Records that recombination failed without identifying an invalid partial signature, so that the next
+    /// partial signature for `id` triggers another attempt.
     pub fn wait_for_more(&mut self, id: SignatureId) {
         if self.has_quorum(id) {
             self.awaiting_more.insert(id);
         }
     }
 
-    /// Takes one operator's signature out, because it does not verify.
+    /// Removes an operator's partial signature that failed verification.
     pub fn remove(&mut self, id: SignatureId, signer: OperatorId) {
         let Some(signatures) = self.held.get_mut(&id) else { return };
         if signatures.remove(&signer).is_some()
@@ -98,32 +103,32 @@ impl Collector {
         }
     }
 
-    /// The signature an operator gave for this slot.
+    /// Returns the partial signature stored for this validator, signing root and operator.
     #[must_use]
     pub fn signature(&self, id: SignatureId, signer: OperatorId) -> Option<SignatureBytes> {
         self.held.get(&id)?.get(&signer).copied()
     }
 
-    /// All signatures held for this slot, by operator.
+    /// Returns all partial signatures stored for this validator and signing root, sorted by operator.
     #[must_use]
     pub fn signatures(&self, id: SignatureId) -> Vec<(OperatorId, SignatureBytes)> {
         self.held.get(&id).into_iter().flatten().map(|(signer, signature)| (*signer, *signature)).collect()
     }
 
-    /// Everything held, by slot and operator.
+    /// Iterates over all stored partial signatures, sorted by validator, signing root and operator.
     pub fn entries(&self) -> impl Iterator<Item = (SignatureId, OperatorId, SignatureBytes)> {
         self.held.iter().flat_map(|(id, signatures)| {
             signatures.iter().map(|(signer, signature)| (*id, *signer, *signature))
         })
     }
 
-    /// Whether a quorum of signatures is held for this slot.
+    /// Returns `true` if a quorum of partial signatures is stored for this validator and signing root.
     #[must_use]
     pub fn has_quorum(&self, id: SignatureId) -> bool {
         self.held.get(&id).is_some_and(|signatures| signatures.len() >= self.quorum)
     }
 
-    /// How many operators signed this slot.
+    /// Returns the number of operators whose partial signature is stored for this validator and signing root.
     #[must_use]
     pub fn count(&self, id: SignatureId) -> usize {
         self.held.get(&id).map_or(0, BTreeMap::len)

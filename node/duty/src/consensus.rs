@@ -1,14 +1,15 @@
-//! The consensus of one duty: a QBFT controller, with what the duty owes the rest of the node around it.
+//! The QBFT consensus of one duty: a QBFT controller, and the rules for when it may start and send messages.
 //!
-//! * It starts once, when the own value is there and the start is on disk; or, for duties that can do so, without an own value when the
-//!   others are at it ([`Consensus::join`]).
-//! * A node that may have sent consensus messages in this slot before a restart sends none, and still processes those of others. Its
-//!   partial signatures are not affected.
-//! * What comes before the start, and what comes after the decision, is refused with the reference's numbers (2, 22).
+//! * Consensus starts once, when our input value is available and the start is recorded on disk. Some duties
+//!   can also join without an input value when other operators have started ([`Consensus::join`]).
+//! * A node that may have sent QBFT messages in this slot before a restart sends none, but still processes
+//!   those of other operators. It still sends its partial signatures.
+//! * As in ssv-spec, messages before the start are refused with [`RefusalCode::FutureMessage`], and messages
+//!   after the decision with [`RefusalCode::SkipConsensusMessageAsConsensusHasFinished`].
 //!
 //! # Deviation
-//! A decided message for this slot that comes before the own start is followed if the duty can judge it (`follow`), and waits
-//! otherwise. The reference takes it over at once and can then neither start nor sign.
+//! A decided message for this slot that arrives before our start is accepted if the duty can check its value
+//! (`follow`), and is buffered otherwise. ssv-spec accepts it at once, and can then neither start nor sign.
 
 use std::sync::Arc;
 
@@ -18,16 +19,16 @@ use types::{QbftMessage, QbftMessageType, RefusalCode, Round, SignedSsvMessage, 
 use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
 
-/// One result of a step of consensus.
+/// One output of a QBFT step: an effect to perform, or a decision for the runner to handle.
 #[derive(Debug)]
 enum Output {
-    /// Something to do.
+    /// An effect to pass on to the runner's caller.
     Effect(Effect),
-    /// A decision; not necessarily of the duty's own slot.
+    /// QBFT decided a value, possibly for another slot than the duty's.
     Decided(Box<Decided>),
 }
 
-/// A decision.
+/// A QBFT decision: its height, its round, and the decided message that holds the value.
 #[derive(Debug)]
 pub(crate) struct Decided {
     pub height: Slot,
@@ -35,19 +36,19 @@ pub(crate) struct Decided {
     pub message: SignedSsvMessage,
 }
 
-/// What one input led to; both parts count.
+/// The result of one QBFT input. The outputs must be handled even if the input was refused.
 #[derive(Debug, Default)]
 pub(crate) struct ConsensusStep {
-    /// In the order in which they must happen.
+    /// Effects and decisions, in the order in which they must be handled.
     outputs: Vec<Output>,
     refusal: Option<Refusal>,
 }
 
 impl ConsensusStep {
-    /// Appends the effects to `out`, with those that `on_decided` makes of a decision in its place.
+    /// Appends the effects to `out`, and calls `on_decided` for each decision at its position among them.
     ///
     /// # Errors
-    /// The refusal of consensus, or else the first of `on_decided`.
+    /// The refusal of the QBFT step if there is one, otherwise the first error of `on_decided`.
     pub(crate) fn apply(
         self,
         out: &mut Vec<Effect>,
@@ -64,19 +65,19 @@ impl ConsensusStep {
     }
 }
 
-/// The consensus of one duty.
+/// The QBFT controller of one duty, and whether its instance has started or decided.
 #[derive(Debug)]
 pub(crate) struct Consensus {
     controller: Controller,
     slot: Slot,
     permitted: Option<bool>,
     started: bool,
-    /// Over, also if this operator does not sign what was decided.
+    /// Whether QBFT has decided for the duty's slot, even on a value that we refuse to sign.
     decided: bool,
     saw_proposal: bool,
 }
 
-/// Opens a message of consensus by the rules that need no state.
+/// Decodes a QBFT message and applies the checks that need no state.
 pub(crate) fn decode(message: &SignedSsvMessage) -> Result<ProcessingMessage, Refusal> {
     let message = ProcessingMessage::new(message.clone()).map_err(|_| Refusal::Undecodable)?;
     message.qbft().validate()?;
@@ -93,7 +94,8 @@ impl Consensus {
         Self { controller, slot, permitted: None, started: false, decided: false, saw_proposal: false }
     }
 
-    /// In the midst of a duty: `running` if it was started here.
+    /// Restores the consensus state of a duty in progress. `running` says whether this node started the
+    /// instance.
     #[cfg(feature = "restore")]
     pub(crate) fn restore(controller: Controller, slot: Slot, running: bool) -> Self {
         let decided = controller.instance(slot).is_some_and(|instance| instance.state().decided);
@@ -109,19 +111,21 @@ impl Consensus {
         self.controller
     }
 
-    /// Whether the controller has seen this slot or a later one (ssv-spec `ssv/runner.go` `ShouldProcessDuty`). Height 0 is that of a
-    /// controller which has seen nothing.
+    /// Returns `true` if the QBFT controller has reached the duty's slot or a later one (ssv-spec
+    /// `ssv/runner.go` `ShouldProcessDuty`). Height 0 means that the controller has not started or decided
+    /// any instance.
     pub(crate) fn has_passed(&self) -> bool {
         let height = self.controller.height();
         height >= self.slot && height != Slot(0)
     }
 
-    /// The start is on disk; whether the node may speak.
+    /// Notes that the start of consensus is recorded on disk, and whether this node may send QBFT messages.
     pub(crate) const fn permit(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
-    /// Whether an own value would start it.
+    /// Returns `true` if the start of consensus is recorded on disk, and QBFT has neither started nor
+    /// decided.
     pub(crate) const fn may_start(&self) -> bool {
         self.permitted.is_some() && !self.started && !self.decided
     }
@@ -134,38 +138,43 @@ impl Consensus {
         self.decided
     }
 
+    /// Returns `true` if a QBFT proposal has been accepted in any round.
     pub(crate) const fn saw_proposal(&self) -> bool {
         self.saw_proposal
     }
 
+    /// Starts the QBFT instance with our input value.
     pub(crate) fn start(&mut self, value: Value, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Start { height: self.slot, value, check });
         self.started = step.refusal.is_none();
         self.translate(step)
     }
 
-    /// Starts without an own value.
+    /// Starts the QBFT instance without an input value of our own.
     pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Join { height: self.slot, check });
         self.started = step.refusal.is_none();
         self.translate(step)
     }
 
-    /// Whether this proposal would be accepted if consensus were joined now. Nothing changes.
+    /// Returns `true` if QBFT would accept this proposal if we joined the instance now. Changes no state.
     pub(crate) fn would_accept(&self, proposal: &SignedSsvMessage, check: Arc<dyn ValueCheck>) -> bool {
         let mut trial = self.controller.clone();
         let begun = trial.step(qbft::Input::Join { height: self.slot, check });
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()
     }
 
-    /// The own value after a start without one, or a better one, for proposals to come.
+    /// Sets the value that we propose in future rounds, after joining without one or on getting a better one.
     pub(crate) fn replace_value(&mut self, value: Value) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Value { height: self.slot, value });
         self.translate(step)
     }
 
-    /// `duty_is_running`: the duty has not ended. After that it is the controller that refuses (21), and a decided message is
-    /// ignored. `follow`: the duty can do with a decision that it had no part in.
+    /// Passes a QBFT message to the controller.
+    ///
+    /// While `duty_is_running`, messages after the decision are refused here. Afterwards the controller
+    /// refuses them, and ignores decided messages. If `follow` is set, a decided message is accepted before
+    /// our start.
     pub(crate) fn on_message(
         &mut self,
         message: ProcessingMessage,
@@ -192,7 +201,8 @@ impl Consensus {
         Ok(result)
     }
 
-    /// The controller looks at the identifier first (31).
+    /// Returns the refusal for a QBFT message that arrives before our start. As in the controller, a wrong
+    /// identifier takes precedence.
     fn refusal_before_start(&self, inner: &QbftMessage) -> RefusalCode {
         if inner.identifier.as_slice() == self.controller.id().as_ref() {
             RefusalCode::FutureMessage
@@ -209,7 +219,8 @@ impl Consensus {
         self.translate(step)
     }
 
-    /// A decided value that this operator does not sign is still published: others may have missed the commits.
+    /// Converts the effects of a QBFT step to those of the duty. A decided message is published even if we
+    /// refuse to sign its value, because other operators may have missed the commits.
     fn translate(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };

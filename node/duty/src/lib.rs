@@ -1,16 +1,18 @@
-//! One duty from assignment to submission as a pure machine, per runner role.
+//! Duty runners: state machines without I/O that take one duty from assignment to submission.
 //!
-//! A machine is fed [`Input`]s and answers with a [`Step`]: effects in the order in which they must happen, and perhaps a
-//! refusal. It knows no clock, no socket, no disk and no key. What takes time or must be durable (the own view of the
-//! chain, signing, the heavy mathematics, submitting) leaves as an effect and comes back as an input.
+//! A runner receives an [`Input`] and returns a [`Step`]: the effects to perform, in order, and possibly a
+//! refusal. It has no access to a clock, the network, the disk or private keys. Anything slow or durable
+//! (querying the beacon node, signing, recombining, submitting) is requested as an effect, and the result
+//! comes back as an input.
 //!
-//! * [`committee`]: attestations and sync committee messages of one committee and slot, decided together;
-//! * [`runner`]: every other duty: proposal, aggregation, contribution, registration, exit;
-//! * [`sign_only`]: what a validator only signs, from Gloas on: votes on payloads, and proposer preferences;
-//! * [`collector`]: partial signatures until a quorum signs the same;
-//! * [`recombine`]: from a quorum of partial signatures to the validator's signature, many at once;
-//! * [`Quotas`]: room for messages that wait, a quota for each operator;
-//! * [`reason`]: why a duty failed, and in which phase; [`Warning`]: what went wrong beside its outcome.
+//! * [`committee`]: the committee duty, which covers the attestations and sync committee messages of one
+//!   slot;
+//! * [`runner`]: block proposals, aggregates, sync contributions, builder registrations and voluntary exits;
+//! * [`sign_only`]: payload attestations and proposer preferences (from Gloas on), which need no consensus;
+//! * [`collector`]: stores partial signatures until a quorum has signed the same root;
+//! * [`recombine`]: recombines quorums of partial signatures into validator signatures, in batches;
+//! * [`Quotas`]: per-operator limits on buffered messages;
+//! * [`reason`]: why a duty failed, and in which phase; [`Warning`]: problems noted whatever its outcome.
 
 #![deny(clippy::arithmetic_side_effects)]
 

@@ -1,26 +1,26 @@
-//! Room for messages that wait, of which each operator of a committee has a quota of its own: who fills its quota, by many messages or
-//! by large ones, keeps nobody else out.
+//! Per-operator limits on the number and size of buffered messages, so that an operator who floods a buffer
+//! cannot displace the messages of other operators.
 //!
-//! **Bound**: the quota, for each of [`MAX_QUOTA_OWNERS`]. What finds no place is for the caller to count.
+//! **Bound**: one quota for each of [`MAX_QUOTA_OWNERS`]. The caller counts the messages that do not fit.
 
 use std::collections::BTreeMap;
 
 use types::{OperatorId, SignedSsvMessage};
 
-/// The members of the largest committee, and one for what several of them signed together: only a quorum makes such a message, and it
-/// makes one.
+/// Maximum number of separate message quotas: one for each of the 13 operators of the largest committee, and
+/// one shared by messages with several signers (decided messages, of which a quorum makes only one).
 pub const MAX_QUOTA_OWNERS: usize = 14;
 
-/// How much room there is for one operator's messages, or how much of it they take.
+/// A message count and a byte count: the limit on one operator's buffered messages, or its current usage.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Quota {
-    /// Messages.
+    /// Number of messages.
     pub messages: usize,
-    /// Bytes of their payload and full data.
+    /// Total size of the messages' payloads and full data, in bytes.
     pub bytes: usize,
 }
 
-/// What each operator's waiting messages take.
+/// Tracks how much of its quota each operator's buffered messages use.
 #[derive(Debug)]
 pub struct Quotas {
     quota: Quota,
@@ -28,13 +28,13 @@ pub struct Quotas {
 }
 
 impl Quotas {
-    /// Nobody's messages wait; each operator has a `quota`.
+    /// Creates an empty tracker that allows each operator `quota`.
     #[must_use]
     pub const fn of(quota: Quota) -> Self {
         Self { quota, taken: BTreeMap::new() }
     }
 
-    /// Takes a place for this message; false if its operator's quota has none.
+    /// Charges a message to its signer's quota. Returns `false`, and charges nothing, if it does not fit.
     pub fn take(&mut self, message: &SignedSsvMessage) -> bool {
         let account = quota_owner(message);
         if !self.taken.contains_key(&account) && self.taken.len() >= MAX_QUOTA_OWNERS {
@@ -50,7 +50,7 @@ impl Quotas {
         true
     }
 
-    /// The message waits no more.
+    /// Releases the quota used by a message that has left the buffer.
     pub fn give_back(&mut self, message: &SignedSsvMessage) {
         let account = quota_owner(message);
         let Some(taken) = self.taken.get_mut(&account) else { return };
@@ -62,6 +62,7 @@ impl Quotas {
     }
 }
 
+/// Returns the operator whose quota a message uses, or `None` for the quota of messages with several signers.
 fn quota_owner(message: &SignedSsvMessage) -> Option<OperatorId> {
     match message.operator_ids.as_slice() {
         [signer] => Some(*signer),
@@ -91,7 +92,7 @@ mod tests {
     #[test]
     fn who_fills_its_share_keeps_nobody_else_out() {
         let mut quotas = Quotas::of(Quota { messages: 2, bytes: 100 });
-        // Each carries one byte beside its full data.
+        // Each message has one byte of payload in addition to its full data.
         let large = message(&[1], 98);
         assert!(quotas.take(&large));
         assert!(!quotas.take(&message(&[1], 1)), "one byte too many");

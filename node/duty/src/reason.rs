@@ -1,27 +1,27 @@
-//! Why a duty did not reach the chain. One enum: the same variant is the ledger's reason, the metric's label, the span's field and the
-//! row of the documentation (`deploy/REASONS.md` is generated from it). What is to be said of a duty that was submitted all the same
-//! is a [`Warning`](crate::Warning).
+//! Why a duty failed. The same [`FailureReason`] variant names the failure in the duty ledger, in metric
+//! labels, in tracing spans and in `deploy/REASONS.md`, which is generated from it. Problems with a duty that
+//! was still submitted are a [`Warning`](crate::Warning).
 
 use std::fmt;
 
 use crate::step::End;
 
-/// The phase in which a duty failed, in the order of its life. Records, metrics and documents call it `room`.
+/// The phase in which a duty failed, in chronological order. Records, metrics and documents call it `room`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum DutyPhase {
-    /// The duty was planned but its machine never ran, or not to its end.
+    /// The duty was scheduled, but its runner never started or was stopped early.
     Schedule,
-    /// Too few good partial signatures came together before consensus.
+    /// Too few valid pre-consensus partial signatures arrived.
     PreConsensus,
-    /// The own beacon node did not give what consensus is about.
+    /// Our beacon node did not supply the input value for consensus.
     Beacon,
-    /// The committee did not decide, or decided something this operator may not sign.
+    /// The committee did not decide, or decided a value that this operator must not sign.
     Consensus,
-    /// The partial signature was refused or withheld.
+    /// Our partial signature was refused or withheld.
     Vault,
-    /// Too few good partial signatures came together.
+    /// Too few valid post-consensus partial signatures arrived.
     PostConsensus,
-    /// The beacon nodes did not take the signed object.
+    /// The beacon nodes did not accept the signed object.
     Submission,
 }
 
@@ -37,7 +37,7 @@ impl DutyPhase {
         Self::Submission,
     ];
 
-    /// What happens there, for people.
+    /// Returns a human-readable description of the phase.
     #[must_use]
     pub const fn meaning(self) -> &'static str {
         match self {
@@ -79,43 +79,50 @@ pub enum FailureReason {
     CommitteeLeft,
     /// The validator was removed, or its exit was requested again, while the duty to exit was running.
     ExitCancelled,
-    /// Fewer selection proofs or parts of the randomness than a quorum arrived.
+    /// Less than a quorum of partial signatures arrived before consensus, such as for a selection proof or
+    /// the RANDAO reveal.
     PreSignaturesMissing,
-    /// Enough operators signed, but not all the same: for a registration the fee recipient, the gas limit or the time differ.
+    /// Enough operators signed, but not the same data. For a builder registration, the fee recipient, gas
+    /// limit or timestamp differs.
     PreSignaturesDisagree,
-    /// A quorum of them arrived, but too many of them are bad.
+    /// A quorum of pre-consensus partial signatures arrived, but too many of them are invalid.
     PreSignaturesInvalid,
-    /// No beacon node answered in time with the data of an attestation or a payload attestation.
+    /// No beacon node returned attestation data or payload attestation data in time.
     NoAttestationData,
     /// No beacon node answered with a block, an aggregate or a contribution in time.
     NoOwnValue,
-    /// The own value failed the own value check (the beacon node contradicts itself or our signing history).
+    /// The value from our beacon node failed our QBFT value check: it is inconsistent, or conflicts with our
+    /// signing history.
     OwnValueRefused,
-    /// No proposal was accepted before the duty expired.
+    /// No QBFT proposal was accepted before the duty expired.
     NoProposal,
-    /// A proposal was accepted, but the committee did not decide before the duty expired.
+    /// A QBFT proposal was accepted, but the committee did not decide before the duty expired.
     NotDecided,
-    /// The decided value fails the own value check, so this operator does not sign it.
+    /// The decided value fails our value check, so this operator does not sign it.
     DecidedValueRefused,
-    /// The committee decided without this validator, which was selected to aggregate.
+    /// The decided value omits this validator, although it was selected to aggregate.
     NotInDecidedValue,
-    /// The vault refused to sign: the vote would be slashable, or the signing history could not be written.
+    /// The vault refused to sign: the message would be slashable, or the slashing protection database could
+    /// not be written.
     SigningRefused,
-    /// The remote signer refused, or did not answer.
+    /// The remote signer refused to sign, or did not answer.
     SignerFailed,
-    /// The validator came from other operators, who may still be signing on another branch: the own signature was withheld.
+    /// Our signature was withheld: the validator was moved here from other operators, who may still be
+    /// signing on another branch of the chain.
     HeldAfterMove,
-    /// The validator is under observation, because it may be running elsewhere too: the own signature was withheld.
+    /// Our signature was withheld during the doppelganger check, because the validator may also be running
+    /// elsewhere.
     Doppelganger,
-    /// The contract was not read for too long: the validator may have other operators by now, so the own signature was withheld.
+    /// Our signature was withheld: our copy of the SSV registry is stale, so the validator may have moved to
+    /// other operators.
     RegistryTooOld,
-    /// The own beacon nodes know the head only as optimistic, so the own signature was withheld.
+    /// Our signature was withheld, because our beacon nodes have imported the head only optimistically.
     HeadUnverified,
-    /// A validator of its owner was slashed, so the own signature was withheld.
+    /// Our signature was withheld, because a validator of the same owner was slashed.
     SlashingBrake,
-    /// Fewer partial signatures than a quorum arrived.
+    /// Less than a quorum of post-consensus partial signatures arrived.
     PartialSignaturesMissing,
-    /// A quorum of partial signatures arrived, but too many of them are bad.
+    /// A quorum of post-consensus partial signatures arrived, but too many of them are invalid.
     PartialSignaturesInvalid,
     /// Every beacon node refused the signed object.
     SubmissionRefused,
@@ -124,7 +131,7 @@ pub enum FailureReason {
 }
 
 impl FailureReason {
-    /// Every reason, for tables and tests.
+    /// All failure reasons, for generated documentation and tests.
     pub const ALL: [Self; 25] = [
         Self::NeverStarted,
         Self::NodeStopped,
@@ -153,7 +160,7 @@ impl FailureReason {
         Self::SubmissionUnanswered,
     ];
 
-    /// The phase in which the duty ended.
+    /// Returns the phase in which a duty fails for this reason.
     #[must_use]
     pub const fn phase(self) -> DutyPhase {
         match self {
@@ -181,7 +188,7 @@ impl FailureReason {
         }
     }
 
-    /// Whether the cause lies with this node: its machine, its clients or its signing history.
+    /// Returns `true` if the cause lies with this node: its host, its clients or its signing history.
     #[must_use]
     pub const fn is_own(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)
@@ -220,7 +227,7 @@ impl FailureReason {
         }
     }
 
-    /// What happened, in one sentence for people.
+    /// Returns a human-readable description of the failure.
     #[must_use]
     pub const fn meaning(self) -> &'static str {
         match self {
@@ -294,7 +301,7 @@ impl FailureReason {
         }
     }
 
-    /// What to do about it, for the operator of this node.
+    /// Returns advice for this node's operator on how to fix the failure.
     #[must_use]
     pub const fn advice(self) -> &'static str {
         match self {
@@ -365,7 +372,7 @@ impl FailureReason {
         }
     }
 
-    /// The reason with this name.
+    /// Parses a failure reason from the name used in records and metrics.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|reason| reason.name() == name)

@@ -1,7 +1,8 @@
-//! From a quorum of partial signatures to the validator's signature, many validators at once.
+//! Recombines quorums of partial signatures into validator signatures, for many validators at once.
 //!
-//! All signatures of one decided vote go through here together: each is recombined from its parts, and the whole batch is verified with one
-//! equation. Only when that fails are the parts checked, and the operators whose parts are bad are named.
+//! Each signature is recombined from its partial signatures, and all results are checked in one batch
+//! verification. Only if that fails are the partial signatures verified, to identify the operators who sent
+//! invalid ones.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -18,15 +19,15 @@ use crate::collector::SignatureId;
 pub struct ValidatorKeys {
     /// The validator's key.
     pub validator: PublicKey,
-    /// The key of each operator's share.
+    /// The public key of each operator's share.
     pub shares: BTreeMap<OperatorId, PublicKey>,
 }
 
 impl ValidatorKeys {
-    /// Parses and checks a validator's key and the keys of its shares, once.
+    /// Parses and validates the public keys of a validator and of its shares.
     ///
     /// # Errors
-    /// [`BlsError`] if one of them is no point of the group.
+    /// [`BlsError`] if one of them is not a valid BLS public key.
     pub fn parse(
         validator: &PublicKeyBytes,
         shares: impl IntoIterator<Item = (OperatorId, PublicKeyBytes)>,
@@ -45,25 +46,26 @@ impl ValidatorKeys {
 pub struct CommitteeKeys(HashMap<ValidatorIndex, Arc<ValidatorKeys>>);
 
 impl CommitteeKeys {
-    /// The keys of a validator.
+    /// Returns the public keys of a validator and of its shares.
     #[must_use]
     pub fn get(&self, validator: ValidatorIndex) -> Option<&ValidatorKeys> {
         self.0.get(&validator).map(Arc::as_ref)
     }
 
-    /// How many validators they are of.
+    /// Returns the number of validators whose keys are stored.
     #[must_use]
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether they are nobody's.
+    /// Returns `true` if no validator's keys are stored.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whether `signature` is this operator's partial signature of `root` for this validator.
+    /// Returns `true` if `signature` is this operator's valid partial signature over `root` for this
+    /// validator.
     #[must_use]
     pub fn verifies(
         &self,
@@ -86,27 +88,30 @@ impl FromIterator<(ValidatorIndex, Arc<ValidatorKeys>)> for CommitteeKeys {
     }
 }
 
-/// A validator's signature to be put together.
+/// A request to recombine one validator signature from partial signatures.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RecombineTask {
-    /// Whose signature, over what.
+    /// The validator and signing root of the signature.
     pub id: SignatureId,
-    /// The parts held: a quorum, or more.
+    /// The partial signatures by operator: at least a quorum.
     pub parts: Vec<(OperatorId, SignatureBytes)>,
 }
 
-/// What became of a [`RecombineTask`].
+/// The result of a [`RecombineTask`]: the validator's signature, or the operators at fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Recombined {
-    /// Whose signature, over what.
+    /// The validator and signing root of the signature.
     pub id: SignatureId,
-    /// The verified signature, or the operators whose parts are bad (none named: the keys on record do not fit each other).
+    /// The verified signature, or the operators whose partial signatures are invalid. An empty list means
+    /// that the validator's key and the share keys on record do not match.
     pub result: Result<SignatureBytes, Vec<OperatorId>>,
 }
 
-/// Recombines and verifies. Heavy: 0.1 to 0.4 ms for each task, and a multi-pairing for all; runs on the crypto pool.
+/// Recombines and verifies validator signatures. This takes 0.1 to 0.4 ms per task plus one multi-pairing, so
+/// it runs on the crypto thread pool.
 ///
-/// `rng` must be a private generator. A task for a validator without keys fails without naming anybody.
+/// Other operators must not be able to predict `rng`. A task for a validator whose keys are unknown fails
+/// without blaming any operator.
 pub fn recombine(
     tasks: &[RecombineTask],
     keys: &CommitteeKeys,
@@ -117,7 +122,8 @@ pub fn recombine(
     recombine_each(&tasks, cache, rng)
 }
 
-/// As [`recombine`], with the keys of each task's own committee.
+/// Recombines and verifies validator signatures like [`recombine`], but each task comes with the keys of its
+/// committee, so that several committees can share one batch.
 pub fn recombine_each(
     tasks: &[(&CommitteeKeys, &RecombineTask)],
     cache: &mut CoefficientCache,
@@ -135,7 +141,8 @@ pub fn recombine_each(
             order.push(place);
         }
     }
-    // Distinct operators and non-zero ids are the collector's doing; should that ever fail, nobody is blamed for it.
+    // The collector guarantees distinct, non-zero operator ids. Otherwise every task fails, and no operator
+    // is blamed.
     let outcomes = reconstruct_many(&batch, cache, rng).unwrap_or_default();
     for (place, outcome) in order.into_iter().zip(outcomes) {
         if let Some(result) = results.get_mut(place) {
@@ -148,6 +155,7 @@ pub fn recombine_each(
     tasks.iter().zip(results).map(|((_, task), result)| Recombined { id: task.id, result }).collect()
 }
 
+/// Pairs a task's partial signatures with their share keys. Returns `None` if the validator is unknown.
 fn prepare_reconstruction<'a>(
     task: &RecombineTask,
     keys: &'a CommitteeKeys,

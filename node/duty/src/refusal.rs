@@ -1,27 +1,28 @@
-//! Why an input was refused.
+//! Why a duty runner refused an input.
 
 use qbft::ValueRefusal;
 use types::RefusalCode;
 
-/// Why an input was refused. Numbers are the Boole ones; what the reference refuses without a number is named here.
+/// Why a duty runner refused an input. Codes are those of ssv-spec for the Boole fork; errors that have no
+/// code in ssv-spec have their own variant.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// A numbered rule of the protocol (ssv-spec `types/error.go`).
+    /// An error that has a code in ssv-spec (`types/error.go`).
     #[error("{0}")]
     Rule(RefusalCode),
-    /// Consensus refused it.
+    /// The QBFT controller refused the input.
     #[error(transparent)]
     Consensus(#[from] qbft::Refusal),
-    /// The duty of one validator was given the keys of none, or of several.
+    /// A single-validator duty was set up with the keys of no validator, or of several.
     #[error("a single-validator duty must have one share, found {held}")]
     NotOneShare {
-        /// How many validators' keys there are.
+        /// The number of validators whose keys were given.
         held: usize,
     },
     /// The message has no payload.
     #[error("the message is empty")]
     Empty,
-    /// The message is neither consensus nor partial signatures.
+    /// The message is neither a QBFT message nor a partial signature message.
     #[error("the message is neither a consensus nor a partial signature message")]
     UnknownType,
     /// The message is for another role.
@@ -30,25 +31,25 @@ pub enum Refusal {
     /// The message is for another validator.
     #[error("the message is for another validator")]
     ForeignValidator,
-    /// The payload is not what the type says.
+    /// The payload does not decode as the type that the message declares.
     #[error("cannot decode the payload")]
     Undecodable,
-    /// Partial signatures come from one operator.
+    /// A partial signature message does not have exactly one signer.
     #[error("partial signatures with more than one signer")]
     NotOneSigner,
-    /// Partial signatures of a phase that the duty does not have.
+    /// The partial signatures are of a type that this duty does not use.
     #[error("wrong type of partial signature for this duty")]
     WrongPhase,
     /// The signer is not in the committee.
     #[error("the signer is not in the committee")]
     ForeignSigner,
-    /// The own bundle would be larger than the network carries.
+    /// Our partial signatures exceed the size limit of one message.
     #[error("too many partial signatures for one message")]
     TooManySignatures,
 }
 
 impl Refusal {
-    /// The protocol number, if there is one.
+    /// Returns the ssv-spec error code, if this refusal has one.
     #[must_use]
     pub fn code(&self) -> Option<RefusalCode> {
         match self {
@@ -67,7 +68,8 @@ impl Refusal {
         }
     }
 
-    /// Whether the same message may be acceptable when the state has moved on.
+    /// Returns `true` if the message may only have arrived too early, and could be accepted later. Call it
+    /// only for a duty that has not ended: `NoRunningDuty` then means that the duty has not begun yet.
     #[must_use]
     pub(crate) fn is_retryable(&self) -> bool {
         if matches!(self, Self::Consensus(qbft::Refusal::NoInstance)) {
@@ -94,12 +96,12 @@ impl From<RefusalCode> for Refusal {
     }
 }
 
-/// Refuses a value by a numbered rule.
+/// Fails a value check with an ssv-spec error code.
 pub(crate) const fn refuse(code: RefusalCode, reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal::rule(code, reason))
 }
 
-/// Refuses a value by a rule that has no number in the reference.
+/// Fails a value check for a reason that has no error code in ssv-spec.
 pub(crate) const fn refuse_without_code(reason: &'static str) -> Result<(), ValueRefusal> {
     Err(ValueRefusal { code: None, reason })
 }

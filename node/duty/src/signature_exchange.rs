@@ -1,4 +1,5 @@
-//! One exchange of partial signatures, before consensus or after it: bundles go in, quorums come out, bad parts are dropped.
+//! The pre-consensus or post-consensus partial signatures of a duty: stores those received, requests
+//! recombination on a quorum, and drops invalid ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,32 +13,33 @@ use crate::collector::{Collector, Insert, SignatureId};
 use crate::recombine::{CommitteeKeys, RecombineTask, Recombined};
 use crate::step::{Effect, Milestone, Stage};
 
-/// How many partial signatures of this committee make the whole one.
+/// Returns the number of partial signatures needed to recombine a validator signature in this committee.
 pub(crate) fn quorum_size(committee: &Committee) -> usize {
     Thresholds::of_size(committee.members().len()).quorum_len()
 }
 
-/// The results of a recombination, by outcome.
+/// The results of a batch of recombinations, split into verified signatures and failures.
 #[derive(Debug, Default)]
 pub(crate) struct SortedResults {
     /// Verified signatures.
     pub verified: Vec<(SignatureId, SignatureBytes)>,
-    /// Those that did not verify.
+    /// The recombined signatures that failed verification.
     pub failed: Vec<SignatureId>,
-    /// Those of the failed ones that are worth another try at once.
+    /// The failed signatures that can be recombined again at once, from a different set of partial
+    /// signatures.
     pub retry: Vec<SignatureId>,
 }
 
-/// The partial signatures of one phase.
+/// The partial signatures of one stage of a duty (pre-consensus or post-consensus), and their recombination.
 #[derive(Debug, Clone)]
 pub(crate) struct SignatureExchange {
     stage: Stage,
     keys: Arc<CommitteeKeys>,
     collector: Collector,
-    /// How many parts the last try at each signature had.
+    /// The number of partial signatures used in the last attempt to recombine each signature.
     tried: BTreeMap<SignatureId, usize>,
     saw_quorum: bool,
-    /// The number of [`Effect::Recombine`] that [`Self::recombine`] has emitted and that are not answered yet.
+    /// The number of recombination requests from [`Self::recombine`] whose results have not come back yet.
     pub recombining: usize,
     /// Whether any recombined signature has failed verification.
     pub saw_invalid: bool,
@@ -64,7 +66,7 @@ impl SignatureExchange {
         }
     }
 
-    /// What is held.
+    /// Returns the stored partial signatures.
     pub(crate) const fn collector(&self) -> &Collector {
         &self.collector
     }
@@ -77,8 +79,8 @@ impl SignatureExchange {
         }
     }
 
-    /// Holds the entries of one operator's bundle, and reports bad signatures that they replace. Returns what newly has a quorum, in the
-    /// order of the bundle.
+    /// Stores the partial signatures of one operator's bundle, and reports any invalid ones that they
+    /// replace. Returns the signatures that are now due for recombination, in the order of the bundle.
     pub(crate) fn insert_bundle(
         &mut self,
         signer: OperatorId,
@@ -101,7 +103,8 @@ impl SignatureExchange {
         quorate
     }
 
-    /// Two different signatures of one operator: the first stays, unless only the second is one.
+    /// Decides between two conflicting partial signatures of one operator. Returns `true` if the stored one
+    /// is invalid and the new one is valid.
     fn should_replace(&self, signer: OperatorId, entry: &PartialSignatureMessage) -> bool {
         let id = signature_id(entry);
         let verifies = |signature| self.keys.verifies(id.validator, signer, id.root, signature);
@@ -109,7 +112,7 @@ impl SignatureExchange {
         held.as_ref().is_some_and(|held| !verifies(held)) && verifies(&entry.partial_signature)
     }
 
-    /// The work that makes whole signatures of these.
+    /// Builds the recombination tasks for `ids`, and records how many partial signatures each one uses.
     pub(crate) fn recombine_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
         let task = |id| RecombineTask { id, parts: self.collector.signatures(id) };
         let tasks: Vec<_> = ids.into_iter().map(task).collect();
@@ -117,7 +120,8 @@ impl SignatureExchange {
         tasks
     }
 
-    /// Emits an [`Effect::Recombine`] for `ids`, if there are any. The first one also reports the quorum.
+    /// Requests recombination of the signatures `ids`, if there are any. The first request also reports that
+    /// this stage has reached a quorum.
     pub(crate) fn recombine(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if ids.is_empty() {
             return;
@@ -129,7 +133,8 @@ impl SignatureExchange {
         out.push(Effect::Recombine { stage: self.stage, tasks: self.recombine_tasks(ids) });
     }
 
-    /// Sorts the results of [`Self::tasks`]. Bad parts are dropped, and their operators reported.
+    /// Splits recombination results into verified signatures and failures. Invalid partial signatures are
+    /// dropped, and their operators reported.
     pub(crate) fn sort_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SortedResults {
         self.recombining = self.recombining.saturating_sub(1);
         let mut sorted = SortedResults::default();
@@ -152,7 +157,9 @@ impl SignatureExchange {
         sorted
     }
 
-    /// Drops bad parts; true if what is left is still a quorum and worth another try. Where nobody is named, one part more is.
+    /// Drops the invalid partial signatures of `liars`, and returns `true` if recombination should be retried
+    /// now: a quorum remains or, if no operator was blamed, more partial signatures have arrived since the
+    /// last attempt.
     fn remove_invalid(&mut self, id: SignatureId, liars: &[OperatorId]) -> bool {
         if liars.is_empty() {
             let has_more = self.tried.get(&id).is_some_and(|tried| self.collector.count(id) > *tried);

@@ -1,6 +1,6 @@
-//! What can happen to a duty, and what a duty wants done: the same types for every machine.
+//! The inputs and effects that all duty runners share.
 //!
-//! A machine is never asked for what only another one knows, and such an answer changes nothing in it.
+//! A runner ignores an input that answers an effect which only another kind of runner emits.
 
 use qbft::Unsigned;
 use types::beacon::gloas::payload_attestation::PayloadAttestationData;
@@ -14,53 +14,57 @@ use crate::recombine::{RecombineTask, Recombined};
 use crate::refusal::Refusal;
 use crate::runner::{Fetch, Fetched, ShareObject, ShareRequest, Submission};
 
-/// What one input led to. Both parts count: a refused message may have changed something before it was refused.
+/// The result of feeding one input to a runner. The effects must be performed even if the input was refused,
+/// because the state may have changed before the refusal.
 #[derive(Debug, Default)]
 #[must_use = "effects that are not carried out stop the duty"]
 pub struct Step {
-    /// To be carried out in this order.
+    /// The effects to perform, in this order.
     pub effects: Vec<Effect>,
     /// Why the input was refused.
     pub refusal: Option<Refusal>,
 }
 
-/// Before consensus or after it.
+/// Whether partial signatures are exchanged before or after consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Stage {
-    /// Selection proofs, randomness, or all there is.
+    /// Pre-consensus: selection proofs, the RANDAO reveal, and all signatures of duties without consensus.
     Pre,
-    /// The decided objects.
+    /// Post-consensus: signatures over the objects in the decided value.
     Post,
 }
 
-/// What can happen to a duty.
+/// An event that drives a duty runner: a message, a timeout, or the result of an [`Effect`].
 #[derive(Debug, Clone)]
 pub enum Input {
     /// The duty may start.
     Begin,
-    /// The answer to [`Effect::BeginConsensus`]: true if the node may speak in this consensus, false if it may have spoken before a restart. Then it
-    /// sends no consensus message, and signs what is decided.
+    /// The answer to [`Effect::BeginConsensus`]. `false` means that this node may already have sent QBFT
+    /// messages for this duty before a restart: it then sends none, but still signs the decided value.
     ConsensusPermitted(bool),
-    /// A message for this duty, from a peer or our own coming back. Its RSA signatures are verified.
+    /// An SSV message for this duty, from a peer or our own looped back. Its RSA signatures are already
+    /// verified.
     Message(SignedSsvMessage),
-    /// The timer of [`Effect::ArmTimer`] ran out.
+    /// The QBFT round timer started by [`Effect::ArmTimer`] has expired.
     Timeout {
-        /// The round it was armed for.
+        /// The round for which the timer was started.
         round: Round,
     },
-    /// This operator gives up the first round of a block and asks for the second, also if it has no block of its own yet.
+    /// Abandons round 1 of a block proposal and sends a round change for round 2, even if we have no block
+    /// yet.
     SkipFirstRound,
     /// The answer to [`Effect::Recombine`].
     Recombined {
-        /// The stage of the tasks.
+        /// The stage given in the request.
         stage: Stage,
-        /// What became of them.
+        /// The result of each recombination task.
         results: Vec<Recombined>,
     },
-    /// The duty has expired: everything open ends as failed.
+    /// The duty has expired: every validator duty that is still pending ends as failed.
     GiveUp,
-    /// The answer to [`Effect::FetchAttestationData`] is slow, and this is what the own beacon node said for an earlier slot of the same epoch, in which the
-    /// checkpoints do not change.
+    /// Attestation data from an earlier slot of the same epoch, for use while
+    /// [`Effect::FetchAttestationData`] is slow. It has the same source and target checkpoints, so proposals
+    /// can be checked against it.
     EarlierAttestationData(LocalAttestationData),
     /// The answer to [`Effect::FetchAttestationData`]. `None`: no beacon node answered.
     AttestationData(Option<LocalAttestationData>),
@@ -68,99 +72,109 @@ pub enum Input {
     CommitteeDutySigned(Vec<Signed>),
     /// The answer to [`Effect::SubmitCommitteeDuty`].
     CommitteeDutySubmitted {
-        /// Which objects this is about.
+        /// The validator and role of each submitted attestation or sync committee message.
         objects: Vec<(ValidatorIndex, BeaconRole)>,
-        /// How the beacon nodes answered.
+        /// Whether the beacon nodes accepted the submission.
         result: Result<(), SubmitError>,
     },
     /// The answer to [`Effect::Fetch`]. `None`: no beacon node answered.
     Fetched(Option<Fetched>),
-    /// The answer to [`Effect::FetchPayloadAttestationData`]. `None`: the own beacon node saw no block.
+    /// The answer to [`Effect::FetchPayloadAttestationData`]. `None`: our beacon node saw no block in this
+    /// slot.
     PayloadAttestationData(Option<PayloadAttestationData>),
-    /// The answer to [`Effect::Sign`]: one for each task in its order.
+    /// The answer to [`Effect::Sign`]: one result for each task, in the order of the request.
     Signed {
-        /// The stage of the request.
+        /// The stage given in the request.
         stage: Stage,
         /// The partial signatures.
         signatures: Vec<Result<SignatureBytes, Withheld>>,
     },
-    /// The answer to [`Effect::Sign`] for what a validator only signs: by object, because the duty may have begun anew meanwhile.
+    /// The answer to [`Effect::Sign`] for payload attestations and proposer preferences. Each result comes
+    /// with its object, because the duty may have restarted with other objects since the request.
     ObjectsSigned(Vec<(ShareObject, Result<SignatureBytes, Withheld>)>),
     /// The answer to [`Effect::Submit`].
     Submitted {
-        /// Which objects this is about.
+        /// The validator and signing root of each submitted object.
         ids: Vec<SignatureId>,
-        /// How the beacon nodes answered.
+        /// Whether the beacon nodes accepted the submission.
         result: Result<(), SubmitError>,
     },
 }
 
-/// One thing to do.
+/// An action that a duty runner asks its caller to perform.
 #[derive(Debug, Clone)]
 pub enum Effect {
-    /// Write down that this node speaks in the consensus of this role and slot, durably, and answer with [`Input::ConsensusPermitted`].
+    /// Record on disk that this node takes part in the consensus of this role and slot; answer with
+    /// [`Input::ConsensusPermitted`].
     BeginConsensus,
-    /// Ask the beacon node what to vote for, and the vault for the watermarks; answer with [`Input::AttestationData`].
+    /// Fetch attestation data from the beacon node, and the shares' slashing protection watermarks from the
+    /// vault; answer with [`Input::AttestationData`].
     FetchAttestationData,
     /// Ask the beacon node for a block or for aggregates; answer with [`Input::Fetched`].
     Fetch(Fetch),
-    /// Ask the beacon node what it saw of the slot's payload, when votes on it are due; answer with [`Input::PayloadAttestationData`].
+    /// Fetch payload attestation data from the beacon node when payload attestations are due; answer with
+    /// [`Input::PayloadAttestationData`].
     FetchPayloadAttestationData,
-    /// Start the round timer anew, replacing the one that runs.
+    /// Start the QBFT round timer, replacing the running one.
     ArmTimer {
         /// The round that begins.
         round: Round,
     },
-    /// Sign with the operator's RSA key, publish, and give back as [`Input::Message`].
+    /// Sign the message with the operator's RSA key, publish it, and loop it back as [`Input::Message`].
     Broadcast(Unsigned),
-    /// Publish a decided message, which carries its signatures.
+    /// Publish a QBFT decided message, which already holds the signatures of a quorum.
     PublishDecided(SignedSsvMessage),
-    /// Ask the vault for the partial signatures of decided votes; answer with [`Input::CommitteeDutySigned`].
+    /// Ask the vault for our partial signatures of the decided attestations and sync committee messages;
+    /// answer with [`Input::CommitteeDutySigned`].
     SignCommitteeDuty(SignRequest),
-    /// Ask the vault for any other partial signatures; answer with [`Input::Signed`].
+    /// Ask the vault for our partial signatures of any duty but the committee duty; answer with
+    /// [`Input::Signed`], or with [`Input::ObjectsSigned`] for payload attestations and proposer preferences.
     Sign(ShareRequest),
-    /// Recombine and verify on the crypto pool; answer with [`Input::Recombined`].
+    /// Recombine and verify signatures on the crypto thread pool; answer with [`Input::Recombined`].
     Recombine {
-        /// To be given back.
+        /// The stage to return with the results.
         stage: Stage,
-        /// The work.
+        /// The signatures to recombine.
         tasks: Vec<RecombineTask>,
     },
-    /// Give votes or sync committee messages to the beacon nodes; answer with [`Input::CommitteeDutySubmitted`].
+    /// Submit attestations or sync committee messages to the beacon nodes; answer with
+    /// [`Input::CommitteeDutySubmitted`].
     SubmitCommitteeDuty(CommitteeSubmission),
-    /// Give anything else to the beacon nodes; answer with [`Input::Submitted`].
+    /// Submit the signed objects of any duty but the committee duty to the beacon nodes; answer with
+    /// [`Input::Submitted`].
     Submit(Submission),
-    /// Something the ledger notes the time of.
+    /// The duty has reached a milestone, whose time is recorded in the duty ledger.
     Reached(Milestone),
-    /// An operator's partial signature does not verify.
+    /// An operator's partial signature failed verification.
     BadPartialSignature {
-        /// Whose.
+        /// The operator who sent it.
         operator: OperatorId,
         /// For which validator.
         validator: ValidatorIndex,
     },
-    /// An operator signed something else before consensus than we did (code 41): for a registration or preferences its fee
-    /// recipient, gas limit or time differ. Told once for each operator of a duty.
+    /// An operator's pre-consensus partial signature is over another signing root than ours. For a builder
+    /// registration or proposer preferences, its fee recipient, gas limit or timestamp differs. Reported once
+    /// per operator and duty.
     Disagrees {
-        /// Who.
+        /// The operator who signed different data.
         operator: OperatorId,
-        /// For which validator, and the signing root that we did not expect.
+        /// The validator, and the unexpected signing root.
         id: SignatureId,
     },
-    /// One entry of the duty ended.
+    /// One validator's duty has ended.
     Ended(Outcome),
 }
 
-/// A step of the duty that is done.
+/// A point in a duty's progress whose time is recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Milestone {
-    /// A quorum of partial signatures of this stage is there.
+    /// The first quorum of partial signatures of this stage has been collected.
     Quorum(Stage),
-    /// The first signatures of this stage are whole and verified.
+    /// Signatures of this stage have been recombined and verified.
     Recombined(Stage),
-    /// The own value for consensus is there.
+    /// Our input value for consensus has arrived from the beacon node.
     Value,
-    /// A proposal was accepted in this round.
+    /// A QBFT proposal was accepted in this round.
     Proposal {
         /// The round.
         round: Round,
@@ -174,28 +188,29 @@ pub enum Milestone {
     },
 }
 
-/// How one entry of a duty ended: the one record it leaves.
+/// The final result of one validator's duty. A runner emits exactly one for each validator and role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcome {
     /// The validator.
     pub validator: ValidatorIndex,
     /// The kind of duty.
     pub role: BeaconRole,
-    /// How.
+    /// How the duty ended.
     pub end: End,
 }
 
-/// What tells the entries of a duty apart.
+/// Returns the validator index and role, which identify a validator duty within a runner.
 pub(crate) const fn duty_key(duty: &ValidatorDuty) -> (ValidatorIndex, BeaconRole) {
     (duty.validator_index, duty.role)
 }
 
-/// How an entry of a duty ends.
+/// How one validator's duty ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
     /// A beacon node answered 2xx.
     Submitted,
-    /// The validator does not aggregate in this slot, or there was no block to vote on: nothing was to be done.
+    /// There was nothing to do: the validator was not selected to aggregate, or a payload attester's slot had
+    /// no block.
     NotSelected,
     /// It failed.
     Failed(FailureReason),

@@ -1,11 +1,12 @@
-//! Messages that came a little too early: kept, and offered again when the state has changed.
+//! Buffers messages that arrive too early, so that they can be retried when the runner's state has changed.
 //!
-//! Gossip does not order messages: a prepare often overtakes its proposal, and a fast peer finishes consensus before this
-//! node began. The reference refuses such messages with a code that means "not yet" (57, 55, 2, 43, 44, 47); here
-//! they wait inside the machine.
+//! Gossip does not order messages: a prepare often overtakes its proposal, and a fast peer can finish
+//! consensus before this node has started. ssv-spec refuses such messages (see `Refusal::is_retryable`); here
+//! they are buffered in the runner.
 //!
-//! **Bound**: each operator has a quota ([`Quotas`]) of [`MAX_MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`] in a committee's vote or [`MAX_OTHER_DUTY_BYTES`] in a
-//! duty whose value may be a block. Beyond it its newest message is dropped and counted. Full data that mean nothing do not wait.
+//! **Bound**: each operator has a quota ([`Quotas`]) of [`MAX_MESSAGES`], and of [`MAX_COMMITTEE_DUTY_BYTES`]
+//! or [`MAX_OTHER_DUTY_BYTES`]. Its further messages are dropped and counted. Unused full data is stripped
+//! before a message is buffered.
 
 use std::collections::VecDeque;
 
@@ -13,14 +14,17 @@ use types::SignedSsvMessage;
 
 use crate::quotas::{Quota, Quotas};
 
-/// How many messages of one operator wait for one duty: an honest one sends at most four in each of twelve rounds.
+/// Maximum number of messages buffered per operator and duty. An honest operator sends at most four in each
+/// of twelve QBFT rounds.
 const MAX_MESSAGES: usize = 48;
-/// How many bytes of one operator wait for a committee's vote: the largest bundle (5,048 signatures are 727 kB) and small messages.
+/// Maximum bytes buffered per operator for a committee duty: enough for the largest partial signature message
+/// (5,048 signatures, 727 kB) and the small QBFT messages.
 const MAX_COMMITTEE_DUTY_BYTES: usize = 1 << 20;
-/// How many bytes of one operator wait for any other duty: a block with its blobs, and the messages about it.
+/// Maximum bytes buffered per operator for any duty but the committee duty: enough for a block with its
+/// blobs, and the other QBFT messages.
 const MAX_OTHER_DUTY_BYTES: usize = 4 << 20;
 
-/// The waiting messages of one duty, in arrival order.
+/// The messages that arrived too early for one duty, in arrival order.
 #[derive(Debug)]
 pub(crate) struct EarlyMessages {
     messages: VecDeque<SignedSsvMessage>,
@@ -29,22 +33,23 @@ pub(crate) struct EarlyMessages {
 }
 
 impl EarlyMessages {
-    /// For a committee's vote.
+    /// Creates a buffer for a committee duty (attestations and sync committee messages).
     pub(crate) const fn for_committee_duty() -> Self {
         Self::with_quota(MAX_COMMITTEE_DUTY_BYTES)
     }
 
-    /// For a duty whose value may be large.
+    /// Creates a buffer for a duty whose consensus value may be as large as a block.
     pub(crate) const fn for_other_duty() -> Self {
         Self::with_quota(MAX_OTHER_DUTY_BYTES)
     }
 
+    /// Creates a buffer that holds up to `bytes` per operator.
     const fn with_quota(bytes: usize) -> Self {
         let quotas = Quotas::of(Quota { messages: MAX_MESSAGES, bytes });
         Self { messages: VecDeque::new(), quotas, dropped: 0 }
     }
 
-    /// Keeps a message; false if there is no place.
+    /// Buffers a message. Returns `false`, and drops it, if its signer's quota is used up.
     pub(crate) fn push(&mut self, message: SignedSsvMessage) -> bool {
         let has_capacity = self.quotas.take(&message);
         if has_capacity {
@@ -55,13 +60,13 @@ impl EarlyMessages {
         has_capacity
     }
 
-    /// Takes everything out, in arrival order.
+    /// Removes and returns all buffered messages, in arrival order.
     pub(crate) fn take(&mut self) -> VecDeque<SignedSsvMessage> {
         self.messages.iter().for_each(|message| self.quotas.give_back(message));
         std::mem::take(&mut self.messages)
     }
 
-    /// Messages dropped for want of a place.
+    /// Returns the number of messages dropped because their signer's quota was used up.
     pub(crate) const fn dropped(&self) -> u64 {
         self.dropped
     }
@@ -98,7 +103,7 @@ mod tests {
             (EarlyMessages::for_committee_duty(), MAX_COMMITTEE_DUTY_BYTES),
             (EarlyMessages::for_other_duty(), MAX_OTHER_DUTY_BYTES),
         ] {
-            // Each carries one byte beside its full data.
+            // Each message has one byte of payload in addition to its full data.
             assert!(waiting.push(message(1, bytes - 1)));
             assert!(!waiting.push(message(1, 0)));
             assert!(waiting.push(message(2, bytes - 1)));

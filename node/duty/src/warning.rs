@@ -1,44 +1,46 @@
-//! Warnings on a duty: it may have been submitted, and yet something went wrong on the chain or at this node.
+//! Warnings on a duty: problems on the chain or at this node that are recorded even if the duty was
+//! submitted.
 
 use std::fmt;
 
 /// Something that went wrong with a duty, whatever its outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Warning {
-    /// No block of the following epoch holds it.
+    /// The signed object was not included in any block by the end of the following epoch.
     NotIncluded,
-    /// It is in a block, but not in the first one that could have held it.
+    /// The attestation was included, but not in the earliest possible block.
     IncludedLate,
-    /// The vote's head is not the block of the canonical chain.
+    /// The attestation's head is not the canonical block at its slot.
     WrongHead,
-    /// The vote's target is not the block of the canonical chain.
+    /// The attestation's target is not the canonical block at the start of its epoch.
     WrongTarget,
-    /// The slot after a sync committee message has no block, so no block can hold it.
+    /// The slot after a sync committee message has no block, so the message cannot be included.
     NoNextBlock,
     /// The block was proposed, and is not in the canonical chain.
     NotCanonical,
-    /// Blocks that may hold it were not looked at.
+    /// Inclusion is unknown, because not every block that could include the duty was checked.
     NotChecked,
-    /// On the chain that won, the validator has its duty elsewhere.
+    /// After a reorg, the validator has a different assignment on the canonical chain.
     Reassigned,
-    /// This node withheld its own signature: the validator was under observation.
+    /// This node withheld its signature, because the validator's doppelganger check had not finished.
     UnderObservation,
-    /// This node withheld its own signature: the validator was moved here, and waits for the chain.
+    /// This node withheld its signature, because the validator was recently moved here from other operators,
+    /// who may still be signing.
     AfterMove,
-    /// This node withheld its own signature: it had not read the contract for too long.
+    /// This node withheld its signature, because its copy of the SSV registry was stale.
     RegistryLag,
-    /// This node withheld its own signature: a validator of the same owner was slashed.
+    /// This node withheld its signature, because a validator of the same owner was slashed.
     Braked,
-    /// This node's clock was off.
+    /// This node's clock differed from its beacon nodes' clocks when the duty started.
     ClockOff,
-    /// The fees of the block that this node's beacon node made go elsewhere.
+    /// Our beacon node built a block with another fee recipient than the owner has set.
     OtherFeeRecipient,
-    /// A message of this node's found nobody when it was made.
+    /// One of our messages for this duty could not be published to any peer.
     NotPublished,
 }
 
 impl Warning {
-    /// Every warning, for tables and tests.
+    /// All warnings, for generated documentation and tests.
     pub const ALL: [Self; 15] = [
         Self::NotIncluded,
         Self::IncludedLate,
@@ -57,7 +59,8 @@ impl Warning {
         Self::NotPublished,
     ];
 
-    /// Whether the chain says it, once it is looked at; the others are this node's own, said while the duty runs.
+    /// Returns `true` for warnings that come from checking inclusion on the chain afterwards, and `false` for
+    /// those that this node raises while the duty runs.
     #[must_use]
     pub const fn is_of_chain(self) -> bool {
         match self {
@@ -101,7 +104,7 @@ impl Warning {
         }
     }
 
-    /// What happened, in one sentence for people.
+    /// Returns a human-readable description of the warning.
     #[must_use]
     pub const fn meaning(self) -> &'static str {
         match self {
@@ -153,7 +156,7 @@ impl Warning {
         }
     }
 
-    /// What to do about it, for the operator of this node.
+    /// Returns advice for this node's operator on how to respond to the warning.
     #[must_use]
     pub const fn advice(self) -> &'static str {
         match self {
@@ -199,7 +202,7 @@ impl Warning {
         }
     }
 
-    /// The warning with this name.
+    /// Parses a warning from the name used in records and metrics.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|warning| warning.name() == name)

@@ -1,8 +1,10 @@
-//! The size of messages from others: whether they fit into a justification, and how they are stored.
+//! Size limits on messages that may later be embedded in justifications, and compact storage of their full
+//! data.
 //!
-//! A round change travels on in the proposal that it justifies, a prepare in a round change and then in a proposal. Both have limits
-//! that no rule of the protocol holds a live message to. One that is larger would keep the leader from proposing, or an operator from
-//! asking for a round with what it prepared; so it is refused when it comes.
+//! A round change is embedded in the proposal that it justifies, and a prepare in a round change and then in
+//! a proposal. Embedded messages have size limits that the protocol does not apply to received ones. A larger
+//! message would keep the leader from proposing, or an operator from sending a round change with its prepared
+//! value, so it is refused on arrival.
 
 use std::sync::Arc;
 
@@ -10,27 +12,29 @@ use types::{Decode, Encode, QbftMessage, QbftMessageType, Round, SignedSsvMessag
 
 use crate::{Instance, ProcessingMessage, Refusal, Value};
 
-/// The size of a message inside another one: its full data stay behind.
+/// Returns the size in bytes of a message when it is embedded in a justification, without its full data.
 fn embedded_len(message: &ProcessingMessage) -> usize {
     message.signed().without_full_data().ssz_bytes_len()
 }
 
+/// Refuses a message that takes more than `limit` bytes when embedded in a justification.
 fn check_embedded_len(message: &ProcessingMessage, limit: usize) -> Result<(), Refusal> {
     if embedded_len(message) > limit { Err(Refusal::TooLargeToCarry) } else { Ok(()) }
 }
 
-/// Can a round change and a proposal carry this prepare?
+/// Refuses a prepare that is too large to embed in the justification of a round change or a proposal.
 pub(crate) fn check_prepare(prepare: &ProcessingMessage) -> Result<(), Refusal> {
     check_embedded_len(prepare, QbftMessage::MAX_PREPARE_LEN)
 }
 
-/// Can a proposal carry this round change, and the prepares that prove its value beside it?
+/// Refuses a round change if it, or one of the prepares that justify it, is too large to embed in a proposal.
 pub(crate) fn check_round_change(round_change: &ProcessingMessage) -> Result<(), Refusal> {
     check_embedded_len(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
     round_change.prepared_value_proof()?.iter().try_for_each(check_prepare)
 }
 
-/// The message as it is worth keeping: a round change that has prepared nothing has no use for full data, and could bring megabytes.
+/// Strips the full data from a round change without a prepared value. It is never used, and could be
+/// megabytes.
 #[must_use]
 pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
     if message.full_data.is_empty() {
@@ -45,8 +49,8 @@ pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
 }
 
 impl Instance {
-    /// The message as it is kept. Full data that mean nothing are left out, and a value that is known is held once: each message comes
-    /// with a copy of its own, and an operator may send one for each round.
+    /// Prepares a message for storage: strips unused full data, and shares a value that is already stored.
+    /// Each message arrives with its own copy of the value, and an operator may send one in every round.
     pub(crate) fn deduplicate_full_data(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
             return message;
@@ -60,7 +64,8 @@ impl Instance {
         }
     }
 
-    /// The full data of another message with the same root. All that are kept were held against it.
+    /// Returns the full data of a stored message with the same root. Stored full data was checked against its
+    /// root.
     fn known_value(&self, message: &ProcessingMessage) -> Option<Value> {
         let containers = [&self.state.proposals, &self.state.round_changes, &self.state.commits];
         let mut kept = containers.into_iter().flat_map(|all| all.rounds()).flat_map(|(_, messages)| messages);

@@ -1,4 +1,4 @@
-//! Commits: when they count, and how a quorum of them becomes a decided message (ssv-spec `qbft/commit.go`,
+//! Validates commits, and aggregates a quorum of them into a decided message (ssv-spec `qbft/commit.go`,
 //! `qbft/decided.go`).
 
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use crate::instance::Effects;
 use crate::{Effect, Instance, ProcessingMessage, Refusal};
 
 impl Instance {
-    /// The rules of a live commit: one signer, for the accepted proposal of the current round.
+    /// Checks a received commit: it has one signer, and matches the accepted proposal of the current round.
     pub(crate) fn check_received_commit(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         let Some(proposal) = &self.state.accepted_proposal else {
             return Err(RefusalCode::NoProposalForCurrentRound.into());
@@ -25,7 +25,7 @@ impl Instance {
         Ok(())
     }
 
-    /// The rules that live commits and decided messages share.
+    /// Applies the checks common to single commits and decided messages: structure, type, height and signers.
     pub(crate) fn check_commit(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         message.validate().map_err(|_| RefusalCode::CommitMessageInvalid)?;
         if message.kind() != QbftMessageType::Commit {
@@ -38,7 +38,8 @@ impl Instance {
         Err(RefusalCode::SignerIsNotInCommittee.into())
     }
 
-    /// The rules of a decided message. Neither its round nor its value is looked at: a quorum has signed it.
+    /// Checks a decided message, including its RSA signatures. Its round is not checked and the value check
+    /// is not run, because a quorum has signed it.
     pub(crate) fn check_decided(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_commit(message)?;
         self.check_signatures(message)?;
@@ -48,8 +49,9 @@ impl Instance {
         Ok(())
     }
 
-    /// Stores a valid commit; the one that completes a quorum decides. Only commits that sign the same bytes count together, because one
-    /// message must carry all their signatures: fields that no rule looks at may differ.
+    /// Stores a valid commit, and decides if it completes a quorum. Only commits over identical bytes count
+    /// together, because the decided message has one body for all signatures, and unchecked fields may differ
+    /// between commits.
     pub(crate) fn accept_commit(
         &mut self,
         message: &Arc<ProcessingMessage>,
@@ -70,7 +72,7 @@ impl Instance {
         Ok(())
     }
 
-    /// Takes over a valid decided message. True if it decided this instance.
+    /// Stores a valid decided message. Returns `true` if the instance was not decided before.
     pub(crate) fn accept_decided(&mut self, message: Arc<ProcessingMessage>) -> bool {
         let message = self.deduplicate_full_data(message);
         let state = &mut self.state;
@@ -89,7 +91,8 @@ impl Instance {
     }
 }
 
-/// One message with the signatures of all commits, which sign the same, sorted by operator, and the decided value.
+/// Builds a decided message from identical commits: their signatures sorted by operator, and the proposal's
+/// value.
 fn aggregate_commits(
     commits: &[&ProcessingMessage],
     proposal: &ProcessingMessage,

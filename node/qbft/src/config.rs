@@ -1,4 +1,5 @@
-//! The fixed parameters of an instance: its committee, who leads, who verifies, and where it stops.
+//! The fixed parameters of a QBFT instance: committee, leader selection, signature verifier and cut-off
+//! round.
 
 use std::sync::Arc;
 
@@ -7,7 +8,7 @@ use types::{CommitteeMember, OperatorId, Round, Thresholds};
 
 use crate::{Leader, VerifySigner};
 
-/// The committee as consensus sees it.
+/// The operators who take part in QBFT, which of them is this node, and their quorum thresholds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Committee {
     own: OperatorId,
@@ -16,7 +17,7 @@ pub struct Committee {
 }
 
 impl Committee {
-    /// A committee of `members`, in the order of the committee record; `own` is the local operator.
+    /// Creates a committee of `members`, in the order of the committee record. `own` is this node's operator.
     #[must_use]
     pub fn new(own: OperatorId, members: Vec<OperatorId>, thresholds: Thresholds) -> Self {
         Self { own, members, thresholds }
@@ -28,25 +29,25 @@ impl Committee {
         self.own
     }
 
-    /// All operators, in the order of the committee record.
+    /// Returns all operators, in the order of the committee record.
     #[must_use]
     pub fn members(&self) -> &[OperatorId] {
         &self.members
     }
 
-    /// Is this operator a member?
+    /// Returns `true` if the operator is a member of the committee.
     #[must_use]
     pub fn contains(&self, operator: OperatorId) -> bool {
         self.members.contains(&operator)
     }
 
-    /// Are so many different operators enough to decide (2f + 1)?
+    /// Returns `true` if this number of distinct operators is a quorum (2f + 1).
     #[must_use]
     pub fn has_quorum(&self, operators: usize) -> bool {
         self.thresholds.has_quorum(operators)
     }
 
-    /// Is there an honest one among so many different operators (f + 1)?
+    /// Returns `true` if this number of distinct operators includes at least one honest one (f + 1).
     #[must_use]
     pub fn has_partial_quorum(&self, operators: usize) -> bool {
         self.thresholds.has_partial_quorum(operators)
@@ -59,23 +60,24 @@ impl From<&CommitteeMember> for Committee {
     }
 }
 
-/// Everything that is the same for all instances of a controller.
+/// The parameters shared by all QBFT instances of a controller.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// Who decides.
+    /// The operators of the committee.
     pub committee: Committee,
-    /// Who proposes in a round.
+    /// Selects the leader of each round.
     pub leader: Arc<dyn Leader>,
-    /// Verifies what messages carry inside.
+    /// Verifies the RSA signatures in justifications and decided messages.
     pub verifier: Arc<dyn VerifySigner>,
-    /// An instance that reaches this round stops: [`types::rules::RoundTimeouts::cutoff_round`] of the network.
+    /// The round at which an instance stops: the network's [`types::rules::RoundTimeouts::cutoff_round`].
     pub cut_off: Round,
-    /// How many instances a controller keeps; see [`INSTANCE_CAPACITY`].
+    /// The maximum number of instances that a controller keeps; see [`INSTANCE_CAPACITY`].
     pub capacity: usize,
 }
 
-/// The cut-off round of the public networks: 8 quick and 3 slow rounds are about one epoch.
+/// The QBFT cut-off round of the public networks. The 8 quick and 3 slow rounds before it last about one
+/// epoch.
 pub const CUT_OFF_ROUND: Round = RoundTimeouts::PUBLIC.cutoff_round;
 
-/// A duty and its predecessor, of which late messages may still arrive.
+/// The number of QBFT instances to keep: the current duty's, and the previous one's for late messages.
 pub const INSTANCE_CAPACITY: usize = 2;

@@ -1,10 +1,10 @@
-//! Messages of one type, by round, in the order of their arrival.
+//! Stores QBFT messages of one type by round, in arrival order.
 //!
-//! The first message of a signer counts, whatever it says: a second one of the same signer set in the same round is not
-//! stored (ssv-spec `qbft/message_container.go`).
+//! Only a signer's first message in a round counts: a second one from the same signers is not stored, even if
+//! it differs (ssv-spec `qbft/message_container.go`).
 //!
-//! Bound: a container holds at most [`MAX_MESSAGES`] messages; beyond that nothing is stored. A committee of 13 over 15
-//! rounds fills 195 places, so only a flood reaches it.
+//! Bound: a container stores at most [`MAX_MESSAGES`] messages. A committee of 13 sends 195 in 15 rounds, so
+//! only a flood reaches the limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,24 +13,25 @@ use types::{OperatorId, Root, Round};
 
 use crate::ProcessingMessage;
 
-/// The most messages of one type that an instance keeps.
+/// Maximum number of messages of one type that a QBFT instance stores.
 pub const MAX_MESSAGES: usize = 512;
 
-/// Messages by round. See the [module](self).
+/// QBFT messages of one type, by round. See the [module](self).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Container {
     rounds: BTreeMap<Round, Vec<Arc<ProcessingMessage>>>,
 }
 
 impl Container {
-    /// Stores the message unless its round already has one of the same signers. True if it was stored.
+    /// Stores the message unless its round already has one from the same signers. Returns `true` if it was
+    /// stored.
     pub fn add_first(&mut self, message: Arc<ProcessingMessage>) -> bool {
         let known =
             self.of_round(message.round()).iter().any(|other| other.signed().same_signers(message.signed()));
         !known && self.add(message)
     }
 
-    /// Stores the message. True if there was room.
+    /// Stores the message. Returns `false` if the container is full.
     pub fn add(&mut self, message: Arc<ProcessingMessage>) -> bool {
         if self.len() >= MAX_MESSAGES {
             return false;
@@ -39,42 +40,43 @@ impl Container {
         true
     }
 
-    /// The messages of one round.
+    /// Returns the messages of one round, in arrival order.
     #[must_use]
     pub fn of_round(&self, round: Round) -> &[Arc<ProcessingMessage>] {
         self.rounds.get(&round).map_or(&[], Vec::as_slice)
     }
 
-    /// All rounds that have messages, ascending, with their messages.
+    /// Iterates over the rounds that have messages, in ascending order, with their messages.
     pub fn rounds(&self) -> impl Iterator<Item = (Round, &[Arc<ProcessingMessage>])> {
         self.rounds.iter().map(|(round, messages)| (*round, messages.as_slice()))
     }
 
-    /// The messages of all rounds above `round`.
+    /// Iterates over the messages of all rounds above `round`.
     pub fn above(&self, round: Round) -> impl Iterator<Item = &Arc<ProcessingMessage>> {
         self.rounds.range(round..).filter(move |(at, _)| **at > round).flat_map(|(_, messages)| messages)
     }
 
-    /// How many messages are stored.
+    /// Returns the number of stored messages.
     #[must_use]
     pub fn len(&self) -> usize {
         self.rounds.values().map(Vec::len).sum()
     }
 
-    /// Is nothing stored?
+    /// Returns `true` if no message is stored.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.rounds.is_empty()
     }
 
-    /// The largest set of messages for `root` in `round` that share no signer, found greedily from each start; the
-    /// first of equal size wins.
+    /// Returns the set of messages for `root` in `round` that has the most signers and no signer twice. The
+    /// search is greedy from each starting message, and the first set wins a tie.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
         self.longest_matching(round, |message| message.root() == root)
     }
 
-    /// The same of the messages that sign exactly what `like` signs.
+    /// Returns the set of messages with the same signed bytes as `like` that has the most signers and no
+    /// signer twice.
     #[must_use]
     pub fn same_content(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
         self.longest_matching(like.round(), |message| {
@@ -82,6 +84,7 @@ impl Container {
         })
     }
 
+    /// Returns the set of matching messages in `round` that has the most signers and no signer twice.
     fn longest_matching(
         &self,
         round: Round,
@@ -100,7 +103,7 @@ impl Container {
     }
 }
 
-/// Messages that share no signer.
+/// A set of QBFT messages in which no operator signs twice.
 #[derive(Debug, Default)]
 pub struct UniqueSigners<'a> {
     /// All signers of the messages.
@@ -110,6 +113,7 @@ pub struct UniqueSigners<'a> {
 }
 
 impl<'a> UniqueSigners<'a> {
+    /// Collects messages in order, skipping any that has a signer who is already in the set.
     fn collect(messages: impl Iterator<Item = &'a ProcessingMessage>) -> Self {
         let mut unique = Self::default();
         for message in messages {
@@ -122,7 +126,7 @@ impl<'a> UniqueSigners<'a> {
     }
 }
 
-/// How many different operators signed these messages.
+/// Returns the number of distinct operators who signed these messages.
 pub(crate) fn distinct_signers<'a>(messages: impl IntoIterator<Item = &'a ProcessingMessage>) -> usize {
     messages.into_iter().flat_map(|message| message.signers()).collect::<BTreeSet<_>>().len()
 }

@@ -1,8 +1,9 @@
-//! The instances of one duty runner, by height (ssv-spec `qbft/controller.go`).
+//! The QBFT controller: the instances of one duty runner, by height (ssv-spec `qbft/controller.go`).
 //!
-//! Bound: the controller keeps [`Config::capacity`] instances; a further one displaces the lowest height.
+//! Bound: the controller keeps [`Config::capacity`] instances, and evicts the lowest height.
 //!
-//! Nothing is buffered. A refusal that a later state would lift (2, 55, 57, no instance) is the caller's to retry.
+//! Messages are not buffered. The caller must retry those that arrive too early: see the [crate](crate)
+//! documentation.
 
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use types::{MessageId, QbftMessageType, RefusalCode, Round, Slot};
 use crate::config::Config;
 use crate::{Effect, Input, Instance, InstanceInput, ProcessingMessage, Refusal, Step, Value, ValueCheck};
 
-/// Routes inputs to the instance of their height and takes over what others decided.
+/// Routes inputs to the QBFT instance of their height, and processes decided messages from other operators.
 #[derive(Debug, Clone)]
 pub struct Controller {
     config: Arc<Config>,
@@ -21,43 +22,43 @@ pub struct Controller {
 }
 
 impl Controller {
-    /// A controller that has started nothing.
+    /// Creates a controller without any instance.
     #[must_use]
     pub fn new(config: Config, id: MessageId) -> Self {
         Self::restore(Arc::new(config), id, Slot(0), Vec::new())
     }
 
-    /// A controller in a given state; `instances` by descending height.
+    /// Creates a controller in a given state. `instances` must be sorted by descending height.
     #[must_use]
     pub fn restore(config: Arc<Config>, id: MessageId, height: Slot, instances: Vec<Instance>) -> Self {
         Self { config, id, height, instances }
     }
 
-    /// The identifier every message must carry.
+    /// Returns the message id that every QBFT message for this controller must have.
     #[must_use]
     pub fn id(&self) -> MessageId {
         self.id
     }
 
-    /// The highest height started or decided, 0 before.
+    /// Returns the highest height that was started or decided, or 0 if there is none.
     #[must_use]
     pub fn height(&self) -> Slot {
         self.height
     }
 
-    /// The instances kept, by descending height.
+    /// Returns the stored instances, sorted by descending height.
     #[must_use]
     pub fn instances(&self) -> &[Instance] {
         &self.instances
     }
 
-    /// The instance of a height, if it is kept.
+    /// Returns the instance of a height, if it is still stored.
     #[must_use]
     pub fn instance(&self, height: Slot) -> Option<&Instance> {
         self.instances.iter().find(|instance| instance.state.height == height)
     }
 
-    /// One step. Effects are to be carried out in their order, also when the input was refused.
+    /// Processes one input. The effects must be performed in order, even if the input was refused.
     pub fn step(&mut self, input: Input) -> Step {
         match input {
             Input::Start { height, value, check } => self.start(height, value, check),
@@ -72,6 +73,7 @@ impl Controller {
         }
     }
 
+    /// Starts the instance of `height`, if our input value passes the value check.
     fn start(&mut self, height: Slot, value: Value, check: Arc<dyn ValueCheck>) -> Step {
         if let Err(refusal) = check.check(&value) {
             return Step::refused(refusal.into());
@@ -79,6 +81,7 @@ impl Controller {
         self.begin(height, check, InstanceInput::Start { value })
     }
 
+    /// Creates and starts the instance of a new height, and stops all other instances.
     fn begin(&mut self, height: Slot, check: Arc<dyn ValueCheck>, how: InstanceInput) -> Step {
         if height < self.height {
             return Step::refused(RefusalCode::StartInstance.into());
@@ -94,7 +97,7 @@ impl Controller {
         step
     }
 
-    /// An instance that was not started here has no value to be replaced.
+    /// Replaces the input value of an instance. Refused if this node did not start or join that instance.
     fn replace_value(&mut self, height: Slot, value: Value) -> Step {
         let Some(instance) = self.instance_mut(height).filter(|instance| instance.has_begun()) else {
             return Step::refused(Refusal::NoInstance);
@@ -105,6 +108,7 @@ impl Controller {
         instance.step(InstanceInput::Value(value))
     }
 
+    /// Routes a QBFT message to the instance of its height.
     fn process(&mut self, message: ProcessingMessage) -> Step {
         if message.qbft().identifier.as_slice() != self.id.as_ref() {
             return Step::refused(RefusalCode::MessageIdentifierInvalid.into());
@@ -126,12 +130,13 @@ impl Controller {
         publish_own_decision(instance.step(InstanceInput::Message(Arc::new(message))))
     }
 
-    /// By its count of signers; whether they differ is checked later.
+    /// Returns `true` for a commit with a quorum of signers. That the signers are distinct is checked later.
     fn is_decided_message(&self, message: &ProcessingMessage) -> bool {
         message.kind() == QbftMessageType::Commit && self.config.committee.has_quorum(message.signers().len())
     }
 
-    /// A decided message of others: valid for any height and round, past cut-off and stop.
+    /// Processes a decided message from other operators. It is accepted for any height and round, even after
+    /// the cut-off round or when the instance has been stopped.
     fn process_decided(&mut self, message: ProcessingMessage) -> Step {
         let height = message.qbft().height;
         let mut followed = Instance::for_decided_message(Arc::clone(&self.config), self.id, height);
@@ -153,7 +158,8 @@ impl Controller {
         Step { effects, refusal: None }
     }
 
-    /// Timers of unknown, decided or already left rounds mean nothing.
+    /// Handles a round timeout. It is ignored if the instance is unknown, decided, or already in a later
+    /// round.
     fn on_timeout(&mut self, height: Slot, round: Round) -> Step {
         match self.instance_mut(height) {
             Some(instance) if !instance.state.decided && round >= instance.state.round => {
@@ -167,6 +173,7 @@ impl Controller {
         self.instances.iter_mut().find(|instance| instance.state.height == height)
     }
 
+    /// Adds an instance in order of height, and evicts the lowest height if the capacity is exceeded.
     fn insert(&mut self, instance: Instance) {
         let at = self.instances.partition_point(|other| other.state.height > instance.state.height);
         self.instances.insert(at, instance);
@@ -174,7 +181,8 @@ impl Controller {
     }
 }
 
-/// The operators that missed commits get the decision from whoever saw a quorum of them.
+/// Publishes the decided message if this step completed a commit quorum, for operators who missed the
+/// commits.
 fn publish_own_decision(mut step: Step) -> Step {
     let decided = step.effects.iter().find_map(|effect| match effect {
         Effect::Decided(message) => Some(message.clone()),

@@ -1,4 +1,5 @@
-//! The messages this operator sends (ssv-spec `qbft/messages.go`, `Create*`). They are built here and signed outside.
+//! Builds the QBFT messages that this operator sends (ssv-spec `qbft/messages.go`, `Create*`). The caller
+//! signs them.
 
 use std::sync::Arc;
 
@@ -8,7 +9,7 @@ use types::{ByteList, Encode, List, MsgType, QbftMessage, QbftMessageType, Root,
 use crate::container::distinct_signers;
 use crate::{Instance, ProcessingMessage, Refusal, Unsigned, Value};
 
-/// The fields in which our messages differ; the rest is the same for all of an instance.
+/// The fields of an outgoing QBFT message, except the height and identifier, which come from the instance.
 struct Draft {
     kind: QbftMessageType,
     round: Round,
@@ -34,10 +35,10 @@ impl Draft {
 }
 
 impl Instance {
-    /// A proposal of `value` for the current round.
+    /// Creates a proposal of `value` for the current round.
     ///
     /// # Errors
-    /// [`Refusal::TooLarge`] if the justifications exceed their lists.
+    /// [`Refusal::TooLarge`] if the justifications exceed their size limits.
     pub fn create_proposal<'a>(
         &self,
         value: &Value,
@@ -52,26 +53,26 @@ impl Instance {
         })
     }
 
-    /// A prepare of `root` in `round`.
+    /// Creates a prepare for `root` in `round`.
     ///
     /// # Errors
-    /// None in practice: it carries no list.
+    /// None in practice: a prepare has no justifications that could exceed a size limit.
     pub fn create_prepare(&self, round: Round, root: Root) -> Result<Unsigned, Refusal> {
         self.encode_draft(Draft::new(QbftMessageType::Prepare, round, root))
     }
 
-    /// A commit to `root` in the current round.
+    /// Creates a commit for `root` in the current round.
     ///
     /// # Errors
-    /// None in practice: it carries no list.
+    /// None in practice: a commit has no justifications that could exceed a size limit.
     pub fn create_commit(&self, root: Root) -> Result<Unsigned, Refusal> {
         self.encode_draft(Draft::new(QbftMessageType::Commit, self.state.round, root))
     }
 
-    /// A round change to `round`, with the prepared value and its proof if there is one.
+    /// Creates a round change to `round`, with the prepared value and its prepares if there is one.
     ///
     /// # Errors
-    /// [`Refusal::TooLarge`] if the prepares exceed their list.
+    /// [`Refusal::TooLarge`] if the prepares exceed their size limits.
     pub fn create_round_change(&self, round: Round) -> Result<Unsigned, Refusal> {
         let Some((prepared, value)) = self.state.prepared() else {
             return self.encode_draft(Draft::new(QbftMessageType::RoundChange, round, Root::ZERO));
@@ -85,8 +86,8 @@ impl Instance {
         })
     }
 
-    /// The stored prepares that prove a prepared value. Without a quorum of them the list stays empty; others then refuse
-    /// the round change, as the reference's would be.
+    /// Encodes the stored prepares that justify our prepared value. Without a quorum the list is empty, as in
+    /// ssv-spec, and other operators then refuse the round change.
     fn prepared_proof(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
         let prepares: Vec<&ProcessingMessage> = self
             .state
@@ -102,6 +103,8 @@ impl Instance {
         prepares.into_iter().map(encode_justification).collect()
     }
 
+    /// Completes a draft with the instance's height and identifier, and encodes it as an unsigned SSV
+    /// message.
     fn encode_draft(&self, draft: Draft) -> Result<Unsigned, Refusal> {
         let message = QbftMessage {
             msg_type: draft.kind,
@@ -124,12 +127,13 @@ impl Instance {
     }
 }
 
-/// The encoding of a message inside another: without its full data. Its signature stays valid, because that covers the
-/// SSVMessage alone.
+/// Encodes a message for embedding in a justification, without its full data. Its signature stays valid,
+/// because it covers only the `SSVMessage`.
 fn encode_justification(message: &ProcessingMessage) -> Vec<u8> {
     message.signed().without_full_data().as_ssz_bytes()
 }
 
+/// Converts encoded messages to an SSZ list of justifications, or fails if they exceed its limits.
 fn justification_list<const N: usize>(items: Vec<Vec<u8>>) -> Result<List<Justification<N>, 13>, Refusal> {
     let items: Vec<_> = items.into_iter().map(ByteList::try_from).collect::<Result<_, _>>()?;
     Ok(List::new(items)?)

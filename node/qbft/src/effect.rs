@@ -1,40 +1,44 @@
-//! What the machine wants done, in the order in which it must happen.
+//! The effects that the QBFT state machine asks its caller to perform.
 
 use types::{Round, SignedSsvMessage, Slot};
 
 use crate::{Refusal, Unsigned};
 
-/// One thing to do.
+/// An action that the QBFT state machine asks its caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Start the round timer of this height anew, replacing the one that runs. When it runs out, it comes back as
-    /// [`Input::Timeout`](crate::Input::Timeout). How long a round lasts is a matter of the role and the network.
+    /// Start the round timer of this height, replacing the running one, and report its expiry as
+    /// [`Input::Timeout`](crate::Input::Timeout). The caller chooses the duration, which depends on the role
+    /// and the network.
     ArmTimer {
-        /// The instance.
+        /// The height of the instance.
         height: Slot,
         /// The round that begins.
         round: Round,
     },
-    /// Sign with the operator's RSA key and publish. Once published, the signed message comes back as
-    /// [`Input::Message`](crate::Input::Message): own messages count like all others, and gossip does not echo them.
+    /// Sign the message with the operator's RSA key, publish it, and loop it back as
+    /// [`Input::Message`](crate::Input::Message). Our messages count like any others, and gossip does not
+    /// deliver them to their sender.
     Broadcast(Unsigned),
-    /// Consensus is reached: the commits of a quorum in one message with the decided value as its full data. Once
-    /// per height.
+    /// Consensus is reached. The message aggregates a quorum of commits, and its full data is the decided
+    /// value. Emitted once per height.
     Decided(SignedSsvMessage),
-    /// Publish this decided message, which already carries its signatures, for those that missed the commits.
+    /// Publish this decided message, which is already signed, for operators who missed the commits.
     PublishDecided(SignedSsvMessage),
 }
 
-/// What one input led to.
+/// The result of feeding one input to the QBFT state machine.
 ///
-/// Both parts count: a refused input can have moved the state before it was refused (a jump to the cut-off round arms
-/// the timer and is then refused with 54, because nothing may be sent any more).
+/// The effects must be performed even if the input was refused, because the state may have changed first. For
+/// example, a jump to the cut-off round starts the timer, and is then refused with
+/// [`InstanceStoppedProcessingMessages`](types::RefusalCode::InstanceStoppedProcessingMessages) because no
+/// message may be sent any more.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[must_use = "effects that are not carried out stop the consensus"]
 pub struct Step {
-    /// To be carried out in this order.
+    /// The effects to perform, in this order.
     pub effects: Vec<Effect>,
-    /// Why the input, or its last part, was refused.
+    /// Why the input was refused, or could not be processed completely.
     pub refusal: Option<Refusal>,
 }
 

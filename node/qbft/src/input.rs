@@ -1,4 +1,4 @@
-//! What can happen to a controller and to one instance.
+//! The inputs of a QBFT controller and of a single instance.
 
 use std::sync::Arc;
 
@@ -6,60 +6,62 @@ use types::{Round, SignedSsvMessage, Slot};
 
 use crate::{ProcessingMessage, Value, ValueCheck};
 
-/// What can happen to a [`Controller`](crate::Controller).
+/// An event that drives a QBFT [`Controller`](crate::Controller).
 #[derive(Debug, Clone)]
 pub enum Input {
-    /// The duty of this height begins here with an own value.
+    /// Starts the instance of this height with our input value.
     Start {
         /// The slot of the duty.
         height: Slot,
-        /// The own value, as raw full data.
+        /// Our input value, as encoded full data.
         value: Value,
-        /// Judges this value now and every proposal later.
+        /// The value check for our input value and for every proposal.
         check: Arc<dyn ValueCheck>,
     },
-    /// The duty of this height begins here, and the own value is still to come: this operator follows what others propose, and proposes
-    /// nothing before [`Input::Value`].
+    /// Starts the instance of this height before we have an input value. We vote on other operators'
+    /// proposals, but propose no value of our own until [`Input::Value`].
     Join {
         /// The slot of the duty.
         height: Slot,
-        /// Judges every proposal, and the own value when it comes.
+        /// The value check for every proposal, and for our input value when it arrives.
         check: Arc<dyn ValueCheck>,
     },
-    /// The own value came after the start, or a better one. What has been proposed stays; proposals to come are of this one.
+    /// Sets our input value after the start, or replaces it with a better one. It affects only future
+    /// proposals.
     Value {
         /// The slot of the duty.
         height: Slot,
-        /// The own value, as raw full data. It must pass the check that the duty began with.
+        /// Our input value, as encoded full data. It must pass the value check that the instance started
+        /// with.
         value: Value,
     },
-    /// A consensus message came, from a peer or from ourselves. Its own RSA signatures have been verified.
+    /// A QBFT message from a peer, or our own looped back. Its outer RSA signatures are already verified.
     Message(SignedSsvMessage),
-    /// The same, where the message inside was decoded already.
+    /// A QBFT message like [`Input::Message`] that the caller has already decoded.
     Decoded(ProcessingMessage),
-    /// A timer armed by [`Effect::ArmTimer`](crate::Effect::ArmTimer) ran out.
+    /// A round timer started by [`Effect::ArmTimer`](crate::Effect::ArmTimer) has expired.
     Timeout {
-        /// The height the timer was armed for.
+        /// The height for which the timer was started.
         height: Slot,
-        /// The round the timer was armed for.
+        /// The round for which the timer was started.
         round: Round,
     },
 }
 
-/// What can happen to one [`Instance`](crate::Instance).
+/// An event that drives a single QBFT [`Instance`](crate::Instance).
 #[derive(Debug, Clone)]
 pub enum InstanceInput {
-    /// Begin with round 1 and this value.
+    /// Starts round 1 with our input value.
     Start {
-        /// The own value, as raw full data.
+        /// Our input value, as encoded full data.
         value: Value,
     },
-    /// Begin with round 1, and without a value.
+    /// Starts round 1 without an input value.
     Join,
-    /// The value of an instance that began without.
+    /// Sets or replaces our input value after the start.
     Value(Value),
-    /// A message for this instance came.
+    /// A QBFT message for this instance.
     Message(Arc<ProcessingMessage>),
-    /// The timer of the current round ran out.
+    /// The timer of the current round has expired.
     Timeout,
 }

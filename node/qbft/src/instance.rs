@@ -1,4 +1,4 @@
-//! One consensus instance: the entry point of every input, and the rules that all messages share.
+//! One QBFT instance: dispatches its inputs, and holds the checks common to all message types.
 
 use std::sync::Arc;
 
@@ -10,34 +10,36 @@ use crate::config::{Committee, Config};
 use crate::ports::RefuseAllValues;
 use crate::{Effect, InstanceInput, ProcessingMessage, Refusal, State, Step, Unsigned, Value, ValueCheck};
 
-/// What the handlers of one step have asked for so far.
+/// The effects collected so far while one input is processed.
 pub(crate) type Effects = Vec<Effect>;
 
-/// One value for one (identifier, height). See the [crate](crate) documentation for the rules.
+/// One run of QBFT, which decides one value for one identifier and height. See the [crate](crate)
+/// documentation.
 #[derive(Debug, Clone)]
 pub struct Instance {
     pub(crate) config: Arc<Config>,
     pub(crate) state: State,
     pub(crate) start_value: Option<Value>,
     pub(crate) value_check: Arc<dyn ValueCheck>,
-    /// Begun without an own value.
+    /// Whether the instance was started without an input value.
     joined: bool,
     stopped: bool,
-    /// The last round that a quorum asked this operator to lead.
+    /// The last round that we lead and that has a quorum of round changes, and whether we have proposed in
+    /// it.
     pub(crate) leader_status: Option<LeaderStatus>,
 }
 
-/// What came of a quorum of round changes to a round that this operator leads.
+/// Whether we have proposed yet in a round that we lead and that has a quorum of round changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeaderStatus {
-    /// It has proposed, and must not do so twice.
+    /// We have proposed in this round, and must not propose again.
     Proposed(Round),
-    /// Nothing that they allow could be proposed yet; a further round change may help.
+    /// The round changes so far justify no value that we can propose. Another round change may do so.
     ProposalDue(Round),
 }
 
 impl Instance {
-    /// An instance before its start.
+    /// Creates an instance that has not started yet.
     #[must_use]
     pub fn new(config: Arc<Config>, id: MessageId, height: Slot, value_check: Arc<dyn ValueCheck>) -> Self {
         Self {
@@ -51,12 +53,13 @@ impl Instance {
         }
     }
 
-    /// An instance that a decided message of others brings into being. It has no value and takes part in nothing.
+    /// Creates an instance to hold a decided message for a height that we never started. It sends no
+    /// messages.
     pub(crate) fn for_decided_message(config: Arc<Config>, id: MessageId, height: Slot) -> Self {
         Self::new(config, id, height, Arc::new(RefuseAllValues))
     }
 
-    /// An instance in a given state, as if it had lived through the inputs that lead there.
+    /// Creates an instance in a given state, as if it had processed the inputs that lead to that state.
     #[must_use]
     pub fn restore(
         config: Arc<Config>,
@@ -68,40 +71,40 @@ impl Instance {
         Self { state, start_value, ..fresh }
     }
 
-    /// What it knows.
+    /// Returns the state of the instance.
     #[must_use]
     pub fn state(&self) -> &State {
         &self.state
     }
 
-    /// The own value, if it was started here.
+    /// Returns our input value, if we have one.
     #[must_use]
     pub fn start_value(&self) -> Option<&Value> {
         self.start_value.as_ref()
     }
 
-    /// Was it started or joined here?
+    /// Returns `true` if this node has started or joined the instance.
     pub(crate) const fn has_begun(&self) -> bool {
         self.joined || self.start_value.is_some()
     }
 
-    /// Begun here, and the own value is still to come.
+    /// Returns `true` if this node joined the instance and still has no input value.
     pub(crate) const fn waits_for_value(&self) -> bool {
         self.joined && self.start_value.is_none()
     }
 
-    /// Was it stopped because a later height began?
+    /// Returns `true` if the instance was stopped, which happens when a later height starts.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
         self.stopped
     }
 
-    /// Handles no message and no timeout from now on.
+    /// Stops the instance, so that it refuses all further messages and timeouts.
     pub fn stop(&mut self) {
         self.stopped = true;
     }
 
-    /// One step. Effects are to be carried out in their order, also when the input was refused.
+    /// Processes one input. The effects must be performed in order, even if the input was refused.
     pub fn step(&mut self, input: InstanceInput) -> Step {
         let mut effects = Effects::new();
         let result = match input {
@@ -114,6 +117,7 @@ impl Instance {
         Step::from_result(effects, result)
     }
 
+    /// Starts round 1 with our input value, and proposes it if we are the leader.
     fn start(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         if self.has_begun() {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
@@ -128,6 +132,7 @@ impl Instance {
         }
     }
 
+    /// Starts round 1 without an input value.
     fn join(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         if self.has_begun() {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
@@ -138,7 +143,8 @@ impl Instance {
         Ok(())
     }
 
-    /// What has been proposed stays. An operator whose turn it was while it had nothing to propose does so now.
+    /// Sets our input value for future proposals. If we lead the current round and had no value yet, we
+    /// propose now.
     fn set_start_value(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
         let was_waiting = self.waits_for_value();
         let value = self.start_value.insert(value).clone();
@@ -154,6 +160,7 @@ impl Instance {
         self.propose_if_justified(effects)
     }
 
+    /// Validates a QBFT message, and passes it to the handler of its type.
     fn process(&mut self, message: Arc<ProcessingMessage>, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());
@@ -185,12 +192,13 @@ impl Instance {
         }
     }
 
-    /// Stopped instances, and those at the cut-off round, neither listen nor speak.
+    /// Returns `false` if the instance is stopped or at the cut-off round. It then neither accepts nor sends
+    /// messages.
     pub(crate) fn can_process(&self) -> bool {
         !self.stopped && self.state.round < self.config.cut_off
     }
 
-    /// Sends, unless the cut-off round was reached meanwhile: then the state has moved and this is the refusal.
+    /// Broadcasts a message, or refuses if the instance is stopped or has just reached the cut-off round.
     pub(crate) fn broadcast(&self, message: Unsigned, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process() {
             return Err(RefusalCode::InstanceStoppedProcessingMessages.into());
@@ -199,11 +207,12 @@ impl Instance {
         Ok(())
     }
 
+    /// Asks the caller to start the timer of `round`.
     pub(crate) fn arm_timer(&self, round: Round, effects: &mut Effects) {
         effects.push(Effect::ArmTimer { height: self.state.height, round });
     }
 
-    /// Enters a round that has no proposal yet.
+    /// Moves to `round`, clears the accepted proposal, and restarts the round timer.
     pub(crate) fn move_to_round(&mut self, round: Round, effects: &mut Effects) {
         self.state.round = round;
         self.state.accepted_proposal = None;
@@ -218,7 +227,7 @@ impl Instance {
         self.config.leader.leader(self.state.height, round)
     }
 
-    /// Whether this operator leads the round.
+    /// Returns `true` if this operator is the leader of the round.
     pub(crate) fn leads(&self, round: Round) -> bool {
         self.leader(round) == self.committee().own()
     }
@@ -230,7 +239,8 @@ impl Instance {
         Err(RefusalCode::WrongMessageHeight.into())
     }
 
-    /// The signer, if there is one only and it is a member.
+    /// Returns the signer of a message, after checking that it has exactly one and that it is a committee
+    /// member.
     pub(crate) fn check_single_member(&self, message: &ProcessingMessage) -> Result<OperatorId, Refusal> {
         let signer = message.single_signer()?;
         if self.committee().contains(signer) {
@@ -239,7 +249,7 @@ impl Instance {
         Err(RefusalCode::SignerIsNotInCommittee.into())
     }
 
-    /// Every RSA signature of the message.
+    /// Verifies every RSA signature of the message.
     pub(crate) fn check_signatures(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         let signed = message.signed();
         let digest = Sha256::digest(signed.ssv_message.signed_bytes()).into();

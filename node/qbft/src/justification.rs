@@ -1,8 +1,10 @@
-//! What lets a proposal carry its value: nothing in round 1, a quorum of round changes later, and a quorum of prepares
-//! when one of those had prepared (ssv-spec `qbft/proposal.go` `isProposalJustification`).
+//! Checks the justification of a proposal (ssv-spec `qbft/proposal.go` `isProposalJustification`). Round 1
+//! needs none. Later rounds need a quorum of round changes, and also a quorum of prepares if one of those
+//! round changes has a prepared value.
 //!
-//! The round changes travel without full data and are judged with the proposal's. So every prepared one among them must
-//! carry the proposed root, not only the highest: stricter than the QBFT paper, and what all implementations do.
+//! Embedded round changes have no full data, and are checked against the proposal's. So every prepared one
+//! must have the proposed root, not only the highest. This is stricter than the QBFT paper, and is what all
+//! implementations do.
 
 use std::borrow::Borrow;
 
@@ -13,7 +15,8 @@ use crate::{Instance, ProcessingMessage, Refusal};
 use types::message::full_data_root;
 
 impl Instance {
-    /// Is a proposal of `full_data` for `round` justified by these messages?
+    /// Checks that `full_data` passes the value check, and that these messages justify proposing it in
+    /// `round`.
     pub(crate) fn check_justified<M: Borrow<ProcessingMessage>>(
         &self,
         round_changes: &[M],
@@ -37,7 +40,8 @@ impl Instance {
         }
     }
 
-    /// The value must be the highest prepared one, and the prepares must prove it.
+    /// Checks that the proposed value is the highest prepared one, and that a quorum of valid prepares proves
+    /// it.
     fn check_highest_prepared(
         &self,
         highest: &ProcessingMessage,
@@ -59,7 +63,7 @@ impl Instance {
     }
 }
 
-/// The round change with the highest prepared round; the first one wins ties.
+/// Returns the round change with the highest prepared round. The first one wins a tie.
 fn highest_prepared<'a>(
     round_changes: impl Iterator<Item = &'a ProcessingMessage>,
 ) -> Option<(Round, &'a ProcessingMessage)> {

@@ -1,18 +1,19 @@
-//! The RSA keys of a committee, parsed once: parsing costs more than verifying.
+//! The RSA public keys of a committee's operators. They are parsed once, because parsing costs more than
+//! verifying.
 
 use crypto::rsa::{OperatorPublicKey, RsaError};
 use types::{CommitteeMember, OperatorId};
 
 use crate::VerifySigner;
 
-/// The keys of the members; nobody else's signature is good.
+/// The RSA public keys of a committee's operators. A signature by any other operator fails verification.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommitteeKeys {
     keys: Vec<(OperatorId, OperatorPublicKey)>,
 }
 
 impl CommitteeKeys {
-    /// From keys that are parsed already; at most one per operator counts, the first.
+    /// Creates the set from parsed keys. If an operator is listed twice, its first key is used.
     #[must_use]
     pub fn new(keys: Vec<(OperatorId, OperatorPublicKey)>) -> Self {
         Self { keys }
@@ -22,7 +23,7 @@ impl CommitteeKeys {
 impl TryFrom<&CommitteeMember> for CommitteeKeys {
     type Error = RsaError;
 
-    /// From the PEM texts of a committee record.
+    /// Parses the PEM-encoded keys of a committee record.
     fn try_from(member: &CommitteeMember) -> Result<Self, RsaError> {
         let keys = member.committee.iter().map(|operator| {
             OperatorPublicKey::try_from(&operator.public_key).map(|key| (operator.operator_id, key))

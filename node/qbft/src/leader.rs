@@ -1,13 +1,13 @@
-//! Who proposes: the network's round robin ([`types::leader`]), by the fork of the height.
+//! Round-robin selection of the QBFT leader ([`types::leader`]), whose formula depends on the SSV fork.
 //!
-//! A committee that mixes the forks' formulas cannot decide, so the fork is that of the height and not that of the moment: all
-//! operators switch at the same duty.
+//! A committee whose operators use different formulas cannot decide. So the fork is that of the duty's slot
+//! and not of the current time, and all operators switch at the same duty.
 
 use types::{OperatorId, Round, Slot, SsvFork};
 
 use crate::Leader;
 
-/// The leaders of one committee on a network with a fork schedule.
+/// Round-robin leader selection for one committee, by the formula of the SSV fork at each height.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RoundRobin {
     ascending: Vec<OperatorId>,
@@ -15,7 +15,8 @@ pub struct RoundRobin {
 }
 
 impl RoundRobin {
-    /// For the members of a committee. `boole_from` is the first slot of Boole, `None` while that is not scheduled.
+    /// Creates the leader selection of a committee. `boole_from` is the first slot of Boole, if that is
+    /// scheduled.
     #[must_use]
     pub fn new(mut members: Vec<OperatorId>, boole_from: Option<Slot>) -> Self {
         members.sort_unstable();
@@ -24,7 +25,7 @@ impl RoundRobin {
 }
 
 impl Leader for RoundRobin {
-    /// Operator 0, who does not exist, leads an empty committee.
+    /// Returns the leader of the round. For an empty committee it returns operator 0, which does not exist.
     fn leader(&self, height: Slot, round: Round) -> OperatorId {
         let fork = match self.boole_from {
             Some(from) if height >= from => SsvFork::Boole,

@@ -1,9 +1,10 @@
-//! One consensus instance, and its controller, as a pure machine.
+//! QBFT consensus as a state machine without I/O: one instance per height, and their controller.
 //!
-//! QBFT lets the operators of a committee agree on one value for one (identifier, height); the height is the slot of the
-//! duty. Each round has a leader. The leader proposes a value, each operator that finds it acceptable prepares it, each that
-//! sees a quorum of prepares commits to it, and a quorum of commits decides. When a round takes too long, operators ask for
-//! the next one; they carry along what they had prepared, so that a value that may have been decided cannot be replaced.
+//! QBFT lets the operators of a committee agree on one value for one identifier and height; the height is the
+//! slot of the duty. Each round has a leader, who proposes a value. An operator that accepts the value sends
+//! a prepare, an operator that sees a quorum of prepares sends a commit, and a quorum of commits decides.
+//! When a round times out, operators send round changes. These include the value they have prepared, so that
+//! a value that may have been decided cannot be replaced.
 //!
 //! ```text
 //!  Input                         Instance                                     Effect
@@ -11,27 +12,31 @@
 //!                                proposal, prepare, commit, round_change, timeout
 //! ```
 //!
-//! [`Controller`] keeps the instances of one duty runner, routes inputs to them, and takes over what others decided.
-//! Nothing here knows a clock, a socket, a key or a random source. [`Controller::step`] answers with effects in the order
-//! in which they must happen, and with the [`Refusal`] of the input if there is one.
+//! [`Controller`] keeps the instances of one duty runner, routes inputs to them, and processes decided
+//! messages from other operators. This crate has no access to a clock, the network, private keys or
+//! randomness. [`Controller::step`] returns the effects to perform, in order, and the [`Refusal`] of the
+//! input if there is one.
 //!
-//! # What the caller owes
-//! * Own messages must come back as inputs once they are published. Nothing counts before that.
-//! * The RSA signatures of a message itself are verified before it comes here. What it carries inside, and decided
-//!   messages, are verified here through [`VerifySigner`].
-//! * Refusals that a later state would lift (2, 55, 57 and [`Refusal::NoInstance`]) are kept and tried again outside.
-//! * How long a round lasts is the caller's: it turns [`Effect::ArmTimer`] into a deadline.
+//! # What the caller must do
+//! * Loop our own messages back as inputs once they are published. They do not count before that.
+//! * Verify the outer RSA signatures of each message. Justifications and decided messages are verified here,
+//!   through [`VerifySigner`].
+//! * Buffer and retry messages that arrive too early: those refused with `FutureMessage`,
+//!   `WrongMessageRound`, `NoProposalForCurrentRound` or [`Refusal::NoInstance`].
+//! * Choose how long each round lasts, by turning [`Effect::ArmTimer`] into a deadline.
 //!
 //! # Rules
-//! Source: ssv-spec `qbft/*.go`. The order of the checks is part of the protocol as far as the published vectors can see it: the
-//! first broken rule names the refusal. Each module carries the rules of one message type in that order.
+//! Source: ssv-spec `qbft/*.go`. The first check that fails gives the refusal code, which the spec's test
+//! vectors compare, so the order of checks matters. Each module holds the checks of one message type in that
+//! order.
 //!
 //! # Deviations
-//! * A round change to a round past the cut-off is not stored. The reference stores it, and f+1 of them would move it to a round
-//!   in which it does nothing. No honest operator sends one, and the rounds are what bounds the container.
+//! * A round change to a round past the cut-off is not stored. ssv-spec stores it, and f + 1 of them would
+//!   move it to a round in which it does nothing. No honest operator sends one, and the limit on rounds
+//!   bounds the container.
 //! * A container stops storing at [`container::MAX_MESSAGES`].
-//! * [`Effect::Decided`] comes once per instance and before the decided message is published: signing what was decided is what
-//!   the duty waits for.
+//! * [`Effect::Decided`] comes once per instance, and before the decided message is published, because
+//!   signing the decided value is more urgent.
 
 #![deny(clippy::arithmetic_side_effects)]
 

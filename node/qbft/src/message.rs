@@ -1,4 +1,4 @@
-//! A consensus message as the machine handles it, and the ones it wants sent.
+//! Decoded incoming QBFT messages, and outgoing messages that are not signed yet.
 
 use std::fmt;
 
@@ -10,10 +10,10 @@ use types::{
 
 use crate::Refusal;
 
-/// The raw full data of a consensus: shared, not copied, when cloned (a block can have megabytes).
+/// A QBFT value as encoded full data. Clones share the bytes, because a block can be megabytes.
 pub type Value = ByteList<MAX_FULL_DATA_LEN>;
 
-/// A signed message together with the QBFT message inside it. Both are kept: justifications need the signed form.
+/// A signed SSV message together with its decoded QBFT message. The signed form is needed for justifications.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ProcessingMessage {
     signed: SignedSsvMessage,
@@ -21,7 +21,7 @@ pub struct ProcessingMessage {
 }
 
 impl ProcessingMessage {
-    /// Decodes the inner message; nothing else is looked at.
+    /// Decodes the QBFT message in a signed SSV message, without validating either.
     ///
     /// # Errors
     /// [`Refusal::Undecodable`].
@@ -30,66 +30,67 @@ impl ProcessingMessage {
         Ok(Self { signed, qbft })
     }
 
-    /// The message as it travels.
+    /// Returns the signed SSV message as it is sent on the network.
     #[must_use]
     pub fn signed(&self) -> &SignedSsvMessage {
         &self.signed
     }
 
-    /// The message inside.
+    /// Returns the decoded QBFT message.
     #[must_use]
     pub fn qbft(&self) -> &QbftMessage {
         &self.qbft
     }
 
-    /// The step of consensus it belongs to.
+    /// Returns the message type: proposal, prepare, commit or round change.
     #[must_use]
     pub fn kind(&self) -> QbftMessageType {
         self.qbft.msg_type
     }
 
-    /// Its round.
+    /// Returns the message's round.
     #[must_use]
     pub fn round(&self) -> Round {
         self.qbft.round
     }
 
-    /// The hash of the value it is about.
+    /// Returns the hash of the value that the message refers to.
     #[must_use]
     pub fn root(&self) -> Root {
         self.qbft.root
     }
 
-    /// On a round change: the round in which its sender prepared, if it did.
+    /// Returns the round in which the sender of a round change last prepared a value, if it did.
     #[must_use]
     pub fn prepared_round(&self) -> Option<Round> {
         (self.qbft.data_round != Round::NONE).then_some(self.qbft.data_round)
     }
 
-    /// The value, on messages that carry one.
+    /// Returns the value attached to the message, which is empty if there is none.
     #[must_use]
     pub fn full_data(&self) -> &Value {
         &self.signed.full_data
     }
 
-    /// The same with other full data, which no signature covers.
+    /// Returns a copy of the message with other full data. Its signatures stay valid, as they do not cover
+    /// full data.
     pub(crate) fn with_full_data(&self, full_data: Value) -> Self {
         let signed = SignedSsvMessage { full_data, ..self.signed.without_full_data() };
         Self { signed, qbft: self.qbft.clone() }
     }
 
-    /// Does the full data hash to the root?
+    /// Returns `true` if the hash of the full data equals the message's root.
     pub(crate) fn full_data_matches(&self) -> bool {
         full_data_root(&self.signed.full_data) == self.root()
     }
 
-    /// Who signed it.
+    /// Returns the operators who signed the message.
     #[must_use]
     pub fn signers(&self) -> &[OperatorId] {
         &self.signed.operator_ids
     }
 
-    /// The signer, if there is exactly one.
+    /// Returns the signer, or refuses a message that does not have exactly one.
     pub(crate) fn single_signer(&self) -> Result<OperatorId, RefusalCode> {
         match self.signers() {
             [signer] => Ok(*signer),
@@ -97,26 +98,27 @@ impl ProcessingMessage {
         }
     }
 
-    /// The rules that need nothing but the message (ssv-spec `SignedSSVMessage.Validate`, `Message.Validate`).
+    /// Applies the stateless checks of ssv-spec (`SignedSSVMessage.Validate`, `Message.Validate`).
     ///
     /// # Errors
-    /// The first broken rule.
+    /// The code of the first check that fails.
     pub fn validate(&self) -> Result<(), RefusalCode> {
         self.signed.validate()?;
         self.qbft.validate()
     }
 
-    /// The round changes that justify a proposal, or the prepares that justify a round change.
+    /// Decodes the round changes that justify a proposal, or the prepares that justify a round change.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
         decode_justifications(self.qbft.round_change_justifications())
     }
 
-    /// The prepares that prove what a round change has prepared; none if it has prepared nothing, whatever it carries.
+    /// Decodes the prepares that prove a round change's prepared value. Returns none if it has no prepared
+    /// value.
     pub(crate) fn prepared_value_proof(&self) -> Result<Vec<Self>, Refusal> {
         self.prepared_round().map_or_else(|| Ok(Vec::new()), |_| self.round_change_justification())
     }
 
-    /// The prepares that justify a proposal.
+    /// Decodes the prepares that justify a proposal.
     pub(crate) fn prepare_justification(&self) -> Result<Vec<Self>, Refusal> {
         decode_justifications(self.qbft.prepare_justifications())
     }
@@ -141,17 +143,17 @@ impl fmt::Debug for ProcessingMessage {
     }
 }
 
-/// A message of ours that is not signed yet.
+/// An outgoing SSV message that still needs this operator's RSA signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unsigned {
-    /// What has to be signed: the SHA-256 of its SSZ encoding.
+    /// The message to sign. The signature is over the SHA-256 of its SSZ encoding.
     pub message: SsvMessage,
-    /// The value that travels beside it, empty for prepares, commits and unprepared round changes.
+    /// The QBFT value sent with the message. It is empty for prepares, commits and unprepared round changes.
     pub full_data: Value,
 }
 
 impl Unsigned {
-    /// The message as it travels, with the local operator's signature.
+    /// Attaches this operator's signature, which makes the message ready to publish.
     #[must_use]
     pub fn signed(self, signer: OperatorId, signature: RsaSignature) -> SignedSsvMessage {
         SignedSsvMessage {
@@ -163,10 +165,10 @@ impl Unsigned {
     }
 }
 
-/// A list of one item; every list of a signed message has room for it.
+/// Returns an SSZ list that holds only `item`.
 fn singleton_list<T>(item: T) -> List<T, 13> {
     let mut list = List::empty();
-    // The list is empty, so there is room.
+    // Pushing onto an empty list cannot exceed its limit.
     let _ = list.push(item);
     list
 }

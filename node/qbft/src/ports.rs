@@ -1,4 +1,5 @@
-//! What the caller provides: the value check, signature verification and the leader. All answer at once and have no side effects.
+//! The traits that the caller implements: value check, signature verification and leader selection. All are
+//! synchronous and have no side effects.
 
 use std::fmt;
 
@@ -6,29 +7,30 @@ use types::{OperatorId, Round, Slot};
 
 use crate::ValueRefusal;
 
-/// May this value be decided? Given once, when an instance starts, with everything it needs to know inside it
-/// (signing watermarks, the current epoch, the own view of the chain): it reads no clock and no disk.
+/// Decides whether a QBFT value is acceptable. It is created when an instance starts, with all the data it
+/// needs (slashing protection watermarks, the current epoch, our attestation data), so it reads no clock and
+/// no disk.
 pub trait ValueCheck: Send + Sync {
-    /// Judges the raw full data of a proposal.
+    /// Checks the encoded full data of a proposal.
     ///
     /// # Errors
-    /// The rule that refuses the value.
+    /// The first rule that the value breaks.
     fn check(&self, full_data: &[u8]) -> Result<(), ValueRefusal>;
 }
 
 /// Verifies the RSA signature of one committee member.
 ///
-/// Live messages come verified to this machine. What they carry inside (justifications), and decided messages, are
-/// verified here, as the reference does.
+/// The caller verifies the outer signatures of received messages. Justifications and decided messages are
+/// verified through this trait, as in ssv-spec.
 pub trait VerifySigner: Send + Sync {
-    /// True if `signature` is the operator's PKCS#1 v1.5 signature over `digest`, the SHA-256 of the SSZ encoding of an
-    /// SSVMessage. False for an operator whose key is not known.
+    /// Returns `true` if `signature` is the operator's PKCS#1 v1.5 signature over `digest`, the SHA-256 of an
+    /// SSZ encoded `SSVMessage`. Returns `false` for an operator whose key is unknown.
     fn verify(&self, signer: OperatorId, digest: &[u8; 32], signature: &[u8]) -> bool;
 }
 
-/// Who proposes in a round.
+/// Selects the leader of each QBFT round.
 pub trait Leader: Send + Sync {
-    /// The proposer of `round` at `height`.
+    /// Returns the operator who proposes in `round` at `height`.
     fn leader(&self, height: Slot, round: Round) -> OperatorId;
 }
 
@@ -50,7 +52,8 @@ impl fmt::Debug for dyn Leader {
     }
 }
 
-/// The value check of an instance that was created by a decided message: it never proposed and needs no value.
+/// A value check that always fails, for an instance that only holds a decided message and was never started
+/// here.
 pub(crate) struct RefuseAllValues;
 
 impl ValueCheck for RefuseAllValues {

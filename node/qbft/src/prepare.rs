@@ -1,4 +1,4 @@
-//! Prepares: live ones, and those that justify a prepared value (ssv-spec `qbft/prepare.go`).
+//! Validates and stores prepares, received directly or in a justification (ssv-spec `qbft/prepare.go`).
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::instance::Effects;
 use crate::{Instance, ProcessingMessage, Refusal};
 
 impl Instance {
-    /// The rules of a live prepare: it must be for the accepted proposal of the current round.
+    /// Checks a received prepare: it must match the accepted proposal of the current round.
     pub(crate) fn check_received_prepare(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         let Some(proposal) = &self.state.accepted_proposal else {
             return Err(RefusalCode::NoProposalForCurrentRound.into());
@@ -17,7 +17,7 @@ impl Instance {
         self.check_prepare(message, self.state.round, proposal.root())
     }
 
-    /// The rules of a prepare for `root` in `round`, in the order that decides which refusal is given.
+    /// Checks that a message is a valid prepare for `root` in `round`. The order of checks is ssv-spec's.
     pub(crate) fn check_prepare(
         &self,
         message: &ProcessingMessage,
@@ -39,7 +39,7 @@ impl Instance {
         Ok(())
     }
 
-    /// The same for a prepare that arrived inside another message, with its signature.
+    /// Checks a prepare that is embedded in a justification, including its RSA signature.
     pub(crate) fn check_embedded_prepare(
         &self,
         message: &ProcessingMessage,
@@ -50,7 +50,8 @@ impl Instance {
         self.check_signatures(message)
     }
 
-    /// Stores a valid prepare; the one that completes a quorum makes the value prepared, and we commit to it.
+    /// Stores a valid prepare. If it completes a quorum, records the value as prepared and broadcasts our
+    /// commit.
     pub(crate) fn accept_prepare(
         &mut self,
         message: Arc<ProcessingMessage>,

@@ -1,4 +1,4 @@
-//! Proposals: when one is acceptable, and what accepting it does (ssv-spec `qbft/proposal.go`).
+//! Validates and accepts QBFT proposals (ssv-spec `qbft/proposal.go`).
 
 use std::sync::Arc;
 
@@ -8,14 +8,14 @@ use crate::instance::Effects;
 use crate::{Instance, ProcessingMessage, Refusal};
 
 impl Instance {
-    /// The rules of a proposal, in the order that decides which refusal is given.
+    /// Checks a proposal's leader, value, justification and round. The order of checks is ssv-spec's.
     pub(crate) fn check_proposal(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_height(message)?;
         let signer = self.check_single_member(message)?;
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }
-        // The reference repeats the structural check here (61); the base validation has already refused those.
+        // ssv-spec validates the message's structure again here. `process` has already done so.
         if !message.full_data_matches() {
             return Err(RefusalCode::RootHashInvalid.into());
         }
@@ -30,7 +30,7 @@ impl Instance {
         Err(RefusalCode::ProposalInvalid.into())
     }
 
-    /// Accepts a valid proposal: its round becomes ours, and we prepare it.
+    /// Accepts a valid proposal: moves to its round, and broadcasts our prepare.
     pub(crate) fn accept_proposal(
         &mut self,
         message: Arc<ProcessingMessage>,
@@ -41,7 +41,7 @@ impl Instance {
             return Ok(());
         }
         let round = message.round();
-        // The root was checked against the full data.
+        // `check_proposal` has verified that the root is the hash of the full data.
         let root = message.root();
         self.state.accepted_proposal = Some(message);
         if round > self.state.round {

@@ -1,14 +1,14 @@
-//! Why an input changed nothing, or not everything it asked for.
+//! Why the QBFT state machine refused an input, or processed only part of it.
 //!
-//! Most refusals are rules of the protocol and carry its number. A few have no number in the reference; they are named
-//! here, so that a duty that failed in consensus can still say why.
+//! Most refusals have an error code in ssv-spec. The others have their own variant, so that a duty that
+//! failed in consensus can still report why.
 
 use types::{OverLimit, RefusalCode};
 
-/// Why an input was refused. `protocol` numbers are the Boole ones.
+/// Why the QBFT state machine refused an input. Codes are those of ssv-spec for the Boole fork.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// A numbered rule of the protocol (ssv-spec `types/error.go`).
+    /// An error that has a code in ssv-spec (`types/error.go`).
     #[error("{0}")]
     Rule(RefusalCode),
     /// The proposed value was refused by the value check of the duty.
@@ -32,22 +32,22 @@ pub enum Refusal {
     /// A proposal of a prepared value comes without a quorum of prepares.
     #[error("the proposal's prepares do not form a quorum")]
     PreparesNoQuorum,
-    /// A proposal does not carry the value of the highest prepared round change.
+    /// A proposal's value is not that of the round change with the highest prepared round.
     #[error("the proposed value is not the highest prepared one")]
     NotHighestPrepared,
-    /// The height was never started here, or is no longer kept.
+    /// This node has no instance for the height: it never started one, or has evicted it.
     #[error("no consensus instance at this height")]
     NoInstance,
-    /// The message keeps to the rules, but no later message that must prove something by it has room for it.
+    /// The message is valid, but too large to embed in the justification of a later message.
     #[error("the message is too large to embed in another message")]
     TooLargeToCarry,
-    /// A message of ours would exceed a limit of its container; nothing was sent.
+    /// An outgoing message would exceed an SSZ size limit, so it was not sent.
     #[error("the outgoing message exceeds its size limit")]
     TooLarge,
 }
 
 impl Refusal {
-    /// The protocol number, if the reference gives this refusal one.
+    /// Returns the ssv-spec error code, if this refusal has one.
     #[must_use]
     pub fn code(&self) -> Option<RefusalCode> {
         match self {
@@ -79,18 +79,18 @@ impl From<RefusalCode> for Refusal {
     }
 }
 
-/// What a [`ValueCheck`](crate::ValueCheck) answers when it refuses.
+/// Why a [`ValueCheck`](crate::ValueCheck) refused a value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{reason}")]
 pub struct ValueRefusal {
-    /// The protocol number, if the rule has one.
+    /// The ssv-spec error code, if the rule has one.
     pub code: Option<RefusalCode>,
-    /// The rule in words.
+    /// A description of the broken rule.
     pub reason: &'static str,
 }
 
 impl ValueRefusal {
-    /// A refusal by a numbered rule.
+    /// Creates a refusal that has an ssv-spec error code.
     #[must_use]
     pub const fn rule(code: RefusalCode, reason: &'static str) -> Self {
         Self { code: Some(code), reason }

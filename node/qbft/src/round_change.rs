@@ -1,5 +1,5 @@
-//! Round changes: when they count, when f+1 of them pull us along, and when they let us propose (ssv-spec
-//! `qbft/round_change.go`).
+//! Validates round changes, moves to a higher round when f + 1 operators have, and proposes when we lead a
+//! round that has a quorum of them (ssv-spec `qbft/round_change.go`).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use crate::instance::{Effects, LeaderStatus};
 use crate::{Instance, ProcessingMessage, Refusal, Value};
 use types::message::full_data_root;
 
-/// What a round-change quorum allows the leader to propose.
+/// A value that the leader may propose after a round change, with the messages that justify it.
 struct ProposalCandidate {
     value: Value,
     round_changes: Vec<Arc<ProcessingMessage>>,
@@ -20,9 +20,9 @@ struct ProposalCandidate {
 }
 
 impl Instance {
-    /// The rules of a round change to `round`, in the order that decides which refusal is given. `full_data` is the
-    /// prepared value: the message's own when it is live, the proposed one when it justifies a proposal (it then
-    /// travels without).
+    /// Checks that a message is a valid round change to `round`, in ssv-spec's order. `full_data` is the
+    /// prepared value: the message's own, or the proposal's if the message is embedded in a proposal and so
+    /// has none.
     pub(crate) fn check_round_change(
         &self,
         message: &ProcessingMessage,
@@ -40,13 +40,13 @@ impl Instance {
         message.validate()?;
         self.check_single_member(message)?;
         match message.prepared_round() {
-            // Nothing else in it means anything.
+            // Without a prepared round, the root, full data and justification are ignored.
             None => Ok(()),
             Some(prepared) => self.check_prepared(message, prepared, round, full_data),
         }
     }
 
-    /// The same for a round change that arrived inside a proposal, with its signature.
+    /// Checks a round change that is embedded in a proposal, including its RSA signature.
     pub(crate) fn check_embedded_round_change(
         &self,
         message: &ProcessingMessage,
@@ -57,7 +57,8 @@ impl Instance {
         self.check_signatures(message)
     }
 
-    /// The claim of a round change to have prepared its root in round `prepared`.
+    /// Checks that a quorum of valid prepares proves that a round change's value was prepared in round
+    /// `prepared`.
     fn check_prepared(
         &self,
         message: &ProcessingMessage,
@@ -65,7 +66,7 @@ impl Instance {
         round: Round,
         full_data: &[u8],
     ) -> Result<(), Refusal> {
-        // Prepares travel in the field named after round changes.
+        // In a round change, the `round_change_justification` field holds prepares.
         let prepares = message.round_change_justification()?;
         for prepare in &prepares {
             self.check_embedded_prepare(prepare, prepared, message.root())?;
@@ -82,8 +83,8 @@ impl Instance {
         Ok(())
     }
 
-    /// Stores a valid round change. The one that completes a quorum lets the leader propose; f+1 for higher rounds
-    /// move us to the highest round that so many have reached.
+    /// Stores a valid round change. If it completes a quorum for a round that we lead, we propose. Otherwise,
+    /// if f + 1 operators are in higher rounds, we move to the highest round that f + 1 of them have reached.
     pub(crate) fn accept_round_change(
         &mut self,
         message: Arc<ProcessingMessage>,
@@ -91,7 +92,7 @@ impl Instance {
     ) -> Result<(), Refusal> {
         let round = message.round();
         if round > self.config.cut_off {
-            // No honest operator asks for a round past the cut-off, and rounds are what bounds the container.
+            // No honest operator sends a round change past the cut-off, and this limit bounds the container.
             return Ok(());
         }
         let had_quorum = self.has_round_change_quorum(round);
@@ -112,12 +113,13 @@ impl Instance {
         self.follow_partial_quorum(effects)
     }
 
-    /// Proposes in the current round if we lead it and a quorum asks for it.
+    /// Proposes in the current round if we lead it and a quorum of round changes justifies a value.
     pub(crate) fn propose_if_justified(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         self.justified_candidate(self.state.round)
             .map_or(Ok(()), |candidate| self.propose(&candidate, effects))
     }
 
+    /// Broadcasts our proposal for the current round, with its justifications.
     fn propose(&mut self, candidate: &ProposalCandidate, effects: &mut Effects) -> Result<(), Refusal> {
         let round_changes = candidate.round_changes.iter().map(Arc::as_ref);
         let proposal = self.create_proposal(&candidate.value, round_changes, &candidate.prepares)?;
@@ -130,8 +132,9 @@ impl Instance {
         self.committee().has_quorum(distinct_signers(messages.iter().map(Arc::as_ref)))
     }
 
-    /// If we lead `round` and a quorum asks for it: what can be proposed. One bad message must not silence us, so the others are tried:
-    /// first with all round changes, then each value without those that prepared another one.
+    /// Returns a justified value to propose, if we lead `round` and it has a quorum of round changes. One
+    /// faulty round change must not keep us from proposing. So if no value is justified by all of them, each
+    /// value is tried again without the round changes that prepared a different one.
     fn justified_candidate(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
@@ -157,7 +160,8 @@ impl Instance {
         })
     }
 
-    /// The value that one round change allows, if `round_changes` and its own proof justify it.
+    /// Returns the prepared value of `message`, or our input value if it has none, provided that
+    /// `round_changes` and the prepares in `message` justify proposing it.
     fn candidate_from(
         &self,
         message: &ProcessingMessage,
@@ -173,8 +177,9 @@ impl Instance {
         Some(ProposalCandidate { value, round_changes, prepares })
     }
 
-    /// f+1 operators in higher rounds include an honest one: go to the highest round that so many have reached. Each counts by its highest round, or one that
-    /// asks for every round would hold us back in each of them.
+    /// Moves to the highest round that f + 1 operators have reached, since one of them is honest. Each
+    /// operator counts with its highest round; otherwise one who sends a round change for every round would
+    /// hold us back in each.
     fn follow_partial_quorum(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
         for message in self.state.round_changes.above(self.state.round) {

@@ -1,4 +1,4 @@
-//! What one instance knows.
+//! The state of one QBFT instance.
 
 use std::sync::Arc;
 
@@ -6,22 +6,22 @@ use types::{MessageId, Round, Slot};
 
 use crate::{Container, ProcessingMessage, Value};
 
-/// The state of one instance (ssv-spec `qbft/types.go` `State`), plain data.
+/// The state of one QBFT instance as plain data (ssv-spec `qbft/types.go` `State`).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct State {
-    /// The 56-byte identifier of the duty runner.
+    /// The 56-byte SSV message id of the duty runner.
     pub id: MessageId,
     /// The slot of the duty.
     pub height: Slot,
     /// The current round, 1 at the start.
     pub round: Round,
-    /// The round of the latest quorum of prepares seen, 0 if there was none.
+    /// The last round in which we saw a quorum of prepares, or 0 if there was none.
     pub last_prepared_round: Round,
-    /// The value of that quorum.
+    /// The value prepared in `last_prepared_round`.
     pub last_prepared_value: Option<Value>,
     /// The proposal that prepares and commits of the current round refer to.
     pub accepted_proposal: Option<Arc<ProcessingMessage>>,
-    /// Is a value decided?
+    /// Whether a value has been decided.
     pub decided: bool,
     /// The decided value.
     pub decided_value: Option<Value>,
@@ -36,7 +36,7 @@ pub struct State {
 }
 
 impl State {
-    /// The state before anything happened.
+    /// Creates the initial state: round 1, with no messages.
     #[must_use]
     pub fn new(id: MessageId, height: Slot) -> Self {
         Self {
@@ -55,7 +55,7 @@ impl State {
         }
     }
 
-    /// The round and value of the latest quorum of prepares, if there was one.
+    /// Returns the round and value of the latest quorum of prepares, if there was one.
     #[must_use]
     pub fn prepared(&self) -> Option<(Round, &Value)> {
         match &self.last_prepared_value {

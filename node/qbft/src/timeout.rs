@@ -1,4 +1,4 @@
-//! The round timer ran out: ask for the next round and go there (ssv-spec `qbft/timeout.go`).
+//! Handles the expiry of the round timer (ssv-spec `qbft/timeout.go`).
 
 use types::RefusalCode;
 
@@ -6,8 +6,8 @@ use crate::instance::Effects;
 use crate::{Instance, Refusal};
 
 impl Instance {
-    /// The round is raised after the round change is sent, so the one for the cut-off round still goes out; then the
-    /// instance is silent.
+    /// Broadcasts a round change, and moves to the next round. The broadcast comes first, so that the round
+    /// change to the cut-off round is still sent before the instance stops.
     pub(crate) fn on_timeout(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         if !self.can_process() {
             return Err(RefusalCode::TimeoutInstance.into());

@@ -22,7 +22,7 @@ impl ConsensusRunner for CommitteeRunner {
     }
 
     fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        // A decided message is not followed before our start: checking its beacon vote needs attestation data.
+        // A decided message is buffered until we start, because checking its value needs attestation data.
         let step = self.consensus.on_message(message, !self.is_finished(), false)?;
         self.apply(step, out)
     }
@@ -40,7 +40,8 @@ impl ConsensusRunner for CommitteeRunner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // Only a restored duty can have a decided value without these two.
+        // Only a restored duty can have a decided value while its QBFT instance is not started or not
+        // decided.
         if !self.consensus.is_started() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -54,8 +55,9 @@ impl ConsensusRunner for CommitteeRunner {
         Ok(())
     }
 
-    /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is
-    /// not kept, so partial signatures of it are refused with 43, as in the reference.
+    /// Checks the decided beacon vote again before signing, because a quorum may have decided one that this
+    /// operator must not sign. Such a decision is not stored, so partial signatures for it are refused with
+    /// [`RefusalCode::NoDecidedValue`], as in ssv-spec.
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let vote = self.decode_beacon_vote(&decided.message.full_data)?;
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));

@@ -1,21 +1,22 @@
-//! What this operator would vote for.
+//! The attestation data and slashing protection watermarks with which this node starts a committee duty.
 
 use types::{Epoch, Root};
 
 use super::beacon_vote::AnyBeaconVote;
 
-/// What the own beacon node says, and what the own signing history allows, at the start of the duty.
+/// Our beacon node's attestation data, and our shares' slashing protection watermarks, at the start of a
+/// committee duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalAttestationData {
-    /// The vote this operator proposes when it leads.
+    /// The beacon vote that this operator proposes when it is the QBFT leader.
     pub vote: AnyBeaconVote,
-    /// The watermark of each attesting validator's share.
+    /// The slashing protection watermark of each attesting validator's share.
     pub watermarks: Vec<Watermark>,
-    /// The block of the duty's own slot, if the own beacon node told of one; of use from Gloas on.
+    /// The root of the block of the duty's slot, if our beacon node has reported one. Used from Gloas on.
     pub slot_block: Option<Root>,
 }
 
-/// The highest epochs a share has signed (EIP-3076, minimal form).
+/// The highest source and target epochs that a share has attested to (EIP-3076, minimal strategy).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Watermark {
     /// Highest source epoch.

@@ -1,13 +1,13 @@
-//! A committee's vote as consensus carries it: 112 bytes before Gloas, 120 from then on.
+//! The beacon vote, which is the QBFT value of a committee duty: 112 bytes before Gloas, 120 from then on.
 
 use types::{BeaconVote, CommitteeIndex, Decode, Encode, GloasBeaconVote};
 
-/// What a committee votes for.
+/// The value that a committee agrees on for attestations and sync committee messages, in any beacon fork.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct AnyBeaconVote {
-    /// Head and checkpoints.
+    /// The head block root, and the source and target checkpoints.
     pub beacon: BeaconVote,
-    /// From Gloas on, the index of the attestation's data: whether the payload of the head is there.
+    /// From Gloas on, the attestation data's `index`: 1 if the head block's payload is present, otherwise 0.
     pub index: Option<CommitteeIndex>,
 }
 
@@ -24,7 +24,8 @@ impl From<GloasBeaconVote> for AnyBeaconVote {
 }
 
 impl AnyBeaconVote {
-    /// Reads the one layout that the slot has; the other is refused by its length.
+    /// Decodes a beacon vote in the layout of the given fork. The other layout fails, because its length
+    /// differs.
     #[must_use]
     pub fn decode(bytes: &[u8], is_gloas: bool) -> Option<Self> {
         if is_gloas {
@@ -34,7 +35,7 @@ impl AnyBeaconVote {
         }
     }
 
-    /// The value of consensus.
+    /// Encodes the beacon vote as a QBFT value.
     #[must_use]
     pub fn as_ssz_bytes(&self) -> Vec<u8> {
         let BeaconVote { block_root, source, target } = self.beacon;

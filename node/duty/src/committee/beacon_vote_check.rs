@@ -1,13 +1,16 @@
-//! May this vote be decided? (ssv-spec `ssv/value_check.go` `BeaconVoteValueCheckF`; the order decides the code.)
+//! The QBFT value check of a committee duty (ssv-spec `ssv/value_check.go` `BeaconVoteValueCheckF`). The
+//! first rule that fails gives the refusal code:
 //!
-//! 1. it decodes as the vote of its slot, which is longer from Gloas on (23);
-//! 2. Gloas: the index is 0 or 1;
-//! 3. source epoch < target epoch (26);
-//! 4. Gloas: the payload of a block of the vote's own slot cannot be there already. Only who knows that block says so;
-//! 5. source and target epochs are those of the own beacon node (27): a majority of operators on another fork must not
-//!    carry this one along. Roots are not compared;
-//! 6. no attesting share would sign something slashable (33). The same data signed before counts as slashable here, as in the
-//!    reference, which asks with an impossible committee index before Gloas.
+//! 1. The value decodes as a beacon vote of the slot's fork (`DecodeBeaconVote`).
+//! 2. From Gloas on, the index is 0 or 1.
+//! 3. The source epoch is before the target epoch (`AttestationSourceNotLessThanTarget`).
+//! 4. From Gloas on, the payload is not marked present for a block of the duty's own slot. This is checked
+//!    only if our beacon node has reported that block.
+//! 5. The source and target epochs equal our beacon node's (`CheckpointMismatch`), so that a majority of
+//!    operators on another fork cannot make us attest to it. The roots are not compared.
+//! 6. No attesting share would sign a slashable attestation (`SlashableAttestation`). Repeating an
+//!    attestation counts as slashable, as in ssv-spec, which checks with an impossible committee index before
+//!    Gloas.
 
 use qbft::{ValueCheck, ValueRefusal};
 use types::{CommitteeIndex, RefusalCode, Root};
@@ -17,8 +20,9 @@ use super::beacon_vote::AnyBeaconVote;
 use crate::refusal::{refuse, refuse_without_code};
 
 impl LocalAttestationData {
-    /// The view of a committee whose shares have these marks. A share that may not sign this vote is left out, so that it keeps none of the others from
-    /// voting; the vault refuses it by itself. Where no share may sign, all stay, and the vote is refused.
+    /// Combines a beacon vote with the watermarks of the attesting shares. Shares for which it would be
+    /// slashable are left out, so that they do not block the other validators; the vault still refuses to
+    /// sign for them. If it is slashable for every share, all are kept, and the value check fails.
     #[must_use]
     pub fn new(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         let vote = vote.into();
@@ -27,17 +31,18 @@ impl LocalAttestationData {
         Self::with_all_watermarks(vote, if able.is_empty() { blocked } else { able })
     }
 
-    /// The view with all of these marks.
+    /// Combines a beacon vote with all the given watermarks, including those for which it is slashable.
     #[must_use]
     pub fn with_all_watermarks(vote: impl Into<AnyBeaconVote>, watermarks: Vec<Watermark>) -> Self {
         Self { vote: vote.into(), watermarks, slot_block: None }
     }
 }
 
-/// The payload of an earlier head is there.
+/// The attestation data `index` that, from Gloas on, marks the head block's payload as present.
 const PAYLOAD_PRESENT: CommitteeIndex = CommitteeIndex(1);
 
-/// The value check of one slot, with everything it needs inside.
+/// The QBFT value check of one committee duty. It holds our attestation data and watermarks, so it does no
+/// I/O.
 #[derive(Debug, Clone)]
 pub struct BeaconVoteCheck {
     own: AnyBeaconVote,
@@ -46,23 +51,23 @@ pub struct BeaconVoteCheck {
 }
 
 impl BeaconVoteCheck {
-    /// A check against the own view.
+    /// Creates a check that compares beacon votes with our attestation data and watermarks.
     #[must_use]
     pub fn new(data: &LocalAttestationData) -> Self {
         Self { own: data.vote, slot_block: data.slot_block, watermarks: data.watermarks.clone() }
     }
 
-    /// The same for a consensus that goes on: whether a block is of the slot is looked at once, when it begins. An operator must not refuse to
-    /// sign what it agreed to.
+    /// Keeps the slot's block as it was known when consensus started. Otherwise a block that arrives during
+    /// consensus could make us refuse to sign a beacon vote that we have already prepared.
     pub(super) fn keep_slot_block_of(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
 
-    /// Judges a decoded vote.
+    /// Checks a decoded beacon vote.
     ///
     /// # Errors
-    /// The first rule that refuses it.
+    /// The first rule of the value check that it breaks.
     pub fn judge(&self, vote: &AnyBeaconVote) -> Result<(), ValueRefusal> {
         if vote.index.is_some_and(|index| index > PAYLOAD_PRESENT) {
             return refuse_without_code("invalid payload status in the attestation index");
@@ -108,7 +113,8 @@ impl ValueCheck for BeaconVoteCheck {
     }
 }
 
-/// Double vote, surrounding or surrounded vote against everything below the watermark (EIP-3076, minimal form).
+/// Returns `true` if attesting could be a double or surround vote, given only the share's highest signed
+/// source and target epochs (EIP-3076, minimal strategy).
 fn is_slashable(vote: &AnyBeaconVote, watermark: Watermark) -> bool {
     vote.beacon.source.epoch < watermark.source || vote.beacon.target.epoch <= watermark.target
 }
@@ -181,7 +187,7 @@ mod tests {
             let check = BeaconVoteCheck::new(&LocalAttestationData { slot_block, ..data.clone() });
             check.check(&vote.as_ssz_bytes()).map_err(|refusal| refusal.code)
         };
-        // What the payload status is, the leader says; without a view of the slot's block nobody contradicts.
+        // The leader's payload status is accepted unless we know that the block is of the duty's slot.
         assert_eq!([judge(None, gloas(4, 5, 0)), judge(None, gloas(4, 5, 1))], [Ok(()); 2]);
         assert_eq!(judge(None, gloas(5, 5, 2)), Err(None), "the index comes first");
         let order = Err(Some(RefusalCode::AttestationSourceNotLessThanTarget));
@@ -190,7 +196,7 @@ mod tests {
         assert_eq!(judge(own_block, gloas(4, 5, 0)), Ok(()));
         assert_eq!(judge(Some(Root::repeat_byte(1)), gloas(4, 5, 1)), Ok(()), "another block");
         assert_eq!(judge(None, gloas(3, 5, 1)), Err(Some(RefusalCode::CheckpointMismatch)));
-        // A vote of the other length is none, on either side of the fork.
+        // A beacon vote of the other fork's length is refused, on either side of the fork.
         let check = BeaconVoteCheck::new(&data);
         for bytes in [vote(4, 5).as_ssz_bytes(), vec![0; 119], vec![0; 121]] {
             assert_eq!(check.check(&bytes).unwrap_err().code, Some(RefusalCode::DecodeBeaconVote));

@@ -1,4 +1,5 @@
-//! From the own data to the decided vote.
+//! Starts the committee duty's consensus from attestation data, and derives what to sign from the decided
+//! value.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +22,7 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone};
 
 impl CommitteeRunner {
-    /// Until the own data comes, its checkpoints are taken for those of an earlier slot.
+    /// Uses attestation data of an earlier slot to check proposals until the data for this slot arrives.
     pub(super) fn on_earlier_attestation_data(
         &mut self,
         data: LocalAttestationData,
@@ -36,6 +37,7 @@ impl CommitteeRunner {
         self.start_if_ready(out)
     }
 
+    /// Starts QBFT with our beacon node's attestation data, or updates the value that we would propose.
     pub(super) fn on_attestation_data(
         &mut self,
         data: Option<LocalAttestationData>,
@@ -64,13 +66,14 @@ impl CommitteeRunner {
         self.start_if_ready(out)
     }
 
-    /// A data has the vote of its slot, or is of no use.
+    /// Refuses attestation data whose beacon vote does not have the layout of the slot's fork.
     fn check_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
         let is_gloas = self.setup.attestation_index.is_decided();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Consensus starts when the own data is there, or for who does not lead its first round a earlier_data one, and the start is on disk.
+    /// Starts QBFT once its start is recorded on disk and we have attestation data. Data of an earlier slot
+    /// is enough, unless we lead round 1.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let earlier_data = self.earlier_data.as_ref().filter(|_| !self.leads_first_round());
         let data = self.local_data.as_ref().or(earlier_data);
@@ -90,6 +93,7 @@ impl CommitteeRunner {
         self.apply(step, out)
     }
 
+    /// Returns `true` if this operator is the QBFT leader of round 1.
     fn leads_first_round(&self) -> bool {
         self.setup.common.leader.leader(self.duty.slot, Round::FIRST) == self.setup.common.committee.own()
     }
@@ -103,7 +107,7 @@ impl CommitteeRunner {
         AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_decided()).ok_or(Refusal::Undecodable)
     }
 
-    /// From here on it is known which signatures belong to the duty.
+    /// Stores the decided beacon vote and the signatures expected for it, and returns our signing request.
     pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
         let request = self.sign_request(&vote);
         let expected = self.expected_signatures(&request);
@@ -111,6 +115,7 @@ impl CommitteeRunner {
         request
     }
 
+    /// Builds the request for the partial signatures of all validator duties.
     fn sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
         let task = |entry: &ValidatorDuty| SigningTask {
             public_key: entry.public_key,
@@ -120,7 +125,7 @@ impl CommitteeRunner {
         SignRequest { slot: self.duty.slot, tasks: self.duty.validator_duties.iter().map(task).collect() }
     }
 
-    /// What this entry of the duty signs under the decided vote.
+    /// Returns the attestation data or the block root that a validator signs for the decided beacon vote.
     pub(super) fn signing_object(&self, entry: &ValidatorDuty, vote: &AnyBeaconVote) -> SigningObject {
         if entry.role == BeaconRole::SyncCommittee {
             return SigningObject::SyncMessage(vote.beacon.block_root);
@@ -129,7 +134,7 @@ impl CommitteeRunner {
         SigningObject::Attestation(AttestationData::of_vote(&vote.beacon, self.duty.slot, index))
     }
 
-    /// The signing root of an object, domain included.
+    /// Returns the signing root of an attestation or a sync committee message.
     pub(super) fn signing_root_of(&self, object: &SigningObject) -> Root {
         match object {
             SigningObject::Attestation(data) => {
@@ -139,6 +144,7 @@ impl CommitteeRunner {
         }
     }
 
+    /// Maps each requested signature to the position of its validator duty.
     fn expected_signatures(&self, request: &SignRequest) -> BTreeMap<SignatureId, usize> {
         let id = |task: &SigningTask| SignatureId {
             validator: task.validator,

@@ -1,33 +1,37 @@
-//! Attestations and sync committee messages of one committee and one slot, decided together.
+//! The committee duty: one consensus for all attestations and sync committee messages of a committee's slot.
 //!
 //! ```text
-//!  Begin ─> BeginConsensus, FetchAttestationData ─> (permitted, view) ─> consensus on a BeaconVote
-//!        ─> decided ─> Sign ─> Broadcast the bundle of partial signatures
-//!        ─> quorum of bundles ─> Recombine ─> Submit ─> Ended, once for each validator and kind of duty
+//!  Begin ─> BeginConsensus, FetchAttestationData ─> (both answered) ─> QBFT on a BeaconVote
+//!        ─> decided ─> SignCommitteeDuty ─> Broadcast the bundle of partial signatures
+//!        ─> quorum of bundles ─> Recombine ─> SubmitCommitteeDuty ─> Ended, once per validator and role
 //! ```
 //!
-//! * The value in consensus is the vote of the leader's beacon node; every operator judges it with [`BeaconVoteCheck`].
-//! * A node whose beacon node is slow takes part in consensus all the same if it knows the checkpoints of the epoch from an earlier slot: it
-//!   judges votes by them, and leads from the second round on with the head of that slot if nothing newer has come. The leader of the first
-//!   round waits for the own view. The reference waits in every case.
-//! * From Gloas on the vote says whether the payload of the head is there. That of an earlier slot's view does not hold for this one, so a
-//!   node whose beacon node is slow proposes nothing then.
-//! * A node that may have spoken in this slot's consensus before a restart sends no consensus message, and signs what is decided:
-//!   a second proposal or prepare could differ from the first, a signature is guarded by its watermark.
-//! * Messages that come too early wait (see [`crate::waiting`]).
-//! * One bad partial signature costs nobody a duty: it is dropped and reported, and the next good one completes the quorum.
-//! * Each of the duty's entries leaves exactly one [`Outcome`].
-//! * A machine may be handed the consensus of the committee's earlier slots ([`CommitteeRunner::after`]). A slot that it has reached
-//!   or passed does not begin (40).
+//! * The leader proposes the beacon vote of its beacon node. Every operator checks it with
+//!   [`BeaconVoteCheck`].
+//! * A node whose beacon node is slow still takes part in consensus if it knows the epoch's checkpoints from
+//!   an earlier slot. It checks proposals against them and, from round 2 on, proposes that slot's head if
+//!   nothing newer has arrived. The leader of round 1 waits for current attestation data. ssv-spec always
+//!   waits.
+//! * From Gloas on, the beacon vote says whether the head's payload is present. An earlier slot's answer does
+//!   not hold for this slot, so a node whose beacon node is slow proposes nothing.
+//! * A node that may have sent QBFT messages in this slot before a restart sends none, because a second
+//!   proposal or prepare could differ from the first. It still signs the decided value: slashing protection
+//!   guards that.
+//! * Messages that arrive too early are buffered (see [`crate::waiting`]).
+//! * An invalid partial signature is dropped and reported, and the next valid one completes the quorum.
+//! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
+//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::after`]). A slot that the
+//!   controller has already reached is refused with `DutyAlreadyPassed`.
 //!
-//! Sources: ssv-spec `ssv/committee.go`, `ssv/committee_runner.go`, `ssv/runner.go`, `ssv/runner_validations.go`. Codes
-//! and their order are those of the reference.
+//! Sources: ssv-spec `ssv/committee.go`, `ssv/committee_runner.go`, `ssv/runner.go`,
+//! `ssv/runner_validations.go`. Refusal codes and the order of checks are those of ssv-spec.
 //!
 //! # Deviations
 //!
-//! * What the vault refuses, or what is withheld, is left out of the bundle; the reference sends nothing at all then. Receivers count per validator,
-//!   so the other validators keep their quorum.
-//! * Attestations and sync committee messages are submitted independently of each other's success.
+//! * Signatures that the vault refuses or withholds are left out of the bundle, whereas ssv-spec then sends
+//!   nothing. Receivers collect signatures per validator, so the other validators keep their quorum.
+//! * Attestations and sync committee messages are submitted independently, so one can succeed if the other
+//!   fails.
 
 mod accept;
 mod attestation_data;
@@ -65,25 +69,26 @@ pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, Signin
 pub use restore::Progress;
 pub use setup::{AttestationIndex, Setup};
 
-/// What stands between an entry of the duty and its outcome.
+/// The progress of one validator's attestation or sync committee message that has no outcome yet.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingDuty {
-    /// Why the own partial signature is missing.
+    /// Why this node did not make its partial signature.
     withheld: Option<Withheld>,
-    /// A quorum came together, but some of it was bad.
+    /// Whether a quorum of partial signatures was recombined into a signature that failed verification.
     saw_invalid: bool,
-    /// The beacon nodes have it, and have not answered.
+    /// Whether the signed object was submitted and the beacon nodes have not answered yet.
     submitting: bool,
 }
 
-/// The decided vote, and which entry of the duty each expected signature belongs to.
+/// The decided beacon vote, and for each expected signature the position of its validator duty in the
+/// committee duty.
 #[derive(Debug)]
 struct Decision {
     vote: AnyBeaconVote,
     expected: BTreeMap<SignatureId, usize>,
 }
 
-/// The machine of one committee's duty.
+/// The runner of a committee duty: the attestations and sync committee messages of one committee and slot.
 #[derive(Debug)]
 pub struct CommitteeRunner {
     setup: Setup,
@@ -101,21 +106,21 @@ pub struct CommitteeRunner {
 }
 
 impl CommitteeRunner {
-    /// The machine of this duty. Entries for validators without keys in the setup are left out.
+    /// Creates the runner of a committee duty. Validators whose keys are not in `setup` are left out.
     ///
     /// # Errors
-    /// The first rule that the duty breaks: 24 for an empty duty, 25 if none of its validators is ours, and those of
-    /// [`CommitteeDuty::validate`].
+    /// `NoBeaconDuties` for an empty duty, `NoValidatorShares` if none of its validators is ours, and the
+    /// errors of [`CommitteeDuty::validate`].
     pub fn new(setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
         let earlier = Controller::new(setup.common.qbft_config(), setup.message_id());
         Self::after(earlier, setup, duty)
     }
 
-    /// The machine of this duty, with the consensus of the committee's earlier slots: the height it has seen decides whether the
-    /// duty is still to come.
+    /// Creates a runner that reuses the QBFT controller of the committee's earlier slots. The duty cannot
+    /// begin if that controller has already reached its slot.
     ///
     /// # Errors
-    /// Those of [`CommitteeRunner::new`].
+    /// The same as for [`CommitteeRunner::new`].
     pub fn after(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
         setup.common.retain_known(&mut duty.validator_duties)?;
         duty.validate(setup.common.fork)?;
@@ -137,44 +142,45 @@ impl CommitteeRunner {
         })
     }
 
-    /// The duty this machine runs.
+    /// Returns the committee duty that this runner performs.
     #[must_use]
     pub const fn duty(&self) -> &CommitteeDuty {
         &self.duty
     }
 
-    /// Whether every entry has its outcome.
+    /// Returns `true` if every validator's duty has its outcome.
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.pending.is_empty()
     }
 
-    /// The consensus of this duty, and of earlier ones if it was handed over.
+    /// Returns the QBFT controller, which may also hold the instances of earlier slots.
     #[must_use]
     pub const fn controller(&self) -> &Controller {
         self.consensus.controller()
     }
 
-    /// What [`CommitteeRunner::after`] takes for a later slot.
+    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::after`] for a later
+    /// slot.
     #[cfg(feature = "restore")]
     #[must_use]
     pub fn into_controller(self) -> Controller {
         self.consensus.into_controller()
     }
 
-    /// The partial signatures held.
+    /// Returns the post-consensus partial signatures received so far.
     #[must_use]
     pub const fn signatures(&self) -> &Collector {
         self.post.collector()
     }
 
-    /// The decided vote, if this operator accepts it.
+    /// Returns the decided beacon vote, if it has passed our value check.
     #[must_use]
     pub fn decided_vote(&self) -> Option<AnyBeaconVote> {
         self.decision.as_ref().map(|decision| decision.vote)
     }
 
-    /// Messages that found no place to wait.
+    /// Returns the number of early messages dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
         self.waiting.dropped()
@@ -185,6 +191,7 @@ impl CommitteeRunner {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
+    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -211,6 +218,7 @@ impl CommitteeRunner {
         Ok(())
     }
 
+    /// Begins the duty: asks for its start to be recorded on disk, and for attestation data.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.begun || self.consensus.has_passed() {
             return Err(types::RefusalCode::DutyAlreadyPassed.into());

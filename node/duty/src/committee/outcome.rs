@@ -1,4 +1,4 @@
-//! How the entries of a duty end: exactly once each.
+//! Ends each validator's attestation or sync committee duty, exactly once, as submitted or failed.
 
 use types::{BeaconRole, ValidatorIndex};
 
@@ -8,11 +8,12 @@ use crate::reason::FailureReason;
 use crate::step::{Effect, End, Outcome};
 
 impl CommitteeRunner {
-    /// What each entry that has not ended would fail for if the duty expired now.
+    /// Returns, for each pending validator duty, the reason for which it would fail if it expired now.
     pub fn obstacles(&self) -> impl Iterator<Item = FailureReason> {
         self.pending.values().map(|state| self.failure_reason(*state))
     }
 
+    /// Ends the submitted validator duties according to the beacon nodes' response.
     pub(super) fn on_submitted(
         &mut self,
         objects: &[(ValidatorIndex, BeaconRole)],
@@ -27,7 +28,7 @@ impl CommitteeRunner {
         }
     }
 
-    /// Everything open ends as failed, with the reason that stands in its way.
+    /// Ends every pending validator duty as failed, with the reason that kept it from completing.
     pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
         for ((validator, role), state) in std::mem::take(&mut self.pending) {
             let end = End::Failed(self.failure_reason(state));
@@ -35,6 +36,7 @@ impl CommitteeRunner {
         }
     }
 
+    /// Returns the reason for which a pending validator duty would fail if it expired now.
     fn failure_reason(&self, state: PendingDuty) -> FailureReason {
         if !self.begun {
             return FailureReason::NeverStarted;
@@ -46,7 +48,7 @@ impl CommitteeRunner {
             return blocked_by;
         }
         match (&self.local_data, &self.decision) {
-            // Also if consensus began on an earlier answer: as a leader this operator had nothing to propose.
+            // This also applies if QBFT started on an earlier slot's data: we had no current data to propose.
             (None, None) => FailureReason::NoAttestationData,
             (_, None) if self.consensus.saw_proposal() => FailureReason::NotDecided,
             (_, None) => FailureReason::NoProposal,

@@ -1,4 +1,5 @@
-//! From the decided vote to the signatures the beacon nodes get.
+//! The post-consensus stage of the committee duty: broadcasts our partial signatures and submits recombined
+//! ones.
 
 use types::{BeaconRole, PartialSignatureType, RefusalCode};
 
@@ -13,7 +14,7 @@ use crate::signature_exchange::SortedResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
-    /// Bundles the own partial signatures, in duty order.
+    /// Broadcasts our partial signatures in one message, in the order of the validator duties.
     pub(super) fn on_signed(&mut self, signed: &[Signed], out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
         let signer = self.setup.common.committee.own();
@@ -43,10 +44,12 @@ impl CommitteeRunner {
         Ok(())
     }
 
-    /// Whole signatures go to the beacon nodes; bad parts are dropped, and what is still a quorum is tried again.
+    /// Submits the verified signatures to the beacon nodes. Invalid partial signatures are dropped, and
+    /// recombination is retried where a quorum remains.
     ///
     /// # Errors
-    /// 32 if any did not verify, whatever became of the others.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still
+    /// submitted.
     pub(super) fn on_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -70,7 +73,7 @@ impl CommitteeRunner {
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// The object with its whole signature, once.
+    /// Returns the signed attestation or sync committee message for `id`, unless it was already submitted.
     fn take_for_submission(
         &mut self,
         id: SignatureId,
@@ -87,6 +90,7 @@ impl CommitteeRunner {
         Some(SignedObject { duty, object, signature })
     }
 
+    /// Records that a validator duty's recombined signature failed verification.
     fn mark_invalid(&mut self, id: SignatureId) {
         let position = self.decision.as_ref().and_then(|d| d.expected.get(&id).copied());
         if let Some(entry) = position.and_then(|position| self.duty.validator_duties.get(position))

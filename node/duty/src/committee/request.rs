@@ -1,49 +1,49 @@
-//! What a committee has signed and submitted, once it has decided.
+//! The signing requests and beacon node submissions of a committee duty.
 
 use types::beacon::AttestationData;
 use types::{BeaconRole, PublicKeyBytes, Root, SignatureBytes, Slot, ValidatorDuty, ValidatorIndex};
 
 use crate::answer::Withheld;
 
-/// Everything this operator signs for one decided vote.
+/// A request for all of our partial signatures for one decided beacon vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignRequest {
     /// The slot of the duty.
     pub slot: Slot,
-    /// What to sign, in duty order.
+    /// One task per validator duty, in the order of the committee duty.
     pub tasks: Vec<SigningTask>,
 }
 
-/// One partial signature to make.
+/// A request for one partial signature of an attestation or a sync committee message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SigningTask {
     /// The validator's public key.
     pub public_key: PublicKeyBytes,
-    /// The validator's number.
+    /// The validator's index.
     pub validator: ValidatorIndex,
     /// What it signs.
     pub object: SigningObject,
 }
 
-/// What a share signs after consensus.
+/// The object that a share signs in a committee duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SigningObject {
-    /// An attestation; slashable, so the signing history decides.
+    /// Attestation data. It is slashable, so slashing protection must approve the signature.
     Attestation(AttestationData),
     /// The block root of a sync committee message.
     SyncMessage(Root),
 }
 
-/// Whole, verified signatures to be given to the beacon nodes.
+/// Signed and verified attestations or sync committee messages, ready for submission to the beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CommitteeSubmission {
     /// The slot of the duty.
     pub slot: Slot,
-    /// The objects: all attestations, or all sync committee messages.
+    /// The signed objects: either only attestations, or only sync committee messages.
     pub objects: Vec<SignedObject>,
 }
 
-/// One signed object.
+/// An attestation or a sync committee message with the validator's recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedObject {
     /// The duty it fulfils.
@@ -54,12 +54,12 @@ pub struct SignedObject {
     pub signature: SignatureBytes,
 }
 
-/// The vault's answer for one object.
+/// The vault's response to one [`SigningTask`]: our partial signature, or why it was withheld.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signed {
     /// The validator.
     pub validator: ValidatorIndex,
-    /// What kind of object.
+    /// The role: attester or sync committee member.
     pub role: BeaconRole,
     /// The partial signature.
     pub signature: Result<SignatureBytes, Withheld>,

@@ -1,4 +1,4 @@
-//! A running duty, rebuilt from what it has done so far.
+//! Rebuilds a running committee duty from a snapshot of its state, for ssv-spec's test vectors and our tests.
 
 use std::sync::Arc;
 
@@ -13,28 +13,30 @@ use crate::collector::SignatureId;
 use crate::consensus::Consensus;
 use crate::refusal::Refusal;
 
-/// What a committee's duty that began has done so far (`ssv-spec ssv/runner_state.go`).
+/// A snapshot of a running committee duty (ssv-spec `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {
-    /// Its consensus.
+    /// The QBFT controller.
     pub controller: Controller,
-    /// Whether consensus on this duty was started here.
+    /// Whether this node has started the duty's QBFT instance.
     pub running: bool,
-    /// The own view of the chain and of the signing history.
+    /// Our beacon node's attestation data and our shares' watermarks.
     pub view: Option<LocalAttestationData>,
     /// Partial signatures.
     pub post: Vec<(SignatureId, OperatorId, SignatureBytes)>,
-    /// The decided vote that this operator accepted.
+    /// The SSZ encoding of the decided beacon vote, if this operator accepted one.
     pub decided_value: Option<Vec<u8>>,
     /// Whether everything was submitted.
     pub finished: bool,
 }
 
 impl CommitteeRunner {
-    /// The machine of a duty that began. It may speak in consensus, and asks for nothing again that it asked for before.
+    /// Rebuilds the runner of a duty that has begun. It may send QBFT messages, and repeats no earlier
+    /// effect.
     ///
     /// # Errors
-    /// Those of [`CommitteeRunner::new`], and a decided value that is no vote.
+    /// The errors of [`CommitteeRunner::new`], and [`Refusal::Undecodable`] if the decided value is not a
+    /// beacon vote.
     pub fn restore(setup: Setup, duty: CommitteeDuty, progress: Progress) -> Result<Self, Refusal> {
         let mut runner = Self::new(setup, duty)?;
         runner.begun = true;

@@ -1,4 +1,4 @@
-//! The fixed parameters of a committee's duty.
+//! The fixed parameters of a committee duty.
 
 use types::signing::BeaconDomain;
 use types::{CommitteeIndex, MessageId, RunnerRole, ValidatorDuty};
@@ -6,19 +6,19 @@ use types::{CommitteeIndex, MessageId, RunnerRole, ValidatorDuty};
 use super::beacon_vote::AnyBeaconVote;
 use crate::setup::CommonSetup;
 
-/// Which index an attestation's data carries.
+/// How the `index` field of attestation data is filled, which depends on the beacon fork.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AttestationIndex {
-    /// Before Electra: the beacon committee of the duty.
+    /// Before Electra: the index of the validator's beacon committee.
     OfDuty,
     /// In Electra and Fulu: zero, so that all attesters of a slot sign one root.
     Zero,
-    /// From Gloas on: the one that was decided with the vote, which is longer by it.
+    /// From Gloas on: the payload status, which is decided as part of the beacon vote.
     Decided,
 }
 
 impl AttestationIndex {
-    /// The index for this duty under a vote.
+    /// Returns the attestation data `index` for a validator's duty and the decided beacon vote.
     #[must_use]
     pub fn of(self, duty: &ValidatorDuty, vote: &AnyBeaconVote) -> CommitteeIndex {
         match self {
@@ -28,13 +28,13 @@ impl AttestationIndex {
         }
     }
 
-    /// Whether the vote carries it.
+    /// Returns `true` if the attestation data `index` is part of the decided beacon vote (from Gloas on).
     pub(super) const fn is_decided(self) -> bool {
         matches!(self, Self::Decided)
     }
 }
 
-/// Everything about the committee, the fork and the network that the duty needs.
+/// The fixed parameters of a committee duty: forks, operators, keys and signing domains.
 #[derive(Debug, Clone)]
 pub struct Setup {
     /// The SSV fork, the operator committee and the validators' keys.
@@ -43,12 +43,12 @@ pub struct Setup {
     pub attester_domain: BeaconDomain,
     /// The beacon domain of sync committee messages at the duty's epoch.
     pub sync_domain: BeaconDomain,
-    /// Which index attestations carry at the duty's epoch.
+    /// How the attestation data `index` is filled at the duty's epoch.
     pub attestation_index: AttestationIndex,
 }
 
 impl Setup {
-    /// The message id of this committee's duties.
+    /// Returns the SSV message id of this committee's attestation and sync committee duties.
     #[must_use]
     pub fn message_id(&self) -> MessageId {
         MessageId::committee(self.common.domain, RunnerRole::Committee, &self.common.committee_id)

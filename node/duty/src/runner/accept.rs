@@ -1,4 +1,4 @@
-//! The rules of a message before it goes to consensus or to partial signatures, and what consensus wants.
+//! How a [`Runner`] handles incoming messages, starts or joins QBFT, and handles the decided value.
 
 use qbft::ProcessingMessage;
 use types::{
@@ -32,7 +32,8 @@ impl ConsensusRunner for Runner {
             | Plan::Contribution(_)
             | Plan::AggregatorCommittee(_) => {}
         }
-        // A block needs the RANDAO reveal only where it is built. After a quorum that did not verify, the reference waits for one that does.
+        // Only the operator who builds the block needs the RANDAO reveal, so a proposer can join QBFT without
+        // it. But after a RANDAO quorum that failed verification we wait for a valid one, as ssv-spec does.
         let takes_part = self.fetch_started
             || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
@@ -58,8 +59,9 @@ impl ConsensusRunner for Runner {
         self.on_pre_consensus_bundle(signer, bundle, out)
     }
 
-    /// The decided value is judged once more: a quorum may have decided what this operator must not sign. Such a decision is
-    /// not kept, so partial signatures of it are refused with 43.
+    /// Checks the decided value again before signing, because a quorum may have decided one that this
+    /// operator must not sign. Such a decision is not stored, so partial signatures for it are refused with
+    /// [`RefusalCode::NoDecidedValue`].
     fn on_decided(&mut self, decided: &Decided, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if !self.is_running() {
             return Ok(());
@@ -70,7 +72,7 @@ impl ConsensusRunner for Runner {
         out.push(Effect::Reached(Milestone::Decided { round: decided.round }));
         let bytes = decided.message.full_data.as_slice();
         self.blocked_by = Some(FailureReason::DecidedValueRefused);
-        // In the order of the reference: it decodes as the role's type, it passes the check, its objects can be made.
+        // In the order of ssv-spec: decode the value, run the value check, then extract the objects to sign.
         self.check_decodes(bytes)?;
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
         let decision = decided::read(&self.plan, &self.setup, bytes)?;
@@ -81,7 +83,7 @@ impl ConsensusRunner for Runner {
 }
 
 impl Runner {
-    /// Takes part without an own value.
+    /// Joins the QBFT instance without an input value of our own.
     fn join(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.join(self.setup.value_check(&self.plan));
         self.fetching = true;
@@ -89,7 +91,7 @@ impl Runner {
         self.apply(step, out)
     }
 
-    /// To consensus this is a first round's timer that runs out early.
+    /// Moves a block proposal to QBFT round 2 now, as if the timer of round 1 had expired.
     pub(super) fn skip_first_round(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.plan.role() != RunnerRole::Proposer {
             return Ok(());
@@ -101,8 +103,9 @@ impl Runner {
         self.apply(step, out)
     }
 
-    /// Whether others are at consensus for certain: the leader of a round proposes what can be accepted, which after the first round a quorum has asked
-    /// for, or f + 1 operators, one of whom is honest, have seen a round pass. Less must not start our timer.
+    /// Returns `true` if the message proves that other operators are running QBFT for this duty: it is an
+    /// acceptable proposal from a round's leader, or it completes round changes from f + 1 operators, of whom
+    /// at least one is honest. Weaker evidence must not start our round timer.
     fn proves_consensus_started(&mut self, message: &ProcessingMessage) -> bool {
         let &[signer] = message.signers() else { return false };
         let committee = &self.setup.common.committee;
@@ -121,13 +124,14 @@ impl Runner {
         }
     }
 
-    /// Into a consensus that was joined without an own value.
+    /// Gives a QBFT instance that is already running our input value, or a newer one.
     pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.replace_value(value_from_bytes(value)?);
         self.apply(step, out)
     }
 
-    /// Consensus starts when the own value is there and the start is on disk. A committee's value may still grow.
+    /// Starts QBFT once we have an input value and the start is recorded on disk. An aggregator committee
+    /// duty also waits for pending fetches and recombinations, which may add to its value.
     pub(super) fn start_if_ready(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         if self.is_aggregator_committee() && (self.pending_fetches > 0 || self.pre.recombining > 0) {
             return Ok(());

@@ -1,22 +1,28 @@
-//! May this value be decided? The rules of each role in the reference's order (`ssv-spec ssv/value_check.go`).
+//! The QBFT value checks of proposals and aggregation duties, in the order of ssv-spec
+//! (`ssv/value_check.go`).
 //!
-//! | | One validator's data | Committee's aggregation data |
-//! |---|---|---|
-//! | 1 | they decode (80; without a number in Alan) | they decode (79) |
-//! | 2 | they are valid in themselves (64 for whatever is wrong) | they are valid in themselves (78, 71-77, 84) |
-//! | 3 | the duty's epoch is at most one ahead of the clock (50) | |
-//! | 4 | the role (51), the key (53) and the number (52) are the own validator's | |
-//! | 5 | the slot is the own duty's (without a number) | |
-//! | 6 | proposer: no block was signed at or beyond this slot | |
-//! | 7 | contribution: no two different ones for one subcommittee (without a number) | |
+//! For a single-validator duty:
 //!
-//! From Gloas on the version is the fork's (64), before it no data are of Gloas, and a proposal has rules of its own: see
-//! [`super::proposal_check`].
+//! 1. The consensus data decodes (`ProposerConsensusDataDecode`; no code in Alan).
+//! 2. The data is valid in itself (`QbftValueInvalid`, whatever the fault).
+//! 3. The duty's epoch is at most one ahead of the clock (`DutyEpochTooFarFuture`).
+//! 4. The role, public key and index are those of our duty (`WrongBeaconRoleType`, `WrongValidatorPubkey`,
+//!    `WrongValidatorIndex`).
+//! 5. The slot is that of our duty (no code).
+//! 6. For a proposal, our share has signed no block at or after this slot.
+//! 7. For sync contributions, no subcommittee has two different ones (no code).
 //!
-//! Rules 5 and 7 are not the reference's: it signs whatever is decided. Partial signatures carry the slot that the value names, and are of
-//! no use in another one. A validator makes one contribution for a subcommittee, and bundles are whole or refused. So a value that names
-//! another slot, or says two different things of a subcommittee, is left to the next leader. A committee's data are not refused for
-//! that, because its other validators would pay: the first of the two is signed.
+//! For an aggregator committee duty, the data decodes (`AggCommConsensusDataDecode`) and is valid in itself
+//! (the other `AggComm` codes).
+//!
+//! The data's version must be Gloas exactly if the slot's fork is (`QbftValueInvalid`). From Gloas on,
+//! proposals have their own rules: see [`super::proposal_check`].
+//!
+//! Rules 5 and 7 are not in ssv-spec, which signs whatever is decided. Partial signatures are sent with the
+//! slot in the value, and are useless for another slot. A validator makes one contribution per subcommittee,
+//! and an incomplete bundle is refused. So we refuse such values, and the next leader proposes another.
+//! Aggregator committee data with two contributions is not refused, because that would fail the committee's
+//! other validators too: the first of the two is signed.
 
 use std::collections::BTreeMap;
 
@@ -31,32 +37,32 @@ use super::proposal_check;
 use super::setup::ValueCheckContext;
 use crate::refusal::{refuse, refuse_without_code};
 
-/// The check of a duty of one validator.
+/// The QBFT value check of a single-validator duty: a block proposal, an aggregate or sync contributions.
 #[derive(Debug, Clone)]
 pub struct DutyCheck {
     /// Alan or Boole.
     pub fork: SsvFork,
     /// The beacon fork of the duty's slot.
     pub beacon_fork: BeaconFork,
-    /// Sizes of the beacon containers.
+    /// The beacon chain preset, which sets the sizes of SSZ containers.
     pub preset: PresetName,
-    /// The role that the data must have.
+    /// The role that the duty in a proposed value must have.
     pub role: BeaconRole,
-    /// The own validator's key.
+    /// The public key of our duty's validator.
     pub public_key: PublicKeyBytes,
-    /// The own validator's number.
+    /// The index of our duty's validator.
     pub validator: ValidatorIndex,
-    /// The slot of the own duty.
+    /// The slot of our duty.
     pub slot: Slot,
-    /// The clock and the signing history.
+    /// The current epoch, and the highest slot for which our share has signed a block.
     pub facts: ValueCheckContext,
 }
 
 impl DutyCheck {
-    /// Judges decoded data.
+    /// Checks decoded consensus data.
     ///
     /// # Errors
-    /// The first rule that refuses it.
+    /// The first rule of the value check that it breaks.
     pub fn judge(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         let valid = match self.fork {
             SsvFork::Alan => data.validate_alan(self.preset).is_ok(),
@@ -65,7 +71,7 @@ impl DutyCheck {
         if !valid {
             return refuse(RefusalCode::QbftValueInvalid, "invalid duty data");
         }
-        // Contributions have the same version in every fork.
+        // Sync contributions have the same data version in every fork, so theirs is not checked.
         if self.role != BeaconRole::SyncCommitteeContribution {
             check_data_version(self.beacon_fork, data.version)?;
         }
@@ -79,6 +85,7 @@ impl DutyCheck {
         self.check_contributions(data)
     }
 
+    /// Refuses a duty that is more than one epoch ahead of the clock.
     pub(super) fn check_epoch(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         let epoch = duty.slot.get().checked_div(self.preset.slots_per_epoch()).unwrap_or(0);
         if epoch > self.facts.current_epoch.get().saturating_add(1) {
@@ -87,6 +94,7 @@ impl DutyCheck {
         Ok(())
     }
 
+    /// Refuses a proposed duty whose role differs from our duty's.
     pub(super) fn check_role(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.role != self.role {
             return refuse(RefusalCode::WrongBeaconRoleType, "the duty has a different role");
@@ -94,6 +102,7 @@ impl DutyCheck {
         Ok(())
     }
 
+    /// Refuses a proposed duty whose public key or index differs from our validator's.
     pub(super) fn check_validator(&self, duty: &ValidatorDuty) -> Result<(), ValueRefusal> {
         if duty.public_key != self.public_key {
             return refuse(RefusalCode::WrongValidatorPubkey, "the duty is for a different validator");
@@ -104,6 +113,7 @@ impl DutyCheck {
         Ok(())
     }
 
+    /// Refuses sync contributions that include two different ones for the same subcommittee.
     fn check_contributions(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::SyncCommitteeContribution {
             return Ok(());
@@ -118,6 +128,7 @@ impl DutyCheck {
         Ok(())
     }
 
+    /// Refuses a block at or below the highest slot for which our share has signed one.
     fn check_not_slashable(&self, data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
         if self.role != BeaconRole::Proposer {
             return Ok(());
@@ -132,8 +143,8 @@ impl DutyCheck {
     }
 }
 
-/// Data of Gloas before that fork, or of another fork from it on, would be signed in a layout that nobody can use. What versions before Gloas are
-/// named for each other is the reference's to allow.
+/// Refuses Gloas data before that fork, and earlier versions from it on: the signature would be over the
+/// wrong SSZ layout. As in ssv-spec, versions before Gloas are not compared with the slot's fork.
 fn check_data_version(fork: BeaconFork, version: DataVersion) -> Result<(), ValueRefusal> {
     let is_of_gloas = version == DataVersion::Gloas;
     if fork.is_gloas() != is_of_gloas {
@@ -157,7 +168,7 @@ impl ValueCheck for DutyCheck {
     }
 }
 
-/// What does not decode was refused before.
+/// Returns `true` if a subcommittee has two different contributions. Undecodable data was refused earlier.
 fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
     let entries = Contributions::<P>::from_ssz_bytes(bytes).map(|entries| entries.0).unwrap_or_default();
     let mut firsts = BTreeMap::new();
@@ -167,10 +178,10 @@ fn has_conflicting_contributions<P: Preset>(bytes: &[u8]) -> bool {
     })
 }
 
-/// The check of a committee's aggregation.
+/// The QBFT value check of an aggregator committee duty.
 #[derive(Debug, Clone, Copy)]
 pub struct AggregationCheck {
-    /// Sizes of the beacon containers.
+    /// The beacon chain preset, which sets the sizes of SSZ containers.
     pub preset: PresetName,
     /// The beacon fork of the duty's slot.
     pub beacon_fork: BeaconFork,
@@ -185,6 +196,7 @@ impl ValueCheck for AggregationCheck {
     }
 }
 
+/// Checks that aggregator committee data decodes, is valid, and has a version that fits the fork.
 fn check_aggregation<P: Preset>(fork: BeaconFork, full_data: &[u8]) -> Result<(), ValueRefusal> {
     match AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(full_data) {
         Ok(data) => data
@@ -246,7 +258,7 @@ mod tests {
         assert_eq!(code(SsvFork::Boole, &[1, 2, 3]), Some(80));
         assert_eq!(boole(|d| d.data_ssz = ByteList::empty()), Some(64));
         assert_eq!(boole(|d| d.version = DataVersion::Altair), Some(64));
-        // In Boole a foreign role is no valid data, so that 51 is never seen.
+        // In Boole, data with another role is invalid in itself, so `WrongBeaconRoleType` is never returned.
         assert_eq!(boole(|d| d.duty.role = BeaconRole::Aggregator), Some(64));
         assert_eq!(
             boole(|d| {
@@ -255,7 +267,7 @@ mod tests {
             }),
             Some(50)
         );
-        // Of the own epoch or the next, and not of the own slot.
+        // These slots are in the duty's epoch or the one before, but are not the duty's slot.
         for slot in [63, 65, 95] {
             assert_eq!(code(SsvFork::Boole, &data(|d| d.duty.slot = Slot(slot))), Some(0));
         }
@@ -322,12 +334,12 @@ mod tests {
             check.check(&bytes).is_err()
         };
         assert!(!refused(vec![contribution(0, 1), contribution(1, 1)]));
-        // Two places in one subcommittee: said twice, but the same.
+        // A validator with two positions in one subcommittee has the same contribution twice.
         assert!(!refused(vec![contribution(0, 1), contribution(1, 1), contribution(0, 1)]));
         assert!(refused(vec![contribution(0, 1), contribution(1, 1), contribution(0, 2)]));
     }
 
-    /// In Alan one type serves three roles, so that another role than the own is seen as such.
+    /// In Alan one type serves three roles, so a wrong role has its own refusal code.
     #[test]
     fn alan_tells_a_foreign_role() {
         let contributions: ValidatorConsensusData = {
@@ -339,7 +351,7 @@ mod tests {
         assert_eq!(code(SsvFork::Alan, &contributions.as_ssz_bytes()), Some(51));
     }
 
-    /// The slot is the block's own, whatever the duty says.
+    /// The slot is read from the block, not from the duty in the consensus data.
     #[test]
     fn a_block_at_or_below_the_highest_signed_one_is_refused() {
         let block_slot =

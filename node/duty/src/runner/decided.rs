@@ -1,4 +1,4 @@
-//! From decided bytes to what is signed of them.
+//! Decodes a decided value into the objects that our shares must sign.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,20 +20,21 @@ use super::request::ShareTask;
 use super::setup::{Plan, RunnerSetup};
 use crate::refusal::Refusal;
 
-/// A decided value, read.
+/// A decided QBFT value, with the objects to sign that were decoded from it.
 #[derive(Debug)]
 pub(super) struct Decision {
-    /// The slot that bundles of its signatures carry.
+    /// The slot to put into post-consensus partial signature messages.
     pub slot: Slot,
-    /// The value as it was decided.
+    /// The SSZ bytes of the decided value.
     pub bytes: Vec<u8>,
-    /// The block, of a proposal.
+    /// The decided block, if the duty is a block proposal.
     pub block: Option<AnyProposedBlock>,
-    /// What is signed, with the kind of duty it fulfils.
+    /// The objects to sign, each with the beacon role that it fulfils.
     pub items: Vec<(ShareTask, BeaconRole)>,
 }
 
-/// Reads decided bytes as the role's type. What does not decode has no number in the reference.
+/// Decodes a decided value as the consensus data of the duty's role. Decoding errors have no code in
+/// ssv-spec.
 pub(super) fn read(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
         Plan::Proposal(duty) => read_block(duty, setup, bytes),
@@ -54,16 +55,19 @@ fn decode_duty_data(bytes: &[u8]) -> Result<ProposerConsensusData, Refusal> {
     ProposerConsensusData::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)
 }
 
+/// Decodes a decided block proposal into the block header and, if there is one, the payload envelope to sign.
 fn read_block(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let block = data.block(setup.preset)?;
-    // The block first: who cannot sign the envelope sends that alone.
+    // The block comes first: an operator who cannot sign the payload envelope still sends the block's
+    // signature.
     let mut items = vec![(ShareTask::of(duty, ShareObject::Block(block.header())), BeaconRole::Proposer)];
     let envelope = block.envelope().map(|envelope| ShareTask::of(duty, ShareObject::Envelope(envelope)));
     items.extend(envelope.map(|task| (task, BeaconRole::Proposer)));
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: Some(block), items })
 }
 
+/// Decodes one validator's decided value into the `AggregateAndProof` to sign.
 fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data = decode_duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
@@ -77,7 +81,8 @@ fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Re
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
-/// From Electra on the bytes are the same; from Gloas on the root is another.
+/// Decodes an `AggregateAndProof` of Electra or later. Gloas has the same encoding, but another hash tree
+/// root.
 fn decode_electra_or_later_aggregate(
     fork: BeaconFork,
     preset: PresetName,
@@ -93,6 +98,7 @@ fn decode_electra_or_later_aggregate(
     aggregate.map_err(|_| Refusal::Undecodable)
 }
 
+/// Decodes one validator's decided value into the `ContributionAndProof` objects to sign.
 fn read_contributions<P: Preset>(
     duty: &ValidatorDuty,
     setup: &RunnerSetup,
@@ -114,6 +120,7 @@ fn read_contributions<P: Preset>(
     Ok(Decision { slot: data.duty.slot, bytes: bytes.to_vec(), block: None, items })
 }
 
+/// Wraps a `ContributionAndProof` as an object to sign, in a form that is not generic over the preset.
 fn contribution_object<P: Preset>(
     preset: PresetName,
     signed: &ContributionAndProof<P>,
@@ -122,8 +129,9 @@ fn contribution_object<P: Preset>(
     Ok(ShareObject::Contribution(Box::new(any.map_err(|_| Refusal::Undecodable)?)))
 }
 
-/// All validators in the data that this operator has keys of, whether its own duty knows them or not: aggregators first. Where
-/// the data say two different things of one validator's duty, the first counts.
+/// Decodes aggregator committee data into objects to sign, aggregates before contributions, for every
+/// validator whose keys we have, even one that is not in our duty. Of conflicting objects for one validator,
+/// the first is kept.
 fn read_committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
@@ -150,10 +158,12 @@ fn read_committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> R
     Ok(Decision { slot, bytes: bytes.to_vec(), block: None, items: deduplicate_above_gossip_limit(items) })
 }
 
-/// Gossip rejects a bundle that names a validator more often, and penalises its sender: one aggregate, and a contribution for each subcommittee.
+/// Maximum number of partial signatures per validator in one message: one aggregate and four sync
+/// contributions. Gossip validation rejects a message with more, and penalises its sender.
 const MAX_SIGNATURES_PER_VALIDATOR: usize = 5;
 
-/// A validator that is named too often, for its many seats or by a lying leader, signs each of its objects once.
+/// Removes the repeated objects of any validator that has more than [`MAX_SIGNATURES_PER_VALIDATOR`], because
+/// it has many sync committee positions or the leader is faulty.
 fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(ShareTask, BeaconRole)> {
     let mut counts = BTreeMap::<ValidatorIndex, usize>::new();
     for (task, _) in &items {
@@ -168,7 +178,9 @@ fn deduplicate_above_gossip_limit(items: Vec<(ShareTask, BeaconRole)>) -> Vec<(S
     items.into_iter().filter(is_kept).collect()
 }
 
-/// The same object twice stays twice, as the reference has it: a validator may have two places in one subcommittee.
+/// Adds a signing task unless the validator already has a different object for the same role and
+/// subcommittee. Identical objects are kept twice, as in ssv-spec: a validator may have two positions in one
+/// subcommittee.
 fn push_unless_conflicting(items: &mut Vec<(ShareTask, BeaconRole)>, task: ShareTask, role: BeaconRole) {
     let contradicts = |(other, other_role): &(ShareTask, BeaconRole)| {
         other.validator == task.validator
@@ -185,6 +197,7 @@ fn validator_public_key(setup: &RunnerSetup, validator: ValidatorIndex) -> Optio
     setup.common.keys.get(validator).map(|keys| keys.validator.to_bytes())
 }
 
+/// Builds one aggregator's `AggregateAndProof` from decided aggregator committee data.
 fn committee_aggregate<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     aggregator: &AssignedAggregator,
@@ -210,6 +223,7 @@ fn committee_aggregate<P: Preset>(
     Ok(AggregateObject::Phase0(Box::new(signed)))
 }
 
+/// Builds one sync aggregator's `ContributionAndProof` from decided aggregator committee data.
 fn committee_contribution<P: Preset>(
     data: &AggregatorCommitteeConsensusData<P>,
     contributor: &AssignedAggregator,

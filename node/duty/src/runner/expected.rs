@@ -1,4 +1,4 @@
-//! What a stage signs, and how a bundle is held against it.
+//! The signatures that a stage of a duty expects, and the checks of received signing roots against them.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::object::Domains;
 use super::request::ShareTask;
 use crate::collector::SignatureId;
 
-/// The signatures of a stage, in the order in which they are signed. Two entries may be for the same slot.
+/// The signatures expected in one stage of a duty, in signing order. The same signing root may occur twice.
 #[derive(Debug, Default)]
 pub(super) struct ExpectedSignatures {
     tasks: Vec<ShareTask>,
@@ -25,6 +25,7 @@ impl ExpectedSignatures {
         Self { tasks, ids }
     }
 
+    /// Returns the signing tasks, in signing order.
     pub(super) fn tasks(&self) -> &[ShareTask] {
         &self.tasks
     }
@@ -37,12 +38,12 @@ impl ExpectedSignatures {
         self.tasks.is_empty()
     }
 
-    /// The first task of a slot.
+    /// Returns the first signing task for this validator and signing root.
     pub(super) fn task(&self, id: SignatureId) -> Option<&ShareTask> {
         self.iter().find_map(|(task, other)| (other == id).then_some(task))
     }
 
-    /// The place of a slot among all.
+    /// Returns the position of a signature in the signing order.
     pub(super) fn position(&self, id: SignatureId) -> Option<usize> {
         self.ids.iter().position(|other| *other == id)
     }
@@ -51,12 +52,13 @@ impl ExpectedSignatures {
         self.ids.contains(&id)
     }
 
+    /// Returns the expected signatures without repetitions.
     pub(super) fn distinct(&self) -> BTreeSet<SignatureId> {
         self.ids.iter().copied().collect()
     }
 
-    /// A proposer's bundle after consensus: the block's signature, and with it those of what else belongs to the proposal, in any order. Another
-    /// root, or one twice, makes it invalid (41).
+    /// Checks a proposer's post-consensus partial signatures: the block's must be present, and the payload
+    /// envelope's may be, in any order. An unknown or repeated signing root is refused.
     pub(super) fn check_proposal_bundle(
         &self,
         entries: &[PartialSignatureMessage],
@@ -73,7 +75,8 @@ impl ExpectedSignatures {
         Err(RefusalCode::WrongSigningRoot)
     }
 
-    /// One validator's bundle is exactly what is expected: its index (48), the count (49), the roots in any order (41).
+    /// Checks that the partial signatures of a single-validator duty have exactly the expected signing roots,
+    /// in any order.
     pub(super) fn check_exact_match(&self, entries: &[PartialSignatureMessage]) -> Result<(), RefusalCode> {
         if entries.len() != self.ids.len() {
             return Err(RefusalCode::WrongRootsCount);

@@ -1,47 +1,56 @@
-//! Every duty that begins with partial signatures: proposal, aggregation and contribution (Alan), the committee's aggregation
-//! (Boole), builder registration and voluntary exit. One machine runs them all; a [`Plan`] says which one it is.
+//! The runner of all duties that begin with pre-consensus partial signatures: block proposal, aggregation and
+//! sync contribution (Alan), the aggregator committee duty (Boole), builder registration and voluntary exit.
+//! A [`Plan`] selects the duty.
 //!
 //! ```text
 //!  Begin ─> BeginConsensus, Sign ─> Broadcast ─> quorum ─> Recombine
 //!        ─> registration, exit: Submit ─> Ended
-//!        ─> the others: who is selected? ─> Fetch ─> consensus ─> decided
-//!        ─> Sign ─> Broadcast ─> quorum ─> Recombine ─> Submit ─> Ended, once for each entry
+//!        ─> other duties: (select aggregators) ─> Fetch ─> consensus ─> decided
+//!        ─> Sign ─> Broadcast ─> quorum ─> Recombine ─> Submit ─> Ended, once per validator and role
 //! ```
 //!
-//! * The duties of one validator are strict: a bundle is exactly what this operator expects (48, 49, 41), before consensus and
-//!   after it. A committee's duty takes the entries that it knows and ignores the rest.
-//! * The value of a proposal is the blinded block. An operator whose own block is the one decided gives it to the beacon
-//!   nodes in full, everybody else the decided one.
-//! * From Gloas on the value of a proposal is the block and the root of its payload. Where the own beacon node built the payload, its
-//!   envelope is signed beside the block, in one bundle: each of the two comes to its own quorum, and one must not cost the other. Everybody
-//!   submits the block; the envelope goes out where the payload is, and there the duty lasts until it is out.
-//! * Messages that come too early wait (see [`crate::waiting`]).
-//! * Each entry leaves exactly one [`Outcome`](crate::Outcome).
+//! * In a single-validator duty, a bundle of partial signatures must have exactly the expected validator and
+//!   signing roots, before and after consensus. An aggregator committee duty ignores signatures that it does
+//!   not expect.
+//! * The QBFT value of a proposal is the blinded block. An operator whose own block was decided submits the
+//!   full block; the others submit the decided one.
+//! * From Gloas on, the value of a proposal is the block and its payload root. If the beacon node built the
+//!   payload, the payload envelope is signed with the block, in one bundle. Each reaches its quorum
+//!   separately, so that the failure of one does not affect the other. Every operator submits the block. Only
+//!   an operator who has the payload submits the envelope, and its duty lasts until it has done so.
+//! * Messages that arrive too early are buffered (see [`crate::waiting`]).
+//! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
 //!
 //! Sources: ssv-spec `ssv/{proposer,validator_registration,voluntary_exit,aggregator_committee}.go`,
-//! `ssv/{aggregator,sync_committee_aggregator}.go` (Alan), `ssv/runner.go`, `ssv/runner_validations.go`. Codes and their order
-//! are those of the reference.
+//! `ssv/{aggregator,sync_committee_aggregator}.go` (Alan), `ssv/runner.go`, `ssv/runner_validations.go`.
+//! Refusal codes and the order of checks are those of ssv-spec.
 //!
 //! # Deviations
 //!
-//! * Consensus does not wait for the own beacon node: an operator that is still asking, or has got nothing, takes part as soon as others are
-//!   at it. Its own value is for proposals of its own, when it comes. The reference hears nothing until then, so f + 1
-//!   slow beacon nodes cost the duty.
-//! * Consensus on a block does not wait for the RANDAO quorum either: those partial signatures are sent once.
-//! * Whoever has the full block publishes it. In the reference only the leader of the deciding round does, which lacks a block that was
-//!   prepared in the round before.
-//! * Selection proofs are matched to subcommittees by root. The reference pairs them by position, which names the wrong
-//!   subcommittee when two positions lie in one.
-//! * One validator's contributions go into consensus when all its proofs are whole, not with those that came first.
-//! * A committee's aggregation asks again when selection proofs become whole after the first, and its consensus starts when nothing is on the
-//!   way any more: one bad part must not cost a validator its aggregation. The reference goes on with those that came first.
-//! * A decision that this operator had no part in, because its beacon node was slow or its selection proofs were lost, is judged,
-//!   signed and submitted all the same.
-//! * No decided data make this operator sign two different objects for one duty of a validator: of a committee's data the first
-//!   counts, one validator's contradictory contributions are refused. The reference signs whatever is decided.
-//! * A validator that decided data name more than five times signs each object once. The reference repeats it, and gossip rejects that bundle.
-//! * An entry of a committee's duty that is not in the decided data ends as such. The reference leaves the duty open for good;
-//!   so does [`Runner::is_finished`], on which the refusal with 4 depends.
+//! * Consensus does not wait for our beacon node: an operator without a value joins as soon as others have
+//!   started, and uses its value for its own proposals once it arrives. ssv-spec processes no QBFT message
+//!   until then, so f + 1 slow beacon nodes fail the duty.
+//! * Consensus on a block does not wait for the RANDAO quorum either, because those partial signatures are
+//!   sent only once.
+//! * Any operator who has the full block publishes it. In ssv-spec only the leader of the deciding round
+//!   does, who lacks the full block if it was prepared in an earlier round.
+//! * Selection proofs are matched to subcommittees by signing root. ssv-spec pairs them by position, which
+//!   gives the wrong subcommittee when two positions are in the same one.
+//! * A validator's sync contributions go to consensus when all its selection proofs are recombined, not only
+//!   the first ones.
+//! * An aggregator committee duty fetches again when more selection proofs are recombined, and starts
+//!   consensus when no fetch or recombination is pending, so that one invalid partial signature does not cost
+//!   a validator its aggregate. ssv-spec continues with the first proofs.
+//! * A value that was decided without this operator, because its beacon node was slow or its selection proofs
+//!   were lost, is still checked, signed and submitted.
+//! * This operator never signs two different objects for one validator duty. In aggregator committee data the
+//!   first one counts; conflicting contributions in a single-validator duty are refused. ssv-spec signs
+//!   whatever is decided.
+//! * A validator that occurs more than five times in the decided data signs each object once. ssv-spec
+//!   repeats the signatures, and gossip validation rejects that message.
+//! * A validator duty that is missing from the decided aggregator committee data ends with an outcome.
+//!   ssv-spec leaves the duty unfinished forever, and so does [`Runner::is_finished`], on which the refusal
+//!   `NoRunningDuty` depends.
 
 mod accept;
 mod check;
@@ -92,47 +101,49 @@ use outcome::PendingDuty;
 use own_block::OwnBlock;
 use value::SelectedAggregator;
 
-/// The machine of one duty.
+/// The runner of one block proposal, aggregation, sync contribution, builder registration or voluntary exit.
 #[derive(Debug)]
 pub struct Runner {
     setup: RunnerSetup,
     plan: Plan,
     id: MessageId,
     begun: bool,
-    /// The previous duty of the same role; a newer one must begin.
+    /// The slot of the previous duty of this role. A duty without consensus begins only if its slot is later.
     past: Option<types::Slot>,
     pre: SignatureExchange,
     pre_expected: ExpectedSignatures,
     post: SignatureExchange,
     post_expected: ExpectedSignatures,
     consensus: Consensus,
-    /// Whole signatures from before consensus.
+    /// The recombined pre-consensus signatures, such as selection proofs or the RANDAO reveal.
     proofs: BTreeMap<SignatureId, SignatureBytes>,
-    /// Selection proofs that do not select their validator.
+    /// Selection proofs that do not make their validator an aggregator.
     unselected: BTreeSet<SignatureId>,
     selected: Vec<SelectedAggregator>,
     fetching: bool,
-    /// Requests for aggregates that have no answer yet.
+    /// The number of requests for aggregates that the beacon node has not answered yet.
     pending_fetches: usize,
-    /// The aggregates of all answers so far, the newest first: answers come in any order.
+    /// The aggregates from all beacon node responses so far, latest response first. Responses arrive in any
+    /// order.
     aggregates: Vec<(CommitteeIndex, Aggregate)>,
-    /// The same for contributions.
+    /// The sync contributions from all beacon node responses so far, latest response first.
     contributions: Vec<AnyContribution>,
-    /// The own beacon node was asked at least once: there is something to agree on.
+    /// Whether a value was ever requested from our beacon node, which means that the duty needs consensus.
     fetch_started: bool,
-    /// Operators of which a round change came before the own start.
+    /// Operators whose QBFT round change arrived before we started consensus.
     round_change_senders: BTreeSet<OperatorId>,
     own_block: Option<OwnBlock>,
-    /// The payload of the own block, from Gloas on.
+    /// The execution payload of our block, if our beacon node built it (from Gloas on).
     own_payload: Option<OwnPayload>,
     own_value: Option<Vec<u8>>,
     decision: Option<Decision>,
-    /// Operators whose selection proofs came.
+    /// Operators whose partial selection proofs have arrived, in an aggregator committee duty.
     proof_senders: BTreeSet<OperatorId>,
-    /// Operators of one validator's duty that signed something else than we did before consensus.
+    /// Operators whose pre-consensus signing root differs from ours, in a single-validator duty.
     disagreeing: BTreeSet<OperatorId>,
     pending: BTreeMap<(ValidatorIndex, BeaconRole), PendingDuty>,
-    /// Entries that ended without being submitted or found unselected by the reference's measure.
+    /// Whether a validator duty failed or was missing from the decided value. ssv-spec then does not count
+    /// the runner as finished.
     unfinished_in_spec: bool,
     blocked_by: Option<FailureReason>,
     saw_own_value: bool,
@@ -140,11 +151,13 @@ pub struct Runner {
 }
 
 impl Runner {
-    /// The machine of this duty. A committee's entries for validators without keys in the setup are left out.
+    /// Creates the runner of a duty. In an aggregator committee duty, validators whose keys are not in
+    /// `setup` are left out.
     ///
     /// # Errors
-    /// The keys of more or less than one validator for the duty of one ([`Refusal::NotOneShare`]); a duty that is malformed (91; a
-    /// committee's 24, 82), or about nobody whose keys are in the setup (25).
+    /// [`Refusal::NotOneShare`] if a single-validator duty does not have exactly one validator's keys,
+    /// [`RefusalCode::NoValidatorShares`] if none of the duty's validators is ours, and the code for an empty
+    /// or malformed duty.
     pub fn new(setup: RunnerSetup, plan: Plan, past: PreviousDuty) -> Result<Self, Refusal> {
         let plan = validate_plan(&setup, plan)?;
         let id = setup.message_id(&plan);
@@ -184,32 +197,32 @@ impl Runner {
         })
     }
 
-    /// The duty this machine runs.
+    /// Returns the duty that this runner performs.
     #[must_use]
     pub const fn plan(&self) -> &Plan {
         &self.plan
     }
 
-    /// Gives a registration that has not begun another gas limit.
+    /// Sets the gas limit of a builder registration, unless the duty has already begun.
     pub const fn set_gas_limit(&mut self, gas_limit: u64) {
         if let (Plan::Registration(_, registration), false) = (&mut self.plan, self.begun) {
             registration.gas_limit = gas_limit;
         }
     }
 
-    /// Whether the reference would call the duty finished.
+    /// Returns `true` if ssv-spec would count the duty as finished. See also [`Self::has_ended`].
     #[must_use]
     pub fn is_finished(&self) -> bool {
         self.begun && self.has_ended() && !self.unfinished_in_spec
     }
 
-    /// Whether every entry has its outcome.
+    /// Returns `true` if every validator duty has its outcome, successful or not.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.pending.is_empty()
     }
 
-    /// The partial signatures of a stage.
+    /// Returns the pre-consensus or post-consensus partial signatures received so far.
     #[must_use]
     pub const fn signatures(&self, stage: Stage) -> &Collector {
         match stage {
@@ -218,25 +231,25 @@ impl Runner {
         }
     }
 
-    /// The consensus of this duty, and of the one before.
+    /// Returns the QBFT controller, which may also hold the instance of the previous duty.
     #[must_use]
     pub const fn controller(&self) -> &Controller {
         self.consensus.controller()
     }
 
-    /// The decided value, if this operator accepts it.
+    /// Returns the decided value, if it has passed our value check.
     #[must_use]
     pub fn decided_value(&self) -> Option<&[u8]> {
         self.decision.as_ref().map(|decision| decision.bytes.as_slice())
     }
 
-    /// Messages that found no place to wait.
+    /// Returns the number of early messages dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
         self.waiting.dropped()
     }
 
-    /// What the next duty of this role and validator has to know.
+    /// Consumes the runner, and returns the state to pass to the next runner of this role and validator.
     #[cfg(feature = "restore")]
     #[must_use]
     pub fn into_past(self) -> PreviousDuty {
@@ -249,6 +262,7 @@ impl Runner {
         self.run_step(|runner, out| runner.dispatch(input, out))
     }
 
+    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin => self.begin(out)?,
@@ -278,6 +292,8 @@ impl Runner {
         Ok(())
     }
 
+    /// Begins the duty by requesting our pre-consensus partial signatures, unless its slot was already
+    /// handled.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let slot = self.plan.slot();
         let passed = if self.plan.has_consensus() {
@@ -305,7 +321,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Whether partial signatures are of any use, by the reference's measure.
+    /// Returns `true` if the duty has begun and ssv-spec would not count it as finished. Partial signatures
+    /// are accepted only then.
     fn is_running(&self) -> bool {
         self.begun && !self.is_finished()
     }
@@ -315,10 +332,11 @@ impl Runner {
     }
 }
 
+/// Validates a duty, and removes the validators whose keys we lack from an aggregator committee duty.
 fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
     let ours = |validator| setup.common.keys.get(validator).is_some();
     let Plan::AggregatorCommittee(mut duty) = plan else {
-        // The reference's constructors look at the shares before there is a duty (`ssv/proposer.go` `NewProposerRunner`).
+        // ssv-spec checks the number of shares before the duty (`ssv/proposer.go` `NewProposerRunner`).
         let held = setup.common.keys.len();
         if held != 1 {
             return Err(Refusal::NotOneShare { held });

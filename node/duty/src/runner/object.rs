@@ -1,4 +1,4 @@
-//! What a share signs outside a committee's vote, and under which domain.
+//! The objects that shares sign in all duties but the committee duty, and their beacon signing domains.
 
 use types::beacon::gloas::attestation::AnyAggregateAndProofGloas;
 use types::beacon::gloas::payload::BlindedEnvelope;
@@ -11,7 +11,7 @@ use types::beacon::{
 use types::signing::{compute_domain, signing_root};
 use types::{BeaconDomain, BeaconDomainType, BeaconRole, Epoch, ForkVersion, Root, Slot, TreeHash};
 
-/// An aggregate in the layout of its fork.
+/// An `AggregateAndProof` in the SSZ layout of its fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum AggregateObject {
     /// Before Electra.
@@ -32,16 +32,16 @@ impl AggregateObject {
     }
 }
 
-/// What a share signs.
+/// An object that a validator's share signs in any duty but the committee duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ShareObject {
-    /// The epoch, for a block's randomness.
+    /// The epoch, signed to produce the RANDAO reveal.
     Randao(Epoch),
-    /// A block; slashable, so the signing history decides.
+    /// A block header. It is slashable, so slashing protection must approve the signature.
     Block(BeaconBlockHeader),
-    /// The slot, to become an aggregator.
+    /// The slot, signed to produce an attestation aggregator's selection proof.
     SlotSelection(Slot),
-    /// A subcommittee, to become its aggregator.
+    /// A slot and sync subcommittee, signed to produce a sync aggregator's selection proof.
     SyncSelection(SyncAggregatorSelectionData),
     /// An aggregate.
     Aggregate(AggregateObject),
@@ -51,9 +51,9 @@ pub enum ShareObject {
     Registration(ValidatorRegistration),
     /// A voluntary exit.
     Exit(VoluntaryExit),
-    /// The envelope of the payload that belongs to the block.
+    /// The execution payload envelope of the proposed block (from Gloas on).
     Envelope(BlindedEnvelope),
-    /// A vote on the payload of the slot.
+    /// A payload attestation for the slot (from Gloas on).
     PayloadAttestation(PayloadAttestationData),
     /// A proposer's preferences for builders.
     Preferences(ProposerPreferences),
@@ -62,7 +62,7 @@ pub enum ShareObject {
 }
 
 impl ShareObject {
-    /// The block that it votes for or builds on.
+    /// Returns the root of the block that the object attests to or, for a block, builds on.
     #[must_use]
     pub fn head(&self) -> Option<Root> {
         use types::preset::ByPreset::{Mainnet, Minimal};
@@ -81,7 +81,8 @@ impl ShareObject {
                 Mainnet(one) => one.contribution.beacon_block_root,
                 Minimal(one) => one.contribution.beacon_block_root,
             },
-            // The payload of the slot's own block cannot have been verified before it is signed or voted on.
+            // The payload of the slot's own block cannot be verified before its envelope or payload
+            // attestation is signed, so these two have no head to check.
             Self::Envelope(_)
             | Self::PayloadAttestation(_)
             | Self::Randao(_)
@@ -94,7 +95,7 @@ impl ShareObject {
         })
     }
 
-    /// Hash tree root of the object.
+    /// Returns the hash tree root of the object.
     #[must_use]
     pub fn root(&self) -> Root {
         match self {
@@ -113,7 +114,7 @@ impl ShareObject {
         }
     }
 
-    /// The kind of duty that this selects for, if it is a selection proof.
+    /// Returns the aggregator role that this object is a selection proof for, if it is one.
     pub(super) const fn selects_for(&self) -> Option<BeaconRole> {
         match self {
             Self::SlotSelection(_) => Some(BeaconRole::Aggregator),
@@ -131,7 +132,7 @@ impl ShareObject {
         }
     }
 
-    /// The subcommittee of a contribution.
+    /// Returns the sync subcommittee index of a contribution or of a sync selection proof.
     pub(super) fn subcommittee(&self) -> Option<u64> {
         match self {
             Self::Contribution(signed) => Some(match signed.as_ref() {
@@ -152,7 +153,7 @@ impl ShareObject {
         }
     }
 
-    /// The kind of its domain.
+    /// Returns the beacon domain type under which the object is signed.
     #[must_use]
     pub const fn domain(&self) -> BeaconDomainType {
         match self {
@@ -172,21 +173,22 @@ impl ShareObject {
     }
 }
 
-/// What the domains of a duty are made of.
+/// The fork versions and genesis validators root from which a duty's beacon signing domains are computed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Domains {
-    /// The fork at the epoch of the duty's slot.
+    /// The fork version at the epoch of the duty's slot.
     pub current: ForkVersion,
-    /// Capella, under which all exits are signed (EIP-7044).
+    /// The Capella fork version, under which all voluntary exits are signed (EIP-7044).
     pub capella: ForkVersion,
-    /// Genesis, under which all builder registrations are signed.
+    /// The genesis fork version, under which all builder registrations are signed.
     pub genesis: ForkVersion,
-    /// The chain.
+    /// The chain's genesis validators root.
     pub genesis_validators_root: Root,
 }
 
 impl Domains {
-    /// The domain of a kind of object (`ssv-spec types/beacon_types.go`, EIP-7044, builder-specs).
+    /// Computes the signing domain of a domain type (ssv-spec `types/beacon_types.go`, EIP-7044,
+    /// builder-specs).
     #[must_use]
     pub fn of(&self, kind: BeaconDomainType) -> BeaconDomain {
         match kind {
@@ -213,7 +215,7 @@ impl Domains {
         }
     }
 
-    /// The root that a share signs for an object.
+    /// Computes the signing root of an object under its domain.
     #[must_use]
     pub fn signing_root(&self, object: &ShareObject) -> Root {
         signing_root(object.root(), self.of(object.domain()))

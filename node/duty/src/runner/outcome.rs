@@ -1,4 +1,4 @@
-//! How the entries of a duty end: exactly once each.
+//! Ends each validator duty of a [`Runner`], exactly once, as submitted, not selected or failed.
 
 use std::collections::BTreeSet;
 
@@ -11,24 +11,24 @@ use crate::reason::{DutyPhase, FailureReason};
 use crate::signature_exchange::quorum_size;
 use crate::step::{Effect, End, Outcome, Stage};
 
-/// What stands between an entry of the duty and its outcome.
+/// The submission progress of one validator duty that has no outcome yet.
 #[derive(Debug, Default)]
 pub(super) struct PendingDuty {
-    /// Objects that the beacon nodes have not answered for, submitted or not.
+    /// The objects that still need a beacon node's response, whether or not they have been submitted.
     outstanding: BTreeSet<SignatureId>,
     /// Objects that were submitted.
     submitted: BTreeSet<SignatureId>,
-    /// The first submission that failed.
+    /// The reason why the first failed submission failed.
     failed: Option<FailureReason>,
 }
 
 impl PendingDuty {
-    /// One more object belongs to this entry.
+    /// Records that this validator duty is not complete until the object `id` has been submitted.
     pub(super) fn add_outstanding(&mut self, id: SignatureId) {
         self.outstanding.insert(id);
     }
 
-    /// True if the object was not submitted before.
+    /// Records that an object is being submitted. Returns `true` if it was not submitted before.
     pub(super) fn mark_submitted(&mut self, id: SignatureId) -> bool {
         self.outstanding.insert(id);
         self.submitted.insert(id)
@@ -36,6 +36,7 @@ impl PendingDuty {
 }
 
 impl Runner {
+    /// Records the beacon nodes' response, and ends each validator duty whose objects have all been answered.
     pub(super) fn on_submitted(
         &mut self,
         ids: &[SignatureId],
@@ -61,6 +62,7 @@ impl Runner {
         }
     }
 
+    /// Emits the outcome of a validator duty, unless it has already ended.
     fn end(&mut self, key: (ValidatorIndex, BeaconRole), end: End, out: &mut Vec<Effect>) {
         if self.pending.remove(&key).is_some() {
             out.push(Effect::Ended(Outcome { validator: key.0, role: key.1, end }));
@@ -68,7 +70,8 @@ impl Runner {
         }
     }
 
-    /// There will be no consensus: nobody aggregates, or nothing more is to come. The reference calls both finished.
+    /// Ends all validator duties without consensus, because no validator is an aggregator or no more
+    /// selection proofs can arrive. ssv-spec counts both cases as finished.
     pub(super) fn end_before_consensus(&mut self, out: &mut Vec<Effect>) {
         let ends: Vec<_> =
             self.pending.keys().map(|key| (*key, self.outcome_without_consensus(*key))).collect();
@@ -78,6 +81,8 @@ impl Runner {
         self.unfinished_in_spec = false;
     }
 
+    /// Returns the outcome of a validator duty that ends before consensus: not selected, or failed for lack
+    /// of a selection proof.
     fn outcome_without_consensus(&self, key: (ValidatorIndex, BeaconRole)) -> End {
         let mut proofs = self
             .pre_expected
@@ -93,11 +98,12 @@ impl Runner {
         })
     }
 
+    /// Returns `true` if a selection proof made this validator an aggregator for this role.
     fn was_selected(&self, key: (ValidatorIndex, BeaconRole)) -> bool {
         self.selected.iter().any(|selected| selected.duty_key() == key)
     }
 
-    /// What the decided data do not hold is not going to be signed.
+    /// Ends the validator duties for which the decided value holds nothing to sign.
     pub(super) fn end_duties_not_decided(&mut self, out: &mut Vec<Effect>) {
         let left_out = self.pending.iter().filter(|(_, state)| state.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
@@ -111,7 +117,7 @@ impl Runner {
         }
     }
 
-    /// Everything open ends as failed, with the reason that stands in its way.
+    /// Ends every pending validator duty as failed, with the reason that kept it from completing.
     pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
         let reasons: Vec<_> =
             self.pending.iter().map(|(key, state)| (*key, self.failure_reason(state))).collect();
@@ -121,7 +127,8 @@ impl Runner {
         self.unfinished_in_spec = false;
     }
 
-    /// Whether those who signed as we did and those who signed something else would have been a quorum together.
+    /// Returns `true` if some operators signed another pre-consensus root, and with them we would have had a
+    /// quorum.
     fn disagreement_is_decisive(&self) -> bool {
         let agreeing = |id: SignatureId| self.pre.collector().count(id);
         let fewest = self.pre_expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
@@ -129,7 +136,7 @@ impl Runner {
             && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.common.committee)
     }
 
-    /// The phase in which an entry of the duty stands.
+    /// Returns the phase that a pending validator duty has reached.
     fn phase(&self, state: &PendingDuty) -> DutyPhase {
         if !self.begun {
             return DutyPhase::Schedule;
@@ -147,6 +154,7 @@ impl Runner {
         }
     }
 
+    /// Returns the reason for which a pending validator duty would fail if it expired now.
     fn failure_reason(&self, state: &PendingDuty) -> FailureReason {
         if let Some(failed) = state.failed {
             return failed;

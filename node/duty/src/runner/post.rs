@@ -1,4 +1,4 @@
-//! From the decided value to the signatures the beacon nodes get.
+//! The post-consensus stage of a [`Runner`]: signs the decided value, and submits the recombined signatures.
 
 use types::beacon::gloas::proposal::OwnPayload;
 use types::consensus_data::{AggregatorCommitteeConsensusData, ProposerConsensusData};
@@ -20,6 +20,7 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Stage};
 
 impl Runner {
+    /// Checks that a decided value decodes as the consensus data type of this duty.
     pub(super) fn check_decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
         let decodes = match (self.is_aggregator_committee(), self.setup.preset) {
             (false, _) => ProposerConsensusData::from_ssz_bytes(bytes).is_ok(),
@@ -33,7 +34,8 @@ impl Runner {
         if decodes { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
-    /// Signs what belongs to the own duty. What others of the committee sign besides is collected, but not made here.
+    /// Stores the decision, and requests our partial signatures for the validators in our duty. For other
+    /// validators in the decided value we only collect the other operators' signatures.
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
         self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
         self.store_decision(decision);
@@ -45,6 +47,7 @@ impl Runner {
         self.end_duties_not_decided(out);
     }
 
+    /// Stores the decided value, the signatures expected for it, and the objects that we must submit.
     pub(super) fn store_decision(&mut self, decision: Decision) {
         let tasks = decision.items.iter().map(|(task, _)| task.clone()).collect();
         self.post_expected = ExpectedSignatures::new(tasks, &self.setup.domains);
@@ -58,7 +61,8 @@ impl Runner {
         self.decision = Some(decision);
     }
 
-    /// The decided objects that the own duty asks for, in the order of the data.
+    /// Returns the decided objects that belong to validator duties assigned to us, in the order of the
+    /// decided value.
     pub(super) fn own_post_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
@@ -73,7 +77,8 @@ impl Runner {
             .collect()
     }
 
-    /// The rules of a bundle after consensus, in the order that decides the code.
+    /// Validates and stores an operator's post-consensus partial signatures. The order of checks is
+    /// ssv-spec's.
     pub(super) fn on_post_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -94,7 +99,7 @@ impl Runner {
             return Err(RefusalCode::NoRunningDuty.into());
         }
         let Some(decision) = &self.decision else { return Err(RefusalCode::NoDecidedValue.into()) };
-        // Only a restored duty can have a decided value without these two.
+        // Only a restored duty can have a decided value while its QBFT instance is not decided.
         if !self.consensus.is_started() && !self.consensus.is_decided() {
             return Err(RefusalCode::NoRunningConsensusInstance.into());
         }
@@ -117,8 +122,12 @@ impl Runner {
         Ok(())
     }
 
+    /// Submits the verified post-consensus signatures, and retries the failed ones where a quorum remains.
+    ///
     /// # Errors
-    /// 32, or 81 for a committee, if any did not verify, whatever became of the others.
+    /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
+    /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The rest are still
+    /// submitted.
     pub(super) fn on_post_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -136,7 +145,8 @@ impl Runner {
         })
     }
 
-    /// Aggregates first, contributions then, each slot once.
+    /// Submits each decided object with its recombined signature, once. Aggregates go before sync
+    /// contributions.
     fn submit_decided(&mut self, verified: &[(SignatureId, SignatureBytes)], out: &mut Vec<Effect>) {
         let Some(decision) = &self.decision else { return };
         let (mut aggregates, mut contributions) = (Vec::new(), Vec::new());
@@ -150,7 +160,8 @@ impl Runner {
             if !can_submit(task, self.own_payload.as_ref()) {
                 continue;
             }
-            // What the own duty does not know is submitted too: the committee signed it.
+            // An object of a validator that is not in our duty is submitted too, since a quorum has signed
+            // it.
             let wanted =
                 self.pending.get_mut(&(task.validator, role)).is_none_or(|state| state.mark_submitted(id));
             if !wanted {
@@ -179,7 +190,7 @@ impl Runner {
     }
 }
 
-/// The envelope goes out where its payload is; everything else anywhere.
+/// Returns `false` for a payload envelope whose payload we do not have. Any other object can be submitted.
 fn can_submit(task: &ShareTask, payload: Option<&OwnPayload>) -> bool {
     match &task.object {
         ShareObject::Envelope(envelope) => payload.is_some_and(|own| {

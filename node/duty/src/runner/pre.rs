@@ -1,4 +1,5 @@
-//! From the first partial signatures to the question for the beacon node.
+//! The pre-consensus stage of a [`Runner`]: collects partial signatures, selects aggregators, and fetches the
+//! input value for QBFT from the beacon node.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,8 @@ use crate::refusal::Refusal;
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// The rules of a bundle before consensus, in the order that decides the code.
+    /// Validates and stores an operator's pre-consensus partial signatures. The order of checks is
+    /// ssv-spec's.
     pub(super) fn on_pre_consensus_bundle(
         &mut self,
         signer: OperatorId,
@@ -55,7 +57,8 @@ impl Runner {
         Ok(())
     }
 
-    /// An operator signs something else than we do: told once for each operator, so that its operator and ours can find out.
+    /// Reports, once per operator, that it signed another root than we did, so that the difference can be
+    /// diagnosed.
     fn report_disagreement(
         &mut self,
         operator: OperatorId,
@@ -73,8 +76,11 @@ impl Runner {
         }
     }
 
+    /// Continues the duty with the verified pre-consensus signatures, and retries the failed ones where a
+    /// quorum remains.
+    ///
     /// # Errors
-    /// 32 if any did not verify, whatever became of the others.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still used.
     pub(super) fn on_pre_recombined(
         &mut self,
         results: Vec<Recombined>,
@@ -90,7 +96,8 @@ impl Runner {
         if all_verified { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// Goes on with the new whole signatures: submits them, or asks the beacon node for a value.
+    /// Handles newly recombined pre-consensus signatures: submits a registration or an exit, or fetches a
+    /// block or aggregates from the beacon node.
     fn on_pre_consensus_signatures(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         match &self.plan {
             Plan::Registration(..) | Plan::Exit(..) => self.submit_without_consensus(fresh, out),
@@ -113,6 +120,7 @@ impl Runner {
         }
     }
 
+    /// Submits a signed builder registration or voluntary exit, which need no consensus.
     fn submit_without_consensus(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let Some(key) = self.plan.validator().map(duty_key) else { return };
         let mut objects = Vec::new();
@@ -129,9 +137,10 @@ impl Runner {
         }
     }
 
-    /// Asks for what the selected ones aggregate. A committee sorts by root first and by validator then, one validator keeps the
-    /// order of its duty, as the reference does. When proofs of a committee become whole after the first (one bad part is enough for
-    /// that), it asks again, for all.
+    /// Finds the selected aggregators and fetches their aggregates and contributions. As in ssv-spec, an
+    /// aggregator committee duty orders them by signing root and then validator, and a single-validator duty
+    /// keeps its own order. An aggregator committee duty fetches again, for all validators, if a later proof
+    /// changes the selection; one invalid partial signature is enough to delay a proof.
     fn select_and_fetch(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
@@ -167,8 +176,9 @@ impl Runner {
         }));
     }
 
-    /// Every duty that this proof selects its validator for. In a committee's duty a validator with two positions in one
-    /// subcommittee counts twice, as in the reference.
+    /// Returns the aggregation duties for which a selection proof selects its validator. In an aggregator
+    /// committee duty, a validator with two positions in one sync subcommittee is returned twice, as in
+    /// ssv-spec.
     fn selections_for_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
@@ -200,6 +210,7 @@ impl Runner {
         selected
     }
 
+    /// Counts a validator's sync committee positions in a subcommittee. A single-validator duty counts one.
     fn positions_in_subcommittee(&self, duty: &ValidatorDuty, subcommittee: u64) -> usize {
         if !self.is_aggregator_committee() {
             return 1;
@@ -209,6 +220,7 @@ impl Runner {
         duty.validator_sync_committee_indices.iter().filter(inside).count()
     }
 
+    /// Ends the duty if no validator is an aggregator and no further selection proof can change that.
     fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
         if self.pre_expected.distinct().is_subset(&self.unselected) {
             self.end_before_consensus(out);
@@ -217,8 +229,9 @@ impl Runner {
         }
     }
 
-    /// A committee of which everybody was heard, and nobody was selected, waits for nothing more. If somebody was, and only the
-    /// beacon node failed, others may still decide. Whoever is selected by a proof on the crypto pool is not known yet.
+    /// Ends an aggregator committee duty if every operator has sent its selection proofs, none is still being
+    /// recombined, and no validator was selected. If one was selected and only our beacon node failed, the
+    /// duty continues, because the other operators may still decide.
     fn end_if_all_operators_sent(&mut self, out: &mut Vec<Effect>) {
         let members = self.setup.common.committee.members();
         let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
@@ -227,13 +240,15 @@ impl Runner {
         }
     }
 
+    /// Builds our QBFT input value from the beacon node's response, and starts consensus or updates its
+    /// value.
     pub(super) fn on_fetched(
         &mut self,
         fetched: Option<Fetched>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
         self.pending_fetches = self.pending_fetches.saturating_sub(1);
-        // Each answer may add to a committee's value.
+        // In an aggregator committee duty, every response may add to the value that we already have.
         let has_value = self.consensus.is_started() && self.saw_own_value && !self.is_aggregator_committee();
         let over = has_value || self.consensus.is_decided() || self.has_ended();
         if !self.fetching || over {
@@ -268,7 +283,7 @@ impl Runner {
                 return self.start_if_ready(out);
             }
             if !self.consensus.is_started() {
-                // A committee goes on with the validators that come to quorum next.
+                // An aggregator committee duty fetches again when more selection proofs reach a quorum.
                 self.fetching = !self.is_aggregator_committee();
                 self.blocked_by = Some(FailureReason::NoOwnValue);
             }

@@ -1,4 +1,4 @@
-//! What each role signs before consensus.
+//! The objects that each kind of duty signs before consensus.
 
 use std::collections::BTreeSet;
 
@@ -10,12 +10,13 @@ use super::request::ShareTask;
 use super::selection::subcommittee_of;
 use super::setup::{Plan, RunnerSetup};
 
+/// Returns what a duty signs first: the RANDAO reveal, selection proofs, a registration or an exit.
 pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<ShareTask> {
     let one = |duty: &ValidatorDuty, object| vec![ShareTask::of(duty, object)];
     match plan {
         Plan::Proposal(duty) => one(duty, ShareObject::Randao(setup.epoch_of(duty.slot))),
         Plan::Aggregation(duty) => one(duty, ShareObject::SlotSelection(duty.slot)),
-        // One for each position, also when two lie in one subcommittee: the count is part of the protocol.
+        // One proof per sync committee position, even for two in one subcommittee: peers check the count.
         Plan::Contribution(duty) => sync_selection_data(duty, setup)
             .map(|object| ShareTask::of(duty, ShareObject::SyncSelection(object)))
             .collect(),
@@ -27,6 +28,7 @@ pub(super) fn pre_consensus_tasks(plan: &Plan, setup: &RunnerSetup) -> Vec<Share
     }
 }
 
+/// Returns the data of a sync selection proof for each of the validator's sync committee positions.
 fn sync_selection_data<'a>(
     duty: &'a ValidatorDuty,
     setup: &'a RunnerSetup,
@@ -37,7 +39,8 @@ fn sync_selection_data<'a>(
     })
 }
 
-/// A committee signs each subcommittee of a validator once.
+/// Returns a validator's selection proofs to sign in an aggregator committee duty: one for the slot, or one
+/// for each of its sync subcommittees.
 fn selection_proof_tasks(duty: &ValidatorDuty, setup: &RunnerSetup) -> Vec<ShareTask> {
     if duty.role != BeaconRole::SyncCommitteeContribution {
         return vec![ShareTask::of(duty, ShareObject::SlotSelection(duty.slot))];

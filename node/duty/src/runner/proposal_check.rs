@@ -1,17 +1,18 @@
-//! May this proposal be decided, from Gloas on? (`SIPs sips/epbs_support.md`; the order decides the code.)
+//! The QBFT value check of a block proposal from Gloas on (`SIPs sips/epbs_support.md`). The first rule that
+//! fails gives the refusal code:
 //!
-//! | | Rule | Code |
-//! |---|---|---|
-//! | 1 | the data decode | 1 |
-//! | 2 | they are of the duty's slot | |
-//! | 3 | their version is that of the slot's fork | 64 |
-//! | 4 | block and payload root decode | 1 |
-//! | 5 | no list of the block is longer than the chain allows: its types have no limits any more | 64 |
-//! | 6 | slot and proposer of the block are the duty's | |
-//! | 7 | slot and parent of the bid are the block's | |
-//! | 8 | there is a payload root if, and only if, the proposer's own beacon node built the payload | 64 |
-//! | 9 | the duty's role (51), epoch (50), key (53) and validator (52) are the own ones | |
-//! | 10 | no block was signed at or beyond this slot | |
+//! 1. The consensus data decodes (`UnmarshalSsz`).
+//! 2. Its slot is that of our duty.
+//! 3. Its version is that of the slot's fork (`QbftValueInvalid`).
+//! 4. The block and payload root decode (`UnmarshalSsz`).
+//! 5. No list in the block exceeds the chain's limit, which its SSZ types no longer enforce
+//!    (`QbftValueInvalid`).
+//! 6. The block's slot and proposer are those of the duty.
+//! 7. The bid's slot and parent are those of the block.
+//! 8. There is a payload root if, and only if, the payload is self-built (`QbftValueInvalid`).
+//! 9. The duty's role, epoch, public key and validator index are acceptable (`WrongBeaconRoleType`,
+//!    `DutyEpochTooFarFuture`, `WrongValidatorPubkey`, `WrongValidatorIndex`).
+//! 10. Our share has signed no block at or after this slot.
 
 use qbft::ValueRefusal;
 use types::beacon::gloas::proposal::GloasProposalData;
@@ -21,6 +22,7 @@ use types::{Decode, Mainnet, Minimal, Preset, PresetName, RefusalCode};
 use super::check::DutyCheck;
 use crate::refusal::{refuse, refuse_without_code};
 
+/// Runs the value check on the encoded block proposal of a Gloas or later slot.
 pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefusal> {
     let Ok(data) = ProposerConsensusData::from_ssz_bytes(full_data) else {
         return refuse(RefusalCode::UnmarshalSsz, "not proposer consensus data");
@@ -44,7 +46,7 @@ pub(super) fn check(duty: &DutyCheck, full_data: &[u8]) -> Result<(), ValueRefus
     Ok(())
 }
 
-/// Rules 4 to 8.
+/// Checks the block and its payload bid: rules 4 to 8 of the list above.
 fn check_block<P: Preset>(data: &ProposerConsensusData) -> Result<(), ValueRefusal> {
     let Ok(proposal) = GloasProposalData::<P>::from_ssz_bytes(&data.data_ssz) else {
         return refuse(RefusalCode::UnmarshalSsz, "not a block with a payload root");

@@ -1,4 +1,4 @@
-//! What a duty has signed, fetched and submitted.
+//! The signing requests, beacon node queries and submissions of all duties but the committee duty.
 
 use types::beacon::gloas::proposal::{OwnPayload, SignedEnvelopeContents};
 use types::beacon::{AnyAttestation, AnyContribution, AnyProposedBlock, AnySignedProposal, Attestation};
@@ -8,10 +8,10 @@ use super::object::ShareObject;
 use crate::collector::SignatureId;
 use crate::step::Stage;
 
-/// Partial signatures to make.
+/// A request for our partial signatures in one stage of a duty.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareRequest {
-    /// To be given back.
+    /// The stage to return with the signatures.
     pub stage: Stage,
     /// The slot of the duty.
     pub slot: Slot,
@@ -19,62 +19,62 @@ pub struct ShareRequest {
     pub tasks: Vec<ShareTask>,
 }
 
-/// One partial signature to make.
+/// A request for one partial signature: the validator, and the object that its share signs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ShareTask {
     /// The validator's public key.
     pub public_key: PublicKeyBytes,
-    /// The validator's number.
+    /// The validator's index.
     pub validator: ValidatorIndex,
     /// What it signs.
     pub object: ShareObject,
 }
 
 impl ShareTask {
-    /// A signature by the validator of this duty.
+    /// Creates a signing task for the validator of `duty`.
     pub(crate) const fn of(duty: &ValidatorDuty, object: ShareObject) -> Self {
         Self { public_key: duty.public_key, validator: duty.validator_index, object }
     }
 }
 
-/// What consensus will be about, to be had from the own beacon node.
+/// A request to our beacon node for the data from which the QBFT input value is built.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fetch {
-    /// A block, at once or after the operator's configured delay.
+    /// Fetch a block, at once or after the operator's configured proposer delay.
     Block {
-        /// When.
+        /// The slot of the block.
         slot: Slot,
-        /// The randomness it must carry.
+        /// The RANDAO reveal that the block must contain.
         randao_reveal: SignatureBytes,
     },
-    /// Aggregates and contributions, not before two thirds of the slot.
+    /// Fetch aggregates and sync contributions, no earlier than two thirds into the slot.
     Aggregates {
-        /// When.
+        /// The slot of the duty.
         slot: Slot,
-        /// Beacon committees to have the aggregate of.
+        /// The beacon committees for which to fetch an aggregate.
         committees: Vec<CommitteeIndex>,
-        /// Subcommittees to have the contribution of.
+        /// The sync subcommittees for which to fetch a contribution.
         subcommittees: Vec<u64>,
     },
 }
 
-/// What the own beacon node gave.
+/// Our beacon node's response to a [`Fetch`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fetched {
     /// A block to propose.
     Block(Box<AnyProposedBlock>),
-    /// A block to propose whose payload the own beacon node built, from Gloas on.
+    /// A block to propose, with the execution payload that our beacon node built for it (from Gloas on).
     SelfBuilt(Box<AnyProposedBlock>, Box<OwnPayload>),
-    /// Aggregates by beacon committee, and contributions: as many as could be had.
+    /// The requested aggregates and sync contributions that the beacon node could supply.
     Aggregates {
-        /// One aggregate for each committee asked for.
+        /// The aggregates, each with the index of its beacon committee.
         aggregates: Vec<(CommitteeIndex, Aggregate)>,
-        /// One contribution for each subcommittee asked for.
+        /// The sync contributions, one per subcommittee.
         contributions: Vec<AnyContribution>,
     },
 }
 
-/// An aggregate attestation in the layout of its fork.
+/// An aggregate attestation in the SSZ layout of its fork.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Aggregate {
     /// Before Electra.
@@ -83,33 +83,35 @@ pub enum Aggregate {
     Electra(AnyAttestation),
 }
 
-/// Whole, verified signatures to be given to the beacon nodes.
+/// Objects with verified validator signatures, ready for submission to the beacon nodes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Submission {
-    /// A block, full or blinded: its kind decides the endpoint.
+    /// A signed block. Whether it is full or blinded determines the beacon API endpoint.
     Block {
-        /// To be given back.
+        /// The signature's id, to return with the result.
         id: SignatureId,
         /// The block.
         proposal: Box<AnySignedProposal>,
-        /// The same as it was decided: as a rule blinded, so that its root costs no hashing of transactions.
+        /// The block as it was decided. It is usually blinded, so computing its root hashes no transactions.
         decided: Box<AnyProposedBlock>,
     },
-    /// The envelope of an own payload with its blobs, after its block: a beacon node that does not know the block refuses it.
+    /// The envelope of our self-built payload, with its blobs. It must be submitted after its block, because
+    /// a beacon node rejects an envelope whose block it does not know.
     Envelope {
-        /// To be given back.
+        /// The signature's id, to return with the result.
         id: SignatureId,
         /// The envelope.
         contents: Box<SignedEnvelopeContents>,
     },
-    /// Objects of one kind: aggregates, contributions, a registration or an exit; what a validator only signs, from Gloas on.
+    /// Signed objects of one kind: aggregates, sync contributions, a builder registration, a voluntary exit,
+    /// a payload attestation, proposer preferences or builder request authorisations.
     Objects(Vec<SignedShareObject>),
 }
 
-/// One signed object.
+/// An object with the validator's recombined signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SignedShareObject {
-    /// To be given back.
+    /// The signature's id, to return with the result.
     pub id: SignatureId,
     /// What was signed.
     pub object: ShareObject,

@@ -1,4 +1,4 @@
-//! A running duty, rebuilt from what it has done so far.
+//! Rebuilds a [`Runner`] from a snapshot of its state, for ssv-spec's test vectors and our tests.
 
 use qbft::Controller;
 use types::{OperatorId, SignatureBytes};
@@ -13,28 +13,29 @@ use crate::refusal::Refusal;
 /// One operator's partial signature.
 pub type StoredSignature = (SignatureId, OperatorId, SignatureBytes);
 
-/// What a duty that began has done so far (`ssv-spec ssv/runner_state.go`).
+/// A snapshot of a running duty (ssv-spec `ssv/runner_state.go`).
 #[derive(Debug)]
 pub struct Progress {
-    /// Its consensus.
+    /// The QBFT controller.
     pub controller: Controller,
-    /// Whether consensus on this duty was started here.
+    /// Whether this node has started the duty's QBFT instance.
     pub running: bool,
-    /// Partial signatures from before consensus.
+    /// The pre-consensus partial signatures received.
     pub pre: Vec<StoredSignature>,
-    /// Partial signatures from after it.
+    /// The post-consensus partial signatures received.
     pub post: Vec<StoredSignature>,
     /// The decided value that this operator accepted.
     pub decided_value: Option<Vec<u8>>,
-    /// Whether everything was submitted, or nothing was to be.
+    /// Whether the duty is finished: everything was submitted, or there was nothing to submit.
     pub finished: bool,
 }
 
 impl Runner {
-    /// The machine of a duty that began. It may speak in consensus, and asks for nothing again that it asked for before.
+    /// Rebuilds the runner of a duty that has begun. It may send QBFT messages, and repeats no earlier
+    /// effect.
     ///
     /// # Errors
-    /// Those of [`Runner::new`], and a decided value that does not decode.
+    /// The errors of [`Runner::new`], and a refusal if the decided value does not decode.
     pub fn restore(setup: RunnerSetup, plan: Plan, progress: Progress) -> Result<Self, Refusal> {
         let mut runner = Self::new(setup, plan, PreviousDuty::default())?;
         let slot = runner.plan.slot();

@@ -1,4 +1,4 @@
-//! Does a validator aggregate? Its signature over the slot or the subcommittee decides (consensus-specs
+//! Aggregator selection: whether a validator's selection proof makes it an aggregator (consensus-specs
 //! `specs/phase0/validator.md`, `specs/altair/validator.md`).
 
 use std::fmt;
@@ -6,7 +6,7 @@ use std::fmt;
 use sha2::{Digest, Sha256};
 use types::{CommitteeIndex, PresetName, SignatureBytes, ValidatorDuty};
 
-/// What a validator may aggregate.
+/// The beacon committee or sync subcommittee for which a validator may be selected as aggregator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Subject {
     /// Attestations of a beacon committee.
@@ -15,20 +15,20 @@ pub enum Subject {
     Subcommittee(u64),
 }
 
-/// A validator's claim to aggregate.
+/// The inputs for deciding whether a validator is an aggregator: its selection proof and the modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Claim {
-    /// What.
+    /// The beacon committee or sync subcommittee to aggregate for.
     pub subject: Subject,
-    /// Its signature over the slot or the subcommittee.
+    /// The selection proof: the validator's signature over the slot, or over the slot and subcommittee.
     pub proof: SignatureBytes,
-    /// One in so many is selected.
+    /// On average, one in `modulo` validators is selected.
     pub modulo: u64,
 }
 
-/// Says whether a claim is granted.
+/// Decides whether a selection proof makes its validator an aggregator. Tests substitute their own rule.
 pub trait Selection: Send + Sync {
-    /// True if the validator aggregates.
+    /// Returns `true` if the validator is an aggregator.
     fn selects(&self, claim: &Claim) -> bool;
 }
 
@@ -38,7 +38,8 @@ impl fmt::Debug for dyn Selection {
     }
 }
 
-/// The rule of the beacon chain: the first eight bytes of the proof's SHA-256, little-endian, are a multiple.
+/// The beacon chain's `is_aggregator` rule: the first eight bytes of the selection proof's SHA-256, read as a
+/// little-endian integer, are divisible by the modulo.
 #[derive(Debug, Clone, Copy)]
 pub struct ByProof;
 
@@ -50,12 +51,12 @@ impl Selection for ByProof {
     }
 }
 
-/// One in so many members of the duty's beacon committee aggregates.
+/// Returns the `is_aggregator` modulo of the duty's beacon committee.
 pub(super) fn attestation_modulo(duty: &ValidatorDuty) -> u64 {
     duty.committee_length.checked_div(PresetName::TARGET_AGGREGATORS_PER_COMMITTEE).unwrap_or(1).max(1)
 }
 
-/// One in so many members of a sync subcommittee aggregates.
+/// Returns the `is_sync_committee_aggregator` modulo of this preset.
 pub(super) fn sync_modulo(preset: PresetName) -> u64 {
     preset
         .sync_subcommittee_size()
@@ -64,7 +65,7 @@ pub(super) fn sync_modulo(preset: PresetName) -> u64 {
         .max(1)
 }
 
-/// The subcommittee of a position in the sync committee.
+/// Returns the subcommittee index of a position in the sync committee.
 pub(super) fn subcommittee_of(preset: PresetName, position: u64) -> u64 {
     position.checked_div(preset.sync_subcommittee_size()).unwrap_or(0)
 }

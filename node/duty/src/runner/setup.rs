@@ -17,7 +17,7 @@ use super::selection::Selection;
 use crate::refusal::Refusal;
 use crate::setup::CommonSetup;
 
-/// What the duty is.
+/// The duty that a [`Runner`](super::Runner) performs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Plan {
     /// A block proposal.
@@ -35,7 +35,7 @@ pub enum Plan {
 }
 
 impl Plan {
-    /// When.
+    /// Returns the slot of the duty.
     #[must_use]
     pub const fn slot(&self) -> Slot {
         match self {
@@ -48,7 +48,7 @@ impl Plan {
         }
     }
 
-    /// The role in message ids.
+    /// Returns the runner role in the duty's SSV message id.
     #[must_use]
     pub const fn role(&self) -> RunnerRole {
         match self {
@@ -61,7 +61,7 @@ impl Plan {
         }
     }
 
-    /// The type of the bundles before consensus.
+    /// Returns the partial signature type of the duty's pre-consensus messages.
     #[must_use]
     pub const fn pre_type(&self) -> PartialSignatureType {
         match self {
@@ -74,7 +74,7 @@ impl Plan {
         }
     }
 
-    /// The entries that end with an outcome each.
+    /// Returns the validator duties, each of which ends with its own outcome.
     #[must_use]
     pub fn entries(&self) -> &[ValidatorDuty] {
         match self {
@@ -87,7 +87,7 @@ impl Plan {
         }
     }
 
-    /// The one validator, unless it is a committee's duty.
+    /// Returns the validator duty of a single-validator plan, or `None` for an aggregator committee duty.
     pub(super) const fn validator(&self) -> Option<&ValidatorDuty> {
         match self {
             Self::AggregatorCommittee(_) => None,
@@ -99,6 +99,7 @@ impl Plan {
         }
     }
 
+    /// Returns `true` if the duty runs QBFT. Builder registrations and voluntary exits do not.
     pub(super) const fn has_consensus(&self) -> bool {
         match self {
             Self::Proposal(_)
@@ -120,45 +121,46 @@ impl Plan {
     }
 }
 
-/// In which form an own block becomes the value of consensus.
+/// The form in which a block from our beacon node is proposed in QBFT.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProposalForm {
-    /// Always blinded, as the deployed nodes do.
+    /// Always blinded, as the Go node does.
     Blinded,
-    /// As the beacon node gave it, as the specification does.
+    /// Full or blinded as the beacon node returned it, as ssv-spec does.
     AsFetched,
 }
 
-/// What value checks compare with: the signing history and the clock, as they are at the start of the duty.
+/// The current epoch and our block watermark at the start of a duty, against which proposed values are
+/// checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ValueCheckContext {
-    /// The epoch by the clock.
+    /// The current epoch by the wall clock.
     pub current_epoch: Epoch,
-    /// The highest slot that the share signed a block for.
+    /// The highest slot for which our share has signed a block.
     pub highest_block: Option<Slot>,
 }
 
-/// Everything about the committee, the forks and the network that the duty needs.
+/// The fixed parameters of a [`Runner`](super::Runner): forks, operators, keys and signing domains.
 #[derive(Debug, Clone)]
 pub struct RunnerSetup {
     /// The SSV fork, the operator committee and the validators' keys.
     pub common: CommonSetup,
-    /// What beacon domains are made of.
+    /// The fork versions and genesis validators root for computing signing domains.
     pub domains: Domains,
-    /// Sizes of the beacon containers.
+    /// The beacon chain preset, which sets the sizes of SSZ containers.
     pub preset: PresetName,
     /// The beacon fork at the duty's epoch.
     pub beacon_fork: BeaconFork,
-    /// The form of own proposals.
+    /// Whether we always propose our blocks blinded.
     pub proposal_form: ProposalForm,
-    /// Who aggregates.
+    /// The rule that selects aggregators.
     pub selection: Arc<dyn Selection>,
-    /// What value checks compare with.
+    /// The current epoch and our block watermark, for the value check.
     pub facts: ValueCheckContext,
 }
 
 impl RunnerSetup {
-    /// The message id of this duty.
+    /// Returns the SSV message id of the duty.
     #[must_use]
     pub fn message_id(&self, plan: &Plan) -> MessageId {
         let executor: Option<&PublicKeyBytes> = plan.validator().map(|duty| &duty.public_key);
@@ -168,7 +170,7 @@ impl RunnerSetup {
         }
     }
 
-    /// What judges values in the consensus of this duty.
+    /// Returns the QBFT value check of the duty.
     #[must_use]
     pub fn value_check(&self, plan: &Plan) -> Arc<dyn ValueCheck> {
         match plan.validator() {
@@ -186,10 +188,10 @@ impl RunnerSetup {
         }
     }
 
-    /// What is signed of a decided value, each with the kind of duty that it fulfils.
+    /// Decodes a decided value into the objects to sign, each with the beacon role that it fulfils.
     ///
     /// # Errors
-    /// The value is not of the plan's role.
+    /// The value does not decode as the consensus data of the plan's role.
     pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
         Ok(decided::read(plan, self, value)?.items)
     }
@@ -199,11 +201,12 @@ impl RunnerSetup {
     }
 }
 
-/// What is left of the previous duty of the same role and validator. A duty that is not newer does not start (40).
+/// The state left by the previous duty of the same role and validator. A duty whose slot is not later is
+/// refused with `DutyAlreadyPassed`.
 #[derive(Debug, Default)]
 pub struct PreviousDuty {
-    /// Its consensus, with the highest height it saw.
+    /// The previous duty's QBFT controller, which knows the highest height reached.
     pub controller: Option<Controller>,
-    /// The slot of its duty.
+    /// The slot of the previous duty.
     pub slot: Option<Slot>,
 }

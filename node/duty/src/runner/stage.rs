@@ -1,4 +1,4 @@
-//! What the two stages of partial signatures, before consensus and after it, have in common.
+//! The handling of our own partial signatures and of recombination results, before and after consensus.
 
 use types::{PartialSignatureType, RefusalCode, SignatureBytes};
 
@@ -13,8 +13,8 @@ use crate::signature_exchange::{SignatureExchange, SortedResults};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
-    /// Bundles the own partial signatures. A committee leaves out what the vault refused; one validator's bundle is whole or not
-    /// sent, because others refuse any other count.
+    /// Broadcasts our partial signatures. An aggregator committee duty leaves out those that the vault
+    /// refused. A single-validator duty sends all or none, because peers refuse any other count.
     pub(super) fn on_signed(
         &mut self,
         stage: Stage,
@@ -33,7 +33,7 @@ impl Runner {
         let is_complete = messages.len() == tasks.len();
         let withheld = signatures.iter().find_map(|signature| signature.err());
         self.exchange_mut(stage).withheld = withheld.or((!is_complete).then_some(Withheld::Refused));
-        // A block must not be lost with its envelope.
+        // The block's signature is sent even if its payload envelope could not be signed.
         let has_first = tasks.first().is_some_and(|id| messages.iter().any(|m| m.signing_root == id.root));
         let may_be_partial =
             self.is_aggregator_committee() || (self.is_proposal_post_consensus(stage) && has_first);
@@ -49,7 +49,8 @@ impl Runner {
         Ok(())
     }
 
-    /// Takes the whole ones out of `results`; drops bad parts and tries again what is still a quorum. True if all were whole.
+    /// Drops invalid partial signatures, and retries recombination where a quorum remains. Returns the
+    /// verified signatures, and `true` if none failed.
     pub(super) fn process_recombined(
         &mut self,
         stage: Stage,
@@ -65,11 +66,13 @@ impl Runner {
         (verified, failed.is_empty())
     }
 
-    /// Whether a bundle of this stage is a block, or a block with its envelope.
+    /// Returns `true` for the post-consensus stage of a block proposal, in which the payload envelope's
+    /// signature is optional.
     pub(super) const fn is_proposal_post_consensus(&self, stage: Stage) -> bool {
         matches!((&self.plan, stage), (Plan::Proposal(_), Stage::Post))
     }
 
+    /// Returns the partial signatures of the pre-consensus or post-consensus stage.
     const fn exchange_mut(&mut self, stage: Stage) -> &mut SignatureExchange {
         match stage {
             Stage::Pre => &mut self.pre,

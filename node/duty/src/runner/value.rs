@@ -1,4 +1,5 @@
-//! From what the beacon node gave to the own value in consensus.
+//! Builds our QBFT input value from the block, aggregates or sync contributions that the beacon node
+//! returned.
 
 use std::collections::BTreeSet;
 
@@ -17,17 +18,17 @@ use types::{
 use super::request::Aggregate;
 use super::setup::{Plan, RunnerSetup};
 
-/// A validator that was selected, with its proof.
+/// A validator that was selected as aggregator, with its selection proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum SelectedAggregator {
-    /// To aggregate attestations of a beacon committee.
+    /// Selected to aggregate the attestations of a beacon committee.
     Aggregator { validator: ValidatorIndex, committee: CommitteeIndex, proof: SignatureBytes },
-    /// To aggregate sync committee messages of a subcommittee.
+    /// Selected to aggregate the sync committee messages of a subcommittee.
     Contributor { validator: ValidatorIndex, subcommittee: u64, proof: SignatureBytes },
 }
 
 impl SelectedAggregator {
-    /// The entry of the duty that this is about.
+    /// Returns the validator index and role of the duty that this selection belongs to.
     pub(super) const fn duty_key(self) -> (ValidatorIndex, BeaconRole) {
         match self {
             Self::Aggregator { validator, .. } => (validator, BeaconRole::Aggregator),
@@ -35,6 +36,7 @@ impl SelectedAggregator {
         }
     }
 
+    /// Returns the beacon committee index, if the validator aggregates attestations.
     pub(super) const fn committee(self) -> Option<CommitteeIndex> {
         match self {
             Self::Aggregator { committee, .. } => Some(committee),
@@ -42,6 +44,7 @@ impl SelectedAggregator {
         }
     }
 
+    /// Returns the sync subcommittee index, if the validator aggregates sync committee messages.
     pub(super) const fn subcommittee(self) -> Option<u64> {
         match self {
             Self::Contributor { subcommittee, .. } => Some(subcommittee),
@@ -50,17 +53,19 @@ impl SelectedAggregator {
     }
 }
 
-/// The value of a proposal.
+/// Encodes a block as the QBFT value of a proposal. Returns `None` if it is too large.
 pub(super) fn from_block(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
     duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 
+/// Encodes a single-validator duty and its data as a QBFT value. Returns `None` if the data is too large.
 fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Option<Vec<u8>> {
     let data_ssz = ByteList::new(data).ok()?;
     Some(ProposerConsensusData { duty: duty.clone(), version, data_ssz }.as_ssz_bytes())
 }
 
-/// The value of an aggregation, of whichever role; `None` if the beacon node gave nothing for anybody selected, or more than fits.
+/// Encodes aggregates and sync contributions as the QBFT value of an aggregation duty. Returns `None` if the
+/// beacon node returned nothing for any selected validator, or if the value is too large.
 pub(super) fn from_aggregates(
     plan: &Plan,
     setup: &RunnerSetup,
@@ -74,6 +79,7 @@ pub(super) fn from_aggregates(
     }
 }
 
+/// Encodes the QBFT value of an aggregation duty with the SSZ container sizes of preset `P`.
 fn encode_for_preset<P: Preset>(
     plan: &Plan,
     setup: &RunnerSetup,
@@ -95,6 +101,7 @@ fn encode_for_preset<P: Preset>(
     }
 }
 
+/// Encodes one validator's `AggregateAndProof` as a QBFT value.
 fn aggregator_value<P: Preset>(
     duty: &ValidatorDuty,
     fork: BeaconFork,
@@ -119,7 +126,8 @@ fn aggregator_value<P: Preset>(
     duty_value(duty, fork.data_version(), data)
 }
 
-/// The reference gives this value the version of Altair whatever the fork.
+/// Encodes one validator's sync contributions as a QBFT value. As in ssv-spec, its version is Altair in any
+/// fork.
 fn contributor_value<P: Preset>(
     duty: &ValidatorDuty,
     selected: &[SelectedAggregator],
@@ -138,6 +146,7 @@ fn contributor_value<P: Preset>(
     duty_value(duty, DataVersion::Altair, data)
 }
 
+/// Encodes the aggregates and sync contributions of all selected validators as one QBFT value.
 fn aggregator_committee_value<P: Preset>(
     fork: BeaconFork,
     selected: &[SelectedAggregator],

@@ -1,21 +1,23 @@
-//! What one validator only signs, without consensus, from Gloas on: its vote on the payload of a slot (role 7), and its proposer preferences
-//! (role 8), with authorisations to ask builders for bids where there are any.
+//! Single-validator duties without consensus, from Gloas on: payload attestations (runner role 7), and
+//! proposer preferences (runner role 8) with any authorisations to request builder bids.
 //!
 //! ```text
-//!  Begin ─> (a vote: Observe ─> Observed) ─> Sign ─> Broadcast, one bundle for each kind
-//!        ─> quorum on the own root ─> Recombine ─> Submit ─> Ended
+//!  Begin ─> (payload attestation: FetchPayloadAttestationData) ─> Sign ─> Broadcast, one bundle per type
+//!        ─> quorum on our signing root ─> Recombine ─> Submit ─> Ended
 //! ```
 //!
-//! * Operators sign what each of them saw. Whoever saw something else forms another root; without a quorum on the own one, the duty ends
-//!   without a result. That is expected of votes on payloads, and a difference in the settings for preferences.
-//! * Partial signatures are held by what they sign, whether the duty has begun here or not, and whether the own object is that one or not.
-//!   Nobody sends twice, so what came early counts later.
-//! * Preferences can begin anew: a reorganisation changes the block that they depend on. What was signed before is not signed
-//!   again, and no more than four are signed: peers count either as an offence.
-//! * Who has signed other preferences is told when their slot is over, since until then everybody may sign anew.
-//! * A vote on a payload begins once: one slot, one observation.
+//! * Each operator signs its own data, and different data has a different signing root. Without a quorum on
+//!   our root the duty fails. That is expected at times for payload attestations; for proposer preferences it
+//!   means that the operators' settings differ.
+//! * Partial signatures are stored by signing root, even before the duty begins here and for roots other than
+//!   ours. Operators send them only once, so early ones must count later.
+//! * Proposer preferences can be signed again after a reorg changes the block that they depend on. The same
+//!   preferences are never signed twice, nor more than four different ones: peers penalise both.
+//! * Operators who signed other preferences are reported only after the slot, since they may sign again until
+//!   then.
+//! * A payload attestation is signed at most once per slot.
 //!
-//! **Bound**: of each operator as many signatures as gossip lets through for a slot.
+//! **Bound**: per operator, as many partial signatures as gossip validation allows for one slot.
 //!
 //! Sources: `SIPs sips/epbs_support.md`; ssv-spec `ssv/ptc_attester.go`, `ssv/proposer_preferences.go`.
 
@@ -38,65 +40,70 @@ use crate::runner::{Domains, ShareObject};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
-/// Different preferences that gossip takes of one operator for a proposal.
+/// Maximum number of different proposer preferences that gossip validation accepts per operator and proposal.
 pub const MAX_PREFERENCES: usize = 4;
-/// The same for authorisations to ask builders.
+/// Maximum number of builder request authorisations that gossip validation accepts per operator and proposal.
 pub const MAX_AUTHORISATIONS: usize = 8;
 
-/// The fixed parameters of the duty.
+/// The fixed parameters of a payload attestation or proposer preferences duty.
 #[derive(Debug, Clone)]
 pub struct Setup {
     /// The SSV fork of the duty's epoch.
     pub fork: SsvFork,
-    /// The domain of that fork.
+    /// The SSV domain type of that fork, which is part of every message id.
     pub domain: DomainType,
-    /// The operators, and which one is this node.
+    /// The operators of the committee, and which of them is this node.
     pub committee: Committee,
     /// Public keys of the validator and of its shares.
     pub keys: Arc<CommitteeKeys>,
-    /// What beacon domains are made of at the duty's slot, which for preferences is that of the proposal.
+    /// The inputs of the beacon signing domains at the duty's slot. For proposer preferences, that is the
+    /// slot of the proposal.
     pub domains: Domains,
 }
 
-/// An object that this operator signs.
+/// An object for which the duty needs the validator's signature, with its partial signature type and signing
+/// root.
 #[derive(Debug, Clone)]
 struct RequestedObject {
     object: ShareObject,
     kind: PartialSignatureType,
-    /// What its signatures are held by.
+    /// The validator and signing root under which its partial signatures are stored.
     id: SignatureId,
 }
 
-/// The machine of one duty.
+/// The runner of a duty without consensus: one validator's payload attestation or proposer preferences.
 #[derive(Debug)]
 pub struct SignOnly {
     setup: Setup,
     duty: ValidatorDuty,
     id: MessageId,
-    /// What is to be signed at the next start; nothing for a vote, which the beacon node must say.
+    /// The objects to sign when the duty next begins. Empty for a payload attestation, whose data comes from
+    /// the beacon node.
     objects: Vec<ShareObject>,
-    /// The beacon node was asked what it saw of the payload.
+    /// Whether payload attestation data has been requested from the beacon node.
     fetching: bool,
     begun: bool,
-    /// What is to be signed now, in order.
+    /// The objects that the duty currently needs signatures for, in order.
     asked: Vec<RequestedObject>,
-    /// What the own share signed, or is signing.
+    /// The signatures that we have requested from our share, whether or not the answer has arrived.
     signed: BTreeMap<SignatureId, PartialSignatureType>,
-    /// What was handed to the beacon nodes.
+    /// The signatures that were submitted to the beacon nodes.
     submitted: BTreeSet<SignatureId>,
     parts: SignatureExchange,
-    /// The vote or the preferences that each operator signed last, to tell who disagrees.
+    /// The payload attestation or proposer preferences that each operator signed last, to detect
+    /// disagreement.
     last_signed: BTreeMap<OperatorId, SignatureId>,
     ended: bool,
-    /// The slot is over.
+    /// Whether the duty has expired.
     is_over: bool,
 }
 
 impl SignOnly {
-    /// The machine of this duty: of a vote on a payload without `objects`, or of preferences with them.
+    /// Creates the runner of a payload attestation (`objects` is empty) or of proposer preferences.
     ///
     /// # Errors
-    /// Another role than the two that are only signed (51), or a validator whose keys are not in the setup (25).
+    /// [`RefusalCode::WrongBeaconRoleType`] for any other role, and [`RefusalCode::NoValidatorShares`] if the
+    /// validator's keys are not in `setup`.
     pub fn new(setup: Setup, duty: ValidatorDuty, objects: Vec<ShareObject>) -> Result<Self, Refusal> {
         let (role, per_signer) = match duty.role {
             BeaconRole::PayloadAttester => (RunnerRole::PayloadAttester, 1),
@@ -133,33 +140,36 @@ impl SignOnly {
         })
     }
 
-    /// The duty this machine runs.
+    /// Returns the validator duty that this runner performs.
     #[must_use]
     pub const fn duty(&self) -> &ValidatorDuty {
         &self.duty
     }
 
-    /// The name that its messages carry.
+    /// Returns the SSV message id of this duty.
     #[must_use]
     pub const fn message_id(&self) -> MessageId {
         self.id
     }
 
-    /// Whether the duty has its outcome, and cannot begin anew: preferences can until their slot is over.
+    /// Returns `true` if the duty has its outcome and cannot begin again. Proposer preferences can begin
+    /// again until their slot is over.
     #[must_use]
     pub const fn has_ended(&self) -> bool {
         self.ended && (self.objects.is_empty() || self.is_over)
     }
 
-    /// Takes what a newer machine of the same duty is to sign: the chain has changed under these preferences. They are signed when the duty begins
-    /// anew; this machine stays, because it knows what was signed before, and what came from others.
+    /// Adopts the proposer preferences of a newer runner for the same duty, after a reorg. They are signed
+    /// when the duty begins again. This runner is kept, because it knows what we have signed and received so
+    /// far.
     pub fn renew(&mut self, newer: &Self) {
         if !newer.objects.is_empty() {
             self.objects.clone_from(&newer.objects);
         }
     }
 
-    /// The preferences that are signed when the duty begins, if that is the duty.
+    /// Returns the proposer preferences to sign when the duty next begins, or `None` for a payload
+    /// attestation.
     #[must_use]
     pub fn preferences(&self) -> Option<&ProposerPreferences> {
         self.objects
@@ -167,7 +177,7 @@ impl SignOnly {
             .find_map(|object| if let ShareObject::Preferences(it) = object { Some(it) } else { None })
     }
 
-    /// Gives the preferences another gas limit. They are signed when the duty begins, or begins anew.
+    /// Sets the target gas limit of the proposer preferences. It takes effect when the duty next begins.
     pub fn set_gas_limit(&mut self, gas_limit: u64) {
         for object in &mut self.objects {
             if let ShareObject::Preferences(preferences) = object {
@@ -176,7 +186,7 @@ impl SignOnly {
         }
     }
 
-    /// The kind of bundle that carries an object of this duty; `None` for an object of another one.
+    /// Returns the partial signature type of an object, or `None` if its role or slot is not this duty's.
     fn signature_type_of(&self, object: &ShareObject) -> Option<PartialSignatureType> {
         let (kind, role, slot): (_, _, Slot) = match object {
             ShareObject::PayloadAttestation(data) => {

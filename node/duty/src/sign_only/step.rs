@@ -1,4 +1,4 @@
-//! The steps from what is to be signed to its submission.
+//! Signs, recombines and submits a payload attestation or proposer preferences.
 
 use types::{BeaconRole, MsgType, PartialSignatureType, RefusalCode, SignatureBytes, SignedSsvMessage};
 
@@ -14,7 +14,7 @@ use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Sub
 use crate::signature_exchange::{SortedResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
-/// The kinds of bundles, in the order in which they are sent.
+/// The partial signature types of these duties, in the order in which their messages are sent.
 const KINDS: [PartialSignatureType; 3] = [
     PartialSignatureType::PayloadAttestation,
     PartialSignatureType::ProposerPreferences,
@@ -22,13 +22,14 @@ const KINDS: [PartialSignatureType; 3] = [
 ];
 
 impl SignOnly {
-    /// Feeds one input.
+    /// Processes one input, and returns the effects to perform.
     pub fn step(&mut self, input: Input) -> Step {
         let mut effects = Vec::new();
         let refusal = self.dispatch(input, &mut effects).err();
         Step { effects, refusal }
     }
 
+    /// Passes an input to its handler. Inputs meant for other kinds of runners are ignored.
     fn dispatch(&mut self, input: Input, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match input {
             Input::Begin if self.objects.is_empty() => {
@@ -63,6 +64,8 @@ impl SignOnly {
         Ok(())
     }
 
+    /// Begins or restarts the duty with `objects`, and requests our partial signatures for those not yet
+    /// signed.
     fn begin(&mut self, objects: Vec<ShareObject>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
         if is_payload_attestation && (self.begun || self.ended) {
@@ -94,7 +97,7 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Bundles the own partial signatures, by kind.
+    /// Broadcasts our partial signatures, in one message per partial signature type.
     fn on_signed(
         &mut self,
         answers: &[(ShareObject, Result<SignatureBytes, Withheld>)],
@@ -104,7 +107,8 @@ impl SignOnly {
         let mut entries = Vec::new();
         for (object, signature) in answers {
             let Some(asked) = self.asked.iter().find(|asked| asked.object == *object) else {
-                // It began anew meanwhile. Should this object come back, it is signed then.
+                // The duty has restarted without this object. Forget it, so that it is signed if it is needed
+                // again.
                 let root = self.setup.domains.signing_root(object);
                 self.signed.remove(&SignatureId { validator: self.duty.validator_index, root });
                 continue;
@@ -125,6 +129,7 @@ impl SignOnly {
         Ok(())
     }
 
+    /// Validates and stores an operator's partial signatures, and requests recombination on a quorum.
     fn on_message(&mut self, message: &SignedSsvMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         validate_envelope(message, self.id)?;
         if message.ssv_message.msg_type != MsgType::PartialSignature {
@@ -161,7 +166,8 @@ impl SignOnly {
         Ok(())
     }
 
-    /// Makes whole signatures of what is asked for, has a quorum, and was not handed in yet.
+    /// Requests recombination of those of `ids` that the duty needs, that have a quorum and are not submitted
+    /// yet.
     fn recombine(&mut self, mut ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         ids.retain(|id| {
             self.asked.iter().any(|asked| asked.id == *id)
@@ -173,8 +179,11 @@ impl SignOnly {
         }
     }
 
+    /// Submits the verified signatures, and retries the failed ones where a quorum remains.
+    ///
     /// # Errors
-    /// 32 if any did not verify, whatever became of the others.
+    /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still
+    /// submitted.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let SortedResults { verified, failed, retry } = self.parts.sort_results(results, out);
 
@@ -191,7 +200,7 @@ impl SignOnly {
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
-    /// The signed object, once.
+    /// Returns the signed object for `id` if it is of type `kind` and was not already submitted.
     fn take_for_submission(
         &mut self,
         kind: PartialSignatureType,
@@ -205,7 +214,8 @@ impl SignOnly {
         Some(SignedShareObject { id, object: asked.object.clone(), signature })
     }
 
-    /// Authorisations for builders are optional: the duty is done with its vote or its preferences.
+    /// Ends the duty when the beacon nodes have answered for its payload attestation or proposer preferences.
+    /// Builder request authorisations are optional, and do not end it.
     fn on_submitted(&mut self, ids: &[SignatureId], result: Result<(), SubmitError>, out: &mut Vec<Effect>) {
         let answered: Vec<_> = ids.iter().filter(|id| self.submitted.contains(id)).collect();
         let is_extra = |id: &SignatureId| {
@@ -219,6 +229,7 @@ impl SignOnly {
         self.end(end, out);
     }
 
+    /// Emits the duty's outcome, unless it has already ended.
     fn end(&mut self, end: End, out: &mut Vec<Effect>) {
         if !std::mem::replace(&mut self.ended, true) {
             let (validator, role) = (self.duty.validator_index, self.duty.role);
@@ -226,7 +237,8 @@ impl SignOnly {
         }
     }
 
-    /// Names who has signed preferences, but never ours. One that stayed with what we signed earlier is only behind.
+    /// Reports operators who signed other proposer preferences and never our current ones. An operator whose
+    /// last preferences are ones that we signed earlier is only lagging, and is not reported.
     fn report_disagreements(&self, out: &mut Vec<Effect>) {
         let ours = self.asked.iter().find(|asked| asked.kind == PartialSignatureType::ProposerPreferences);
         let Some(ours) = ours else { return };
@@ -238,6 +250,7 @@ impl SignOnly {
         }
     }
 
+    /// Ends the duty as failed, unless it has already ended.
     fn fail_pending(&mut self, out: &mut Vec<Effect>) {
         if !self.ended {
             let reason = self.failure_reason();
@@ -245,6 +258,7 @@ impl SignOnly {
         }
     }
 
+    /// Returns the reason for which the duty would fail if it expired now.
     fn failure_reason(&self) -> FailureReason {
         let main = self.asked.iter().find(|asked| asked.kind != PartialSignatureType::BuilderRequestAuth);
         let Some(main) = main else {
