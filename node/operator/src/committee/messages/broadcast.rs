@@ -16,7 +16,7 @@ use crate::state::costs::Cost;
 use crate::state::ranks::Rank;
 
 /// Messages that one job of the crypto pool signs: a vote that finds every thread busy waits some milliseconds.
-pub(crate) const JOB: usize = 8;
+pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
 /// An own message that is not signed yet, and its duty.
 pub(crate) struct Outgoing {
@@ -65,7 +65,7 @@ impl Broadcaster {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
         while all.peek().is_some() {
-            sent.extend(self.sign(all.by_ref().take(JOB).collect(), priority).await);
+            sent.extend(self.sign(all.by_ref().take(MESSAGES_PER_JOB).collect(), priority).await);
         }
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
         for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {

@@ -1,7 +1,7 @@
 //! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, so that a vote never waits for
 //! them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] messages wait in each of four queues, and [`BURST`] are being sent. Beyond that the oldest is dropped, which the record
+//! **Bound**: [`QUEUE_CAPACITY`] messages wait in each of four queues, and [`MAX_BURST`] are being sent. Beyond that the oldest is dropped, which the record
 //! of its duty says.
 
 use std::collections::VecDeque;
@@ -13,7 +13,7 @@ use types::Round;
 
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::duties::deadlines::is_over;
-use crate::committee::messages::broadcast::{Broadcaster, JOB, Outgoing, Sent};
+use crate::committee::messages::broadcast::{Broadcaster, MESSAGES_PER_JOB, Outgoing, Sent};
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Context, RunId};
 use crate::drops::DropReason;
@@ -23,7 +23,7 @@ use crate::state::ranks::Rank;
 /// A registration or an exit of each validator of the largest committee, and room for its aggregators.
 pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
 /// Selection proofs and registrations that are published together. They wake this node's threads and those of its peers once, not once each.
-const BURST: usize = 64;
+const MAX_BURST: usize = 64;
 /// The part of a slot for which these messages give way to a vote that has begun: 1.5 s at 12 s, less than one of their rounds.
 const YIELD_SLOT_DIVISOR: u64 = 8;
 
@@ -107,7 +107,11 @@ impl Outbox {
         for queue in &mut self.queues {
             give_up(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
         }
-        let next = self.queues.iter_mut().zip([JOB, BURST, JOB, JOB]).find(|(queue, _)| !queue.is_empty());
+        let next = self
+            .queues
+            .iter_mut()
+            .zip([MESSAGES_PER_JOB, MAX_BURST, MESSAGES_PER_JOB, MESSAGES_PER_JOB])
+            .find(|(queue, _)| !queue.is_empty());
         next.map(|(queue, most)| queue.drain(..queue.len().min(most)).collect()).unwrap_or_default()
     }
 }

@@ -62,7 +62,7 @@ impl UnfinishedExits {
     }
 
     /// The message that is most due, if any is. Those that are not `is_wanted` are forgotten.
-    pub(crate) fn due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
+    pub(crate) fn next_due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
         let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
@@ -78,7 +78,7 @@ impl Committee {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
-        if let Some((id, message)) = self.interpreter.exits.due(is_wanted)
+        if let Some((id, message)) = self.interpreter.exits.next_due(is_wanted)
             && self.context.exits.claim_repetition()
         {
             self.interpreter.exits.sent(id, message.clone());
