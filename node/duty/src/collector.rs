@@ -15,6 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use types::{OperatorId, Root, SignatureBytes, ValidatorIndex};
 
+#[doc(hidden)]
+pub use crate::earlier_names::collector::*;
+
 /// Identifies a validator's signature, and the partial signatures that it is recombined from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct SignatureId {

@@ -22,6 +22,7 @@ mod bundle;
 pub mod collector;
 pub mod committee;
 mod consensus;
+mod earlier_names;
 mod quotas;
 pub mod reason;
 pub mod recombine;
@@ -39,6 +40,8 @@ pub use committee::{
     AnyBeaconVote, AttestationIndex, BeaconVoteCheck, CommitteeRunner, CommitteeSubmission,
     LocalAttestationData, Setup, SignRequest, Signed, SignedObject, SigningObject, SigningTask, Watermark,
 };
+#[doc(hidden)]
+pub use earlier_names::committee::*;
 pub use quotas::{Quota, Quotas};
 pub use reason::{DutyPhase, FailureReason};
 pub use recombine::{CommitteeKeys, RecombineTask, Recombined, ValidatorKeys, recombine, recombine_each};

@@ -74,3 +74,7 @@ pub use message::{ProcessingMessage, Unsigned, Value};
 pub use ports::{Leader, ValueCheck, VerifySigner};
 pub use refusal::{Refusal, ValueRefusal};
 pub use state::State;
+
+/// Earlier name of [`without_unused_full_data`].
+#[doc(hidden)]
+pub use carry::without_unused_full_data as without_idle_data;

@@ -69,6 +69,9 @@ pub use request::{CommitteeSubmission, SignRequest, Signed, SignedObject, Signin
 pub use restore::Progress;
 pub use setup::{AttestationIndex, Setup};
 
+#[doc(hidden)]
+pub use crate::earlier_names::committee::*;
+
 /// The progress of one validator's attestation or sync committee message that has no outcome yet.
 #[derive(Debug, Clone, Copy, Default)]
 struct PendingDuty {

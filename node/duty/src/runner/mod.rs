@@ -101,6 +101,9 @@ use outcome::PendingDuty;
 use own_block::OwnBlock;
 use value::SelectedAggregator;
 
+#[doc(hidden)]
+pub use crate::earlier_names::runner::*;
+
 /// The runner of one block proposal, aggregation, sync contribution, builder registration or voluntary exit.
 #[derive(Debug)]
 pub struct Runner {

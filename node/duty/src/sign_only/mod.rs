@@ -40,6 +40,9 @@ use crate::runner::{Domains, ShareObject};
 use crate::signature_exchange::SignatureExchange;
 use crate::step::Stage;
 
+#[doc(hidden)]
+pub use crate::earlier_names::sign_only::*;
+
 /// Maximum number of different proposer preferences that gossip validation accepts per operator and proposal.
 pub const MAX_PREFERENCES: usize = 4;
 /// Maximum number of builder request authorisations that gossip validation accepts per operator and proposal.

@@ -1,0 +1,58 @@
+//! The earlier names of public items, kept so that code outside this repository still finds them.
+
+pub(crate) mod collector {
+    /// Earlier name of [`SignatureId`](crate::collector::SignatureId).
+    pub use crate::collector::SignatureId as SignatureSlot;
+}
+
+pub(crate) mod committee {
+    /// Earlier name of [`AnyBeaconVote`](crate::committee::AnyBeaconVote).
+    pub use crate::committee::AnyBeaconVote as Vote;
+    /// Earlier name of [`BeaconVoteCheck`](crate::committee::BeaconVoteCheck).
+    pub use crate::committee::BeaconVoteCheck as VoteCheck;
+    /// Earlier name of [`CommitteeSubmission`](crate::committee::CommitteeSubmission).
+    pub use crate::committee::CommitteeSubmission as VoteSubmission;
+    /// Earlier name of [`LocalAttestationData`](crate::committee::LocalAttestationData).
+    pub use crate::committee::LocalAttestationData as OwnView;
+}
+
+pub(crate) mod runner {
+    /// Earlier name of [`PreviousDuty`](crate::runner::PreviousDuty).
+    pub use crate::runner::PreviousDuty as Past;
+    /// Earlier name of [`StoredSignature`](crate::runner::StoredSignature).
+    #[cfg(feature = "restore")]
+    pub use crate::runner::StoredSignature as Held;
+    /// Earlier name of [`ValueCheckContext`](crate::runner::ValueCheckContext).
+    pub use crate::runner::ValueCheckContext as Facts;
+}
+
+pub(crate) mod sign_only {
+    /// Earlier name of [`MAX_AUTHORISATIONS`](crate::sign_only::MAX_AUTHORISATIONS).
+    pub use crate::sign_only::MAX_AUTHORISATIONS as MOST_AUTHORISATIONS;
+    /// Earlier name of [`MAX_PREFERENCES`](crate::sign_only::MAX_PREFERENCES).
+    pub use crate::sign_only::MAX_PREFERENCES as MOST_PREFERENCES;
+}
+
+impl crate::LocalAttestationData {
+    /// Earlier name of [`Self::with_all_watermarks`].
+    #[doc(hidden)]
+    pub fn whole(vote: impl Into<crate::AnyBeaconVote>, watermarks: Vec<crate::Watermark>) -> Self {
+        Self::with_all_watermarks(vote, watermarks)
+    }
+}
+
+impl crate::Setup {
+    /// Earlier location of [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
+    #[doc(hidden)]
+    pub fn qbft_config(&self) -> qbft::Config {
+        self.common.qbft_config()
+    }
+}
+
+impl crate::runner::RunnerSetup {
+    /// Earlier location of [`CommonSetup::qbft_config`](crate::CommonSetup::qbft_config).
+    #[doc(hidden)]
+    pub fn qbft_config(&self) -> qbft::Config {
+        self.common.qbft_config()
+    }
+}
