@@ -1,7 +1,7 @@
 //! Records the start of a consensus in the signing history before its first message is sent. The schedule does that for all duties of a slot in
 //! one write ([`record_starts_ahead`]). A duty for which that has failed tries again when it begins ([`ConsensusStarts`]).
 //!
-//! **Bound**: [`QUEUE`] requests wait; who comes then waits for a place.
+//! **Bound**: [`QUEUE_CAPACITY`] requests wait; who comes then waits for a place.
 
 use std::collections::BTreeMap;
 
@@ -15,9 +15,9 @@ use crate::committee::signing::signer::Signer;
 use crate::committee::{Assignment, Interpreter, Run};
 
 /// Requests that wait.
-const QUEUE: usize = 1024;
+const QUEUE_CAPACITY: usize = 1024;
 /// Requests answered by one write.
-const BATCH: usize = 256;
+const MAX_BATCH_SIZE: usize = 256;
 
 /// Who would speak in which consensus.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,8 +78,8 @@ pub(crate) struct ConsensusStarts(mpsc::Sender<Request>);
 impl ConsensusStarts {
     /// Starts the task; it ends with the last of the returned handles.
     pub(crate) fn start(signer: Signer) -> Self {
-        let (sender, requests) = mpsc::channel(QUEUE);
-        tokio::spawn(write(signer, requests));
+        let (sender, requests) = mpsc::channel(QUEUE_CAPACITY);
+        tokio::spawn(write_batches(signer, requests));
         Self(sender)
     }
 
@@ -90,9 +90,9 @@ impl ConsensusStarts {
     }
 }
 
-async fn write(signer: Signer, mut requests: mpsc::Receiver<Request>) {
-    let mut batch = Vec::with_capacity(BATCH);
-    while requests.recv_many(&mut batch, BATCH).await > 0 {
+async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
+    let mut batch = Vec::with_capacity(MAX_BATCH_SIZE);
+    while requests.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {
         let mut by_slot: BTreeMap<Slot, Vec<Request>> = BTreeMap::new();
         for request in batch.drain(..) {
             by_slot.entry(request.0.slot).or_default().push(request);

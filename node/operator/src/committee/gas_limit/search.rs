@@ -19,7 +19,7 @@ const MAX_GAS_LIMIT: u64 = 1_000_000_000;
 /// Its multiples are tried, the roundest first.
 const STEPS: [u64; 3] = [1_000_000, 100_000, 10_000];
 /// Values in one job: some milliseconds.
-const JOB: u64 = 1_000;
+const VALUES_PER_JOB: u64 = 1_000;
 
 /// The searches of one committee.
 #[derive(Clone, Default)]
@@ -35,19 +35,21 @@ struct SearchHistory {
 impl GasSearch {
     /// The gas limit with which `draft` has this root.
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
-        let mut past = self.0.lock().await;
+        let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
         let fits = move |gas_limit: &u64| draft.root_with(*gas_limit) == root;
         let recommended = rules.beacon.gas_limits.at(rules.network.epoch_of(now));
         let powers = (24..30).map(|bits| 1 << bits);
-        let mut found = past.found.into_iter().chain(recommended).chain(GAS_LIMITS).chain(powers).find(fits);
-        let rests =
-            past.failed.is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
+        let mut found =
+            history.found.into_iter().chain(recommended).chain(GAS_LIMITS).chain(powers).find(fits);
+        let rests = history
+            .failed
+            .is_some_and(|slot| now.get().abs_diff(slot.get()) < rules.network.slots_per_epoch());
         if found.is_none() && !rests {
             found = search_round_numbers(context, rank.priority(Priority::Later), fits).await;
-            past.failed = found.is_none().then_some(now);
+            history.failed = found.is_none().then_some(now);
         }
-        past.found = found.or(past.found);
+        history.found = found.or(history.found);
         found
     }
 }
@@ -58,8 +60,9 @@ async fn search_round_numbers(
     fits: impl Fn(&u64) -> bool + Copy + Send + 'static,
 ) -> Option<u64> {
     for step in STEPS {
-        for job in 0..MAX_GAS_LIMIT / step / JOB {
-            let work = move || (1..=JOB).map(|place| (job * JOB + place) * step).find(fits);
+        for job in 0..MAX_GAS_LIMIT / step / VALUES_PER_JOB {
+            let work =
+                move || (1..=VALUES_PER_JOB).map(|place| (job * VALUES_PER_JOB + place) * step).find(fits);
             if let Some(found) = context.pool.run_at(priority, work).await.ok()? {
                 return Some(found);
             }
