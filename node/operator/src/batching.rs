@@ -1,4 +1,4 @@
-//! Requests that come at the same moment, handled together. Nothing here knows of duties.
+//! Generic helpers that handle concurrent requests together. They know nothing about duties.
 
 pub(crate) mod batcher;
 pub(crate) mod single_flight;
@@ -10,12 +10,13 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-/// Requests that wait for a batch; whoever comes then waits for a place.
+/// Maximum number of requests queued for a batching task. Further callers wait for room.
 const QUEUE: usize = 1024;
-/// Requests in one batch.
+/// Number of requests at which a batch stops waiting for more.
 const BATCH: usize = 256;
 
-/// The next request, and those that have come `pause` after it. `None` when all senders are gone.
+/// Waits for a request, then returns it with those that arrive within `pause`. Returns `None` when all
+/// senders are dropped.
 async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, pause: Duration) -> Option<Vec<T>> {
     let mut batch = vec![requests.recv().await?];
     tokio::time::sleep(pause).await;

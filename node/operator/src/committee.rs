@@ -2,9 +2,9 @@
 //!
 //! Duties, SSV messages, timers and the results of background work all arrive as events in the committee's
 //! bounded [`mailbox`], and are handled one at a time. So the duty runners need no lock, and a slow committee
-//! delays the others only by the bounded waits of [`attestations::batches`]. Each duty is a [`Run`], identified
-//! by the [`RunId`] that its messages carry. Its runner (crate `duty`) does no I/O: it turns each input into
-//! effects, which [`effects`] carries out in order.
+//! delays the others only by the bounded waits of [`attestations::batches`]. Each duty is a [`Run`],
+//! identified by the [`RunId`] that its messages carry. Its runner (crate `duty`) does no I/O: it turns each
+//! input into effects, which [`effects`] carries out in order.
 //!
 //! # The path of an attestation
 //!
@@ -26,7 +26,8 @@
 //! | 10 | `duties/outcomes.rs` | Records each validator's outcome. `duties/lifecycle.rs` removes the run. |
 //!
 //! Steps 4, 6, 8 and 9 are batched with other committees (`attestations/batches.rs`). The other operators'
-//! messages enter in `duties/lifecycle.rs`, and wait in `messages/early.rs` if their duty is not prepared yet.
+//! messages enter in `duties/lifecycle.rs`, and wait in `messages/early.rs` if their duty is not prepared
+//! yet.
 //!
 //! The other duties share steps 2, 3, 8 and 10. What is specific to them is in [`blocks`], [`aggregates`],
 //! [`gas_limit`] and [`submit`].

@@ -1,9 +1,10 @@
-//! What many duties ask for at one moment, answered together.
+//! Collects requests for a fixed time, and handles them in one batch.
 //!
-//! Until Boole each validator has duties of its own to aggregate, so that an operator has as many selection proofs to make at one moment, and
-//! as many objects to submit, as it has attesters in the slot. Together they cost a fraction.
+//! Before the Boole fork each validator has its own aggregation duty, so an operator must make as many
+//! selection proofs at once as it has attesters in the slot. A batch costs a fraction of that.
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] requests wait; who comes then waits for a place. At most [`super::MAX_BATCH_SIZE`] of them are answered together.
+//! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room. A batch has at
+//! most [`super::MAX_BATCH_SIZE`] requests.
 
 use std::time::Duration;
 
@@ -12,12 +13,13 @@ use tokio::sync::{mpsc, oneshot};
 use super::slot_batcher::answer_in_order;
 use super::{QUEUE_CAPACITY, next_batch};
 
-/// A handle to the task that gathers requests of type `Q`, each answered by an `A`.
+/// A handle to a task that batches requests of type `Q`, and answers each with an `A`.
 pub(crate) struct Batcher<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
 impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
-    /// Starts the task, which hands what comes within `pause` to one call of `work`; it ends with the returned handle. `work` answers in the order of
-    /// the requests; the next ones do not wait for it.
+    /// Starts the task, which passes the requests that arrive within `pause` to one call of `work`. `work`
+    /// must answer in the order of the requests; the next batch does not wait for it. The task ends when the
+    /// handle is dropped.
     pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
     where
         F: Future<Output = Vec<A>> + Send + 'static,
@@ -31,7 +33,8 @@ impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
         Self(sender)
     }
 
-    /// Asks; `None` while the node stops, or where `work` had no answer.
+    /// Adds a request to the next batch and awaits its answer. Returns `None` during shutdown, or if `work`
+    /// gave none.
     pub(crate) async fn ask(&self, request: Q) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.0.send((request, responder)).await.ok()?;

@@ -1,6 +1,7 @@
-//! Answers that several duties ask for at the same moment, asked for once.
+//! Shares one request, and its response, among all duties that need the same data.
 //!
-//! **Bound**: the newest [`CAPACITY`] requests; a request that failed is forgotten, so that a later one asks again.
+//! **Bound**: the newest [`CAPACITY`] requests are kept. A failed request is forgotten, so that the next
+//! caller repeats it.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -9,15 +10,16 @@ use common::sync::Mutex;
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
-/// Questions remembered: the beacon committees and subcommittees of two slots.
+/// Number of requests kept: enough for the beacon committees and sync subcommittees of two slots.
 const CAPACITY: usize = 136;
 
+/// The result of one request, set by its first caller and awaited by the others.
 type SharedResult<V, E> = Arc<OnceCell<Result<V, E>>>;
 
-/// Questions, oldest first, each with the time at which it was first asked.
+/// The remembered requests, oldest first, each with the time at which it was first made.
 type Entries<K, V, E> = VecDeque<(K, Instant, SharedResult<V, E>)>;
 
-/// Answers by request.
+/// A cache of responses by request key, in which concurrent callers share one request.
 pub(crate) struct SingleFlight<K, V, E>(Mutex<Entries<K, V, E>>);
 
 impl<K, V, E> Default for SingleFlight<K, V, E> {
@@ -27,18 +29,19 @@ impl<K, V, E> Default for SingleFlight<K, V, E> {
 }
 
 impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
-    /// The answer; `ask` is polled by the first who asks, and the others wait for it.
+    /// Returns the response for a key. Only the first caller's `ask` future is polled; later callers wait for
+    /// its result.
     ///
     /// # Errors
-    /// That of `ask`, shared by all who waited for it.
+    /// The error of `ask`, which all callers that waited for it receive.
     pub(crate) async fn get(&self, request: K, ask: impl Future<Output = Result<V, E>>) -> Result<V, E> {
         self.get_since(request, None, ask).await
     }
 
-    /// As [`Self::get`], but an answer that was asked for before `since` is outdated.
+    /// Like [`Self::get`], but does not reuse a response that was requested before `since`.
     ///
     /// # Errors
-    /// That of `ask`, shared by all who waited for it.
+    /// The error of `ask`, which all callers that waited for it receive.
     pub(crate) async fn get_since(
         &self,
         request: K,
@@ -53,6 +56,8 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         answer
     }
 
+    /// Returns the shared result for a key, and creates it if there is none or it was requested before
+    /// `since`.
     fn cell(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == request);

@@ -1,9 +1,11 @@
-//! Questions of one slot that come spread over some time, answered together.
+//! Batches the requests of one slot that arrive spread over some time.
 //!
-//! Whoever will ask soon says so ([`Reservations::reserve`]). A request waits only while others are expected, and for a bounded time ([`MaxWait`]).
-//! Questions also gather while the batch before them is worked on, for a bounded time too.
+//! A caller that will send a request soon makes a reservation ([`Reservations::reserve`]). A batch waits only
+//! while reservations are outstanding, and for a bounded time ([`MaxWait`]). Requests also accumulate while
+//! the previous batch is processed, for a bounded time too.
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] requests wait to be seen; who comes then waits for a place. A batch that has [`MAX_BATCH_SIZE`] of them waits for no more.
+//! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room. A batch of
+//! [`MAX_BATCH_SIZE`] requests waits for no more.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,28 +18,30 @@ use types::Slot;
 
 use super::{MAX_BATCH_SIZE, QUEUE_CAPACITY};
 
-/// How long a request waits for others.
+/// Maximum time for which a batch waits for requests that are reserved but have not arrived.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct MaxWait {
-    /// After the newest request, for each one that is still expected: few who never come cost little.
+    /// Wait after the newest request, per outstanding reservation. So a few callers that never arrive cost
+    /// little.
     pub per_missing: Duration,
-    /// After the oldest request, however many are expected.
+    /// Limit on the wait after the oldest request, however many reservations are outstanding.
     pub total: Duration,
 }
 
-/// A request, and where its answer goes.
+/// A request, and the channel on which its answer is sent.
 pub(crate) type PendingRequest<Q, A> = (Q, oneshot::Sender<A>);
 
-/// A handle to the task that gathers requests of type `Q`, each answered by an `A`.
+/// A handle to a task that batches requests of type `Q` by slot, and answers each with an `A`.
 pub(crate) struct SlotBatcher<Q, A> {
     requests: mpsc::Sender<(Slot, PendingRequest<Q, A>)>,
     list: Reservations,
 }
 
-/// Who is expected, by slot. Shared by its clones.
+/// Counts, for each slot, the requests that a batch should wait for. Clones share the counts.
 #[derive(Clone, Default)]
 pub(crate) struct Reservations(Arc<Shared>);
 
+/// The reservation counts, shared between the callers and the batching task.
 #[derive(Default)]
 struct Shared {
     by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
@@ -45,14 +49,15 @@ struct Shared {
     released: Notify,
 }
 
+/// The number of reservations of one slot whose requests have not arrived.
 #[derive(Clone, Copy)]
 struct Outstanding {
     count: u32,
-    /// From then on nobody waits for them.
+    /// The time after which the batch no longer waits for these reservations.
     until: Instant,
 }
 
-/// A request is expected for as long as this lives.
+/// Makes the batch of a slot wait for one more request, until this value is dropped or its deadline passes.
 pub(crate) struct Reservation {
     list: Reservations,
     slot: Slot,
@@ -60,7 +65,7 @@ pub(crate) struct Reservation {
 }
 
 impl Reservations {
-    /// Says that a request of this slot is outstanding, and until when it is worth waiting for.
+    /// Announces a request for `slot`, for which the batch should wait at most until `until`.
     pub(crate) fn reserve(&self, slot: Slot, until: Instant) -> Reservation {
         let mut all = self.0.by_slot.lock();
         let outstanding = all.entry(slot).or_insert(Outstanding { count: 0, until });
@@ -90,7 +95,7 @@ impl Drop for Reservation {
 }
 
 impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
-    /// Starts the task, which hands the requests of a slot to `work`; it ends with the returned handle.
+    /// Starts the task, which passes each slot's batch to `work`. The task ends when the handle is dropped.
     pub(crate) fn start<F>(
         max_wait: MaxWait,
         work: impl Fn(Vec<PendingRequest<Q, A>>) -> F + Send + 'static,
@@ -103,34 +108,35 @@ impl<Q: Send + 'static, A: Send + 'static> SlotBatcher<Q, A> {
         Self { requests, list }
     }
 
-    /// Who is expected here.
+    /// Returns the reservations of this batcher, with which callers announce their requests.
     pub(crate) const fn reservations(&self) -> &Reservations {
         &self.list
     }
 
-    /// Asks; `None` while the node stops, or where `work` had no answer. `expected` has announced this request.
+    /// Adds a request to its slot's batch, releases its `reservation`, and awaits the answer. Returns `None`
+    /// during shutdown, or if `work` gave no answer.
     pub(crate) async fn ask(&self, slot: Slot, request: Q, reservation: Option<Reservation>) -> Option<A> {
         let (responder, answered) = oneshot::channel();
         self.requests.send((slot, (request, responder))).await.ok()?;
-        // Not earlier: the others would leave without it.
+        // Release the reservation only after queueing the request, or the batch could start without it.
         drop(reservation);
         answered.await.ok()
     }
 }
 
-/// Answers each request with what stands at its place in the result of `work`.
+/// Runs `work` on a batch, and answers each request with the result at the same index.
 pub(crate) async fn answer_in_order<Q, A, F: Future<Output = Vec<A>>>(
     batch: Vec<PendingRequest<Q, A>>,
     work: impl FnOnce(Vec<Q>) -> F,
 ) {
     let (requests, responders): (Vec<_>, Vec<_>) = batch.into_iter().unzip();
     for (responder, answer) in responders.into_iter().zip(work(requests).await) {
-        // The duty may be over.
+        // The duty may have ended and dropped its receiver.
         let _ = responder.send(answer);
     }
 }
 
-/// The requests of one slot that wait.
+/// The requests of one slot that wait for their batch to start.
 struct OpenBatch<T> {
     requests: Vec<T>,
     oldest: Instant,
@@ -138,6 +144,7 @@ struct OpenBatch<T> {
 }
 
 impl<T> OpenBatch<T> {
+    /// Returns when the batch should start, given the reservations that are still outstanding.
     fn due(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;
@@ -147,6 +154,7 @@ impl<T> OpenBatch<T> {
     }
 }
 
+/// Collects requests by slot, and starts `work` on each batch when it is due, until all senders are dropped.
 async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
     mut asked: mpsc::Receiver<(Slot, T)>,
     list: Reservations,
@@ -155,7 +163,8 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
 ) {
     let (mut slots, mut first) = (BTreeMap::<Slot, OpenBatch<T>>::new(), None);
     loop {
-        // In this order: who is not expected any more has asked.
+        // Read the reservations before the queue: a caller whose reservation is gone has already queued its
+        // request.
         let (outstanding, now) = (list.0.by_slot.lock().clone(), Instant::now());
         let more = std::iter::from_fn(|| asked.try_recv().ok()).take(QUEUE_CAPACITY);
         for (slot, request) in first.take().into_iter().chain(more) {
@@ -169,7 +178,7 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
         match next {
             Some((due, slot)) if due <= now => {
                 let batch = slots.remove(&slot).map(|waiting| waiting.requests).unwrap_or_default();
-                // Work that hangs goes on by itself.
+                // After the timeout a slow batch continues in its own task, and the next batch may start.
                 let _ = timeout(max_wait.total, tokio::spawn(work(batch))).await;
             }
             Some((due, _)) => tokio::select! {
@@ -200,8 +209,8 @@ mod tests {
         Duration::from_millis(count)
     }
 
-    /// On a paused clock: requests come at these times, `absent` more are expected and never come, nobody is waited for after `until`,
-    /// and a batch takes `work`. Returns the beginning and the size of each batch.
+    /// On a paused clock: requests come at these times, `absent` more are expected and never come, nobody is
+    /// waited for after `until`, and a batch takes `work`. Returns the beginning and the size of each batch.
     async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);

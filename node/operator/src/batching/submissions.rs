@@ -1,7 +1,9 @@
-//! Submissions that come one by one, sent together: before Boole each validator aggregates by itself, so that an operator has as many
-//! aggregates to submit at one moment as it has aggregators.
+//! Collects submissions of single duties, and sends them to the beacon nodes in one request. Before the Boole
+//! fork each validator aggregates in its own duty, so an operator has as many aggregates to submit at once as
+//! it has aggregators.
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] submissions wait; who comes then waits for a place. A batch has at most [`super::MAX_BATCH_SIZE`] of them.
+//! **Bound**: at most [`QUEUE_CAPACITY`] submissions are queued; further callers wait for room. A batch has
+//! at most [`super::MAX_BATCH_SIZE`] submissions.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,27 +12,27 @@ use beacon::{BeaconError, Call, ItemFailure};
 use tokio::sync::{mpsc, oneshot};
 use types::BeaconFork;
 
+use super::slot_batcher::PendingRequest;
 use super::{QUEUE_CAPACITY, next_batch};
 
+/// How many times [`with_retries`] repeats a failed request.
 const RETRIES: usize = 2;
 
-/// The items that no beacon node accepted, by their place in what was given.
+/// The objects that no beacon node accepted, each with its index in the submission.
 pub(crate) type Refused = Vec<ItemFailure>;
 
-struct Request<T> {
-    fork: BeaconFork,
-    objects: Vec<T>,
-    answer: oneshot::Sender<Result<Refused, BeaconError>>,
-}
+/// One duty's objects with their fork, and the channel for the result.
+type Request<T> = PendingRequest<(BeaconFork, Vec<T>), Result<Refused, BeaconError>>;
 
-/// A handle to the task that sends.
+/// A handle to a task that submits objects of type `T` to the beacon nodes in batches.
 pub(crate) struct SubmissionBatch<T> {
     call: Call,
     sender: mpsc::Sender<Request<T>>,
 }
 
 impl<T: Send + 'static> SubmissionBatch<T> {
-    /// Starts the task, which sends what comes within `pause` by one call of `send`; it ends with the returned handle.
+    /// Starts the task, which passes the objects that arrive within `pause` to one call of `send` per fork.
+    /// The task ends when the handle is dropped.
     pub(crate) fn start<F>(
         call: Call,
         pause: Duration,
@@ -42,8 +44,13 @@ impl<T: Send + 'static> SubmissionBatch<T> {
         let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE_CAPACITY);
         tokio::spawn(async move {
             while let Some(batch) = next_batch(&mut requests, pause).await {
-                for (fork, requests) in by_fork(batch) {
-                    let (objects, responders) = unpack(requests);
+                let mut by_fork = BTreeMap::<_, (Vec<T>, Vec<Responder>)>::new();
+                for ((fork, objects), responder) in batch {
+                    let (all, responders) = by_fork.entry(fork).or_default();
+                    responders.push((objects.len(), responder));
+                    all.extend(objects);
+                }
+                for (fork, (objects, responders)) in by_fork {
                     let sent = send(fork, objects);
                     tokio::spawn(async move { answer(responders, &sent.await) });
                 }
@@ -52,22 +59,22 @@ impl<T: Send + 'static> SubmissionBatch<T> {
         Self { call, sender }
     }
 
-    /// Submits; the places of what is refused are those in `objects`.
+    /// Submits `objects` with the next batch. Returns the refused ones, with their indices in `objects`.
     ///
     /// # Errors
     /// See [`BeaconError`].
     pub(crate) async fn submit(&self, fork: BeaconFork, objects: Vec<T>) -> Result<Refused, BeaconError> {
         let (answer, answered) = oneshot::channel();
         let stopping = BeaconError::Unsendable { call: self.call, why: "the node is stopping" };
-        if self.sender.send(Request { fork, objects, answer }).await.is_err() {
+        if self.sender.send(((fork, objects), answer)).await.is_err() {
             return Err(stopping);
         }
         answered.await.unwrap_or(Err(stopping))
     }
 }
 
-/// Sends again after a pause, [`RETRIES`] times at most and while the failure `is_transient`: for a batch that nobody waits for, so that one bad
-/// answer does not fail all its duties.
+/// Calls `send`, and after a transient error repeats it up to [`RETRIES`] times. Meant for batches that are
+/// not urgent, so that one bad response does not fail all their duties.
 pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     pause: Duration,
     is_transient: impl Fn(&E) -> bool,
@@ -83,41 +90,21 @@ pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
     send().await
 }
 
-fn by_fork<T>(requests: Vec<Request<T>>) -> BTreeMap<BeaconFork, Vec<Request<T>>> {
-    let mut groups = BTreeMap::<_, Vec<_>>::new();
-    for request in requests {
-        groups.entry(request.fork).or_default().push(request);
-    }
-    groups
-}
-
-/// Who waits for an answer, and for how many objects.
+/// The number of objects that one caller added to a batch, and the channel for that caller's result.
 pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>>);
 
-fn unpack<T>(requests: Vec<Request<T>>) -> (Vec<T>, Vec<Responder>) {
-    let (mut objects, mut responders) = (Vec::new(), Vec::new());
-    for request in requests {
-        responders.push((request.objects.len(), request.answer));
-        objects.extend(request.objects);
-    }
-    (objects, responders)
-}
-
-/// Tells each what became of its part.
+/// Splits the result of a batch among its callers, with the indices of refused objects relative to each
+/// caller's part.
 pub(crate) fn answer(responders: Vec<Responder>, result: &Result<Refused, BeaconError>) {
     let mut start = 0_usize;
     for (count, responder) in responders {
         let end = start.saturating_add(count);
-        let part = result.as_ref().map_err(Clone::clone).map(|refused| {
-            let own = refused.iter().filter(|failure| (start..end).contains(&failure.index));
-            own.map(|failure| ItemFailure {
-                index: failure.index.saturating_sub(start),
-                message: failure.message.clone(),
-            })
-            .collect()
-        });
-        // The duty may be over.
-        let _ = responder.send(part);
+        let own_part = |refused: &Refused| {
+            let own = refused.iter().filter(|failure| (start..end).contains(&failure.index)).cloned();
+            own.map(|failure| ItemFailure { index: failure.index.saturating_sub(start), ..failure }).collect()
+        };
+        // The duty may have ended and dropped its receiver.
+        let _ = responder.send(result.as_ref().map(own_part).map_err(Clone::clone));
         start = end;
     }
 }

@@ -1,9 +1,9 @@
 //! Fetches aggregate attestations and sync committee contributions from the beacon nodes.
 //!
-//! They are requested when aggregation is due (two thirds into the slot before Gloas), after a bounded wait for the
-//! committee's own attestations. Aggregates are requested for the attestation data that the committee decided, or
-//! for our beacon node's data if it has not decided. Contributions use the head of the same data. Whatever the
-//! beacon nodes cannot provide is left out.
+//! They are requested when aggregation is due (two thirds into the slot before Gloas), after a bounded wait
+//! for the committee's own attestations. Aggregates are requested for the attestation data that the committee
+//! decided, or for our beacon node's data if it has not decided. Contributions use the head of the same data.
+//! Whatever the beacon nodes cannot provide is left out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,8 @@ pub(crate) struct WantedAggregates {
 }
 
 impl Interpreter {
-    /// Fetches aggregates and contributions in the background when they are due, and sends them to the runner.
+    /// Fetches aggregates and contributions in the background when they are due, and sends them to the
+    /// runner.
     pub(crate) fn fetch_aggregates(&self, run: &Run, wanted: WantedAggregates) {
         let Run { id, scope, .. } = *run;
         let decided = Arc::clone(&self.decided);
@@ -74,13 +75,14 @@ impl WantedAggregates {
         {
             return Some(found);
         }
-        // The committee may have decided on a head that no other attester has: then aggregate the others' data.
+        // The committee may have decided on a head that no other attester has: then aggregate the others'
+        // data.
         let data = context.attestation_data.get(self.slot, None, note).await?;
         self.fetch_for(context, (&data, data.beacon_block_root), None, note).await
     }
 
-    /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none. Responses are
-    /// shared with other committees, except those that were requested before `since`.
+    /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none.
+    /// Responses are shared with other committees, except those that were requested before `since`.
     async fn fetch_for(
         &self,
         context: &Context,

@@ -1,4 +1,4 @@
-//! What every committee's task shares.
+//! The services and state that all committee tasks share.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,7 +39,8 @@ use crate::state::ranks::{Rank, Ranks};
 use crate::state::registrations::Registrations;
 use crate::state::validator_statuses::ValidatorStatuses;
 
-/// What every committee's task shares.
+/// The services and state that all committee tasks share: clock, keys, network, beacon nodes, ledger and
+/// batchers.
 pub(crate) struct Context {
     pub clock: Arc<SlotClock>,
     pub identity: Identity,
@@ -47,9 +48,9 @@ pub(crate) struct Context {
     pub network: NetworkHandle,
     pub beacon: BeaconNodes,
     pub signer: Signer,
-    /// Signs in batches, for duties that can wait a moment.
+    /// Signs the requests of deferrable duties in batches.
     pub signing: Batcher<SignJob, Vec<SignResult>>,
-    /// What the votes of all committees share.
+    /// The batched steps that the committee duties of all committees share.
     pub batches: AttestationBatches,
     pub attestation_data: AttestationDataCache,
     pub ledger: Arc<Ledger>,
@@ -67,10 +68,10 @@ pub(crate) struct Context {
     pub aggregates: SubmissionBatch<SignedAggregate>,
     pub contributions: SubmissionBatch<SignedContribution>,
     pub registering: SubmissionBatch<SignedValidatorRegistration>,
-    /// What aggregators of one beacon committee or subcommittee ask for at once.
+    /// Shares one aggregate request among all aggregators of a beacon committee.
     pub aggregate_requests: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
     pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
-    /// What the beacon node saw of payloads: one observation for all who vote on one.
+    /// Shares one request for payload attestation data among all payload attesters of a slot.
     pub payload_data_requests: SingleFlight<Slot, Option<PayloadAttestationData>, BeaconError>,
     pub exits: Arc<Exits>,
     pub statuses: ValidatorStatuses,
@@ -78,12 +79,13 @@ pub(crate) struct Context {
     pub skips_silent_leaders: bool,
     pub guards: Arc<Guards>,
     pub freshness: Freshness,
-    /// Where tasks run: messages come in from threads of the crypto pool.
+    /// The runtime for spawning committee tasks. Messages arrive on crypto pool threads, which are outside
+    /// it.
     pub runtime: tokio::runtime::Handle,
 }
 
 impl Context {
-    /// The topic on which a committee's messages of this slot travel.
+    /// Returns the gossip topic of a committee's messages in `slot`, or `None` if the committee is unknown.
     pub(crate) fn topic(&self, slot: Slot, committee: CommitteeId) -> Option<Topic> {
         let fork = self.clock.rules().network.fork_at(slot);
         let directory = self.directory.load();
@@ -91,13 +93,15 @@ impl Context {
         Some(Topic { fork, subnet: SubnetId::of(fork, members) })
     }
 
-    /// How far a slot has come by the beacon nodes' clocks, as far as those are known.
+    /// Returns the milliseconds since the start of `slot`, corrected by the known offset to the beacon nodes'
+    /// clocks.
     pub(crate) fn millis_into(&self, slot: Slot) -> u64 {
         let ahead = self.guards.clock().known_ahead_millis();
         unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
 
-    /// Partial signatures for one duty, in the order of its tasks. Lower ranks stay out of the shared batch, which no vote can interrupt.
+    /// Makes the partial signatures of one duty, in the order of its tasks. Lower ranks stay out of the
+    /// shared batch, because an attestation cannot interrupt that batch.
     pub(crate) async fn sign(&self, job: SignJob, can_wait: bool, rank: Rank) -> Vec<SignResult> {
         if rank != Rank::Established {
             let _turn = self.precedence.acquire(rank).await;
@@ -109,13 +113,15 @@ impl Context {
         }
     }
 
-    /// Records a slot before the first message in it, so that the next run stays out of it, whatever its settings. A standby group has its claims for that.
-    /// False if the write failed.
+    /// Records `slot` as used before the first message in it, so that this node stays out of that slot after
+    /// a restart, whatever its settings. A standby group relies on its slot claims instead. Returns `false`
+    /// if the write failed.
     pub(crate) async fn record_slot(&self, slot: Slot, used: &UsedSlots) -> bool {
         self.identity.own_slots().is_some() || self.signer.record_slot(slot, used.reach).await
     }
 
-    /// Ends all duties of a committee whose task ends: nobody else would.
+    /// Ends all of a committee's duties in the ledger as failed, and writes them to the journal. Called when
+    /// its task ends.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) {
         for slot in self.ledger.end_all(committee, reason) {
             self.journal.write(slot, committee);
@@ -123,13 +129,14 @@ impl Context {
     }
 }
 
-/// The part of a slot for which aggregates are gathered before they are submitted: 20 ms at 12 s.
+/// Aggregates and contributions are collected for 1/600 of a slot (20 ms of 12 s) before they are submitted.
 const AGGREGATE_BATCH_SLOT_DIVISOR: u64 = 600;
 
-/// The part of a slot for which registrations are gathered: they come by the thousand, and nobody waits for them.
+/// Registrations are collected for 1/24 of a slot (0.5 s of 12 s): they come by the thousand, and are not
+/// urgent.
 const REGISTRATION_BATCH_SLOT_DIVISOR: u64 = 24;
 
-/// Starts the tasks that submit in batches: aggregates, contributions and registrations.
+/// Starts the tasks that submit aggregates, contributions and validator registrations in batches.
 pub(crate) fn start_submission_batchers(
     beacon: &BeaconNodes,
     slot_millis: u64,

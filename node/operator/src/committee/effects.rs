@@ -1,7 +1,7 @@
 //! Carries out the effects of the duty runners, in the order in which a runner emitted them.
 //!
-//! [`Interpreter::carry_out`] is the only place that matches on an [`Effect`]. The methods that it calls are in
-//! the files of their subjects.
+//! [`Interpreter::carry_out`] is the only place that matches on an [`Effect`]. The methods that it calls are
+//! in the files of their subjects.
 //!
 //! Messages of attestations and blocks are signed with the operator key and published inline; those of other
 //! duties go through the [`Outbox`]. Slow work runs in a background task and returns its result through the

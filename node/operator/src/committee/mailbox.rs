@@ -10,7 +10,7 @@ use common::sync::Mutex;
 use duty::{Input, Quota, Quotas};
 use journal::StartCause;
 use tokio::sync::mpsc;
-use tokio::sync::mpsc::error::TrySendError;
+
 use types::{Round, SignedSsvMessage, Slot};
 
 use crate::batching::slot_batcher::Reservation;
@@ -18,12 +18,14 @@ use crate::committee::gas_limit::follow::GasLimitEvent;
 use crate::committee::messages::early::MAX_VALIDATORS;
 use crate::committee::{Assignment, RunId};
 
-/// Capacity in events: enough for four operators to send a message for each validator of the largest committee.
+/// Capacity in events: enough for four operators to send a message for each validator of the largest
+/// committee.
 pub(crate) const MAILBOX_CAPACITY: usize = RESERVED + 4 * MAX_VALIDATORS;
-/// Entries that SSV messages cannot use. Duties, results and timers must always find room: otherwise a flood of
-/// messages in one committee would block the schedule of all committees.
+/// Entries that SSV messages cannot use. Duties, results and timers must always find room: otherwise a flood
+/// of messages in one committee would block the schedule of all committees.
 pub(super) const RESERVED: usize = 128;
-/// Limit on one operator's queued messages: one for each validator, and in total the size of the largest message.
+/// Limit on one operator's queued messages: one for each validator, and in total the size of the largest
+/// message.
 pub(super) const QUOTA: Quota =
     Quota { messages: (MAILBOX_CAPACITY - RESERVED) / 4, bytes: SignedSsvMessage::MAX_SSZ_LEN };
 
@@ -89,18 +91,15 @@ impl Mailbox {
     /// mailbox or the sender's quota is full.
     pub(crate) fn offer(&self, id: RunId, message: SignedSsvMessage) -> bool {
         let message = qbft::without_unused_full_data(message);
-        if self.events.capacity() <= RESERVED || !self.quotas.lock().take(&message) {
+        if self.events.capacity() <= RESERVED {
             return false;
         }
-        match self.events.try_send(CommitteeEvent::Message { id, message }) {
-            Ok(()) => true,
-            Err(TrySendError::Full(event) | TrySendError::Closed(event)) => {
-                if let CommitteeEvent::Message { message, .. } = event {
-                    self.quotas.lock().give_back(&message);
-                }
-                false
-            }
+        let Ok(permit) = self.events.try_reserve() else { return false };
+        let is_within_quota = self.quotas.lock().take(&message);
+        if is_within_quota {
+            permit.send(CommitteeEvent::Message { id, message });
         }
+        is_within_quota
     }
 
     /// Returns `true` if the committee's task has ended.

@@ -1,4 +1,5 @@
-//! The mailbox of each committee's task. A task starts with the committee's first duty or message and ends when the committee is gone.
+//! Maps each committee to the mailbox of its task. A task starts with the committee's first duty or message,
+//! and ends when the committee leaves the registry.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -9,12 +10,12 @@ use types::{CommitteeId, Slot};
 use crate::committee::{CommitteeEvent, Context, Mailbox, spawn};
 use crate::state::directory::Directory;
 
-/// The mailboxes of the committees that have had a duty or a message. Bounded by the committees of the registry that are ours.
+/// The mailboxes of all committees that have a task. Bounded by this operator's committees in the registry.
 #[derive(Default)]
 pub(crate) struct Routes(Mutex<HashMap<CommitteeId, Mailbox>>);
 
 impl Routes {
-    /// The mailbox of a committee; its task is started if there is none, or if it ended by a defect.
+    /// Returns a committee's mailbox. Starts its task if there is none, or if the previous one panicked.
     pub(crate) fn mailbox(&self, id: CommitteeId, context: &Arc<Context>) -> Mailbox {
         let mut routes = self.0.lock();
         if let Some(mailbox) = routes.get(&id).filter(|mailbox| !mailbox.is_closed()) {
@@ -25,7 +26,7 @@ impl Routes {
         mailbox
     }
 
-    /// The mailbox of a committee that has a task.
+    /// Returns a committee's mailbox without starting a task.
     pub(crate) fn existing(&self, id: CommitteeId) -> Option<Mailbox> {
         self.0.lock().get(&id).cloned()
     }
@@ -35,7 +36,7 @@ impl Routes {
         self.0.lock().insert(id, mailbox);
     }
 
-    /// Tells every committee which slot it is.
+    /// Sends the tick of a new slot to every committee's task.
     pub(crate) async fn tick(&self, slot: Slot) {
         let mailboxes: Vec<_> = self.0.lock().values().cloned().collect();
         for mailbox in mailboxes {
@@ -43,15 +44,10 @@ impl Routes {
         }
     }
 
-    /// Ends the tasks of committees that are gone, and their duties with them.
+    /// Ends the tasks and duties of the committees that are no longer in `directory`.
     pub(crate) async fn keep_only(&self, directory: &Directory) {
-        let gone: Vec<_> = {
-            let mut routes = self.0.lock();
-            let gone: Vec<_> =
-                routes.keys().filter(|id| !directory.committees.contains_key(id)).copied().collect();
-            gone.iter().filter_map(|id| routes.remove(id)).collect()
-        };
-        for mailbox in gone {
+        let gone: Vec<_> = self.0.lock().extract_if(|id, _| !directory.committees.contains_key(id)).collect();
+        for (_, mailbox) in gone {
             mailbox.send(CommitteeEvent::Leave).await;
         }
     }

@@ -23,7 +23,8 @@ const NO_RELAY: &str = "none of this operator's beacon nodes has an MEV relay";
 pub(crate) type SubmitResult<K> = (Vec<K>, Result<(), SubmitError>);
 
 impl Interpreter {
-    /// Submits a block, a payload or other signed objects in the background, and sends the results to the runner.
+    /// Submits a block, a payload or other signed objects in the background, and sends the results to the
+    /// runner.
     pub(crate) fn submit(&self, run: &Run, submission: Submission) {
         let Run { id, scope, .. } = *run;
         let now = Some(self.context.micros_since(id.slot));
@@ -91,15 +92,11 @@ async fn submit_objects(
     let mut payload_attestations = Vec::new();
     for SignedShareObject { id: SignatureId { validator, .. }, object, signature } in objects {
         match object {
-            ShareObject::Aggregate(AggregateObject::Phase0(message)) => {
-                aggregates.push(message.sign(signature));
-            }
-            ShareObject::Aggregate(AggregateObject::Electra(message)) => {
-                aggregates.push(message.sign(signature));
-            }
-            ShareObject::Aggregate(AggregateObject::Gloas(message)) => {
-                aggregates.push(message.sign(signature));
-            }
+            ShareObject::Aggregate(aggregate) => aggregates.push(match aggregate {
+                AggregateObject::Phase0(message) => message.sign(signature),
+                AggregateObject::Electra(message) => message.sign(signature),
+                AggregateObject::Gloas(message) => message.sign(signature),
+            }),
             ShareObject::Contribution(message) => contributions.push(message.sign(signature)),
             ShareObject::Registration(message) => {
                 let signed = message.sign(signature);
@@ -132,8 +129,8 @@ async fn submit_objects(
         }
     }
     if !aggregates.iter().all(|aggregate| aggregate.fits(fork)) {
-        // The leader proposed aggregates of another fork. A beacon node refuses the whole request that contains
-        // them, so they are not batched with other duties' aggregates.
+        // The leader proposed aggregates of another fork. A beacon node refuses the whole request that
+        // contains them, so they are not batched with other duties' aggregates.
         return context.beacon.submit_aggregates(fork, &aggregates).await.map(|done| done.refused);
     }
     if !aggregates.is_empty() {
@@ -162,9 +159,9 @@ async fn submit_objects(
     Ok(Refused::new())
 }
 
-/// Submits a voluntary exit in every slot until a beacon node accepts it or it is on chain, then removes the exit
-/// request. An exit is requested only once, and may be too early for a young validator. The exit of a cancelled
-/// request is not submitted, because it could not be undone.
+/// Submits a voluntary exit in every slot until a beacon node accepts it or it is on chain, then removes the
+/// exit request. An exit is requested only once, and may be too early for a young validator. The exit of a
+/// cancelled request is not submitted, because it could not be undone.
 async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
     let validator = exit.message.validator_index;
     let request = context.exits.request_of(slot, validator);
@@ -195,7 +192,8 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
     }
 }
 
-/// Groups the submitted objects by their result, and passes the beacon node's error for each failed one to `note`.
+/// Groups the submitted objects by their result, and passes the beacon node's error for each failed one to
+/// `note`.
 pub(crate) fn record_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,

@@ -1,5 +1,6 @@
-//! The steps that the votes of all committees of a slot share: one commit of the signing history, one verification and one request for those
-//! that are ready together (`decisions/0121-committees-share-their-steps.md`).
+//! Batches the steps of all committees' duties in a slot: those that are ready together share one commit of
+//! the slashing protection database, one signature verification and one request to the beacon nodes
+//! (`decisions/0121-committees-share-their-steps.md`).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,17 +22,19 @@ use crate::committee::{Interpreter, Run};
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// How long votes wait for each other at each step.
+/// Maximum time for which committee duties wait for each other at each batched step.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct BatchWaits {
     pub signing: MaxWait,
     pub recombining: MaxWait,
-    /// For committees that only have to open their mailbox.
+    /// The shortest wait: the missing committees only have to read one event from their mailbox.
     pub submitting: MaxWait,
 }
 
 impl BatchWaits {
-    /// At 12 s: 40 ms for each committee that is missing, and 150, 250 and 50 ms at most. Peers wait for partial signatures, so those wait less.
+    /// Returns the waits for this slot length. With 12 s slots they are 40 ms per missing committee, and in
+    /// total at most 150 ms for signing, 250 ms for recombining and 50 ms for submitting. Signing waits less
+    /// than recombining because the other operators wait for our partial signatures.
     pub(crate) fn of(slot_millis: u64) -> Self {
         let part = |part: u32| Duration::from_millis(slot_millis) / part;
         let at_most = |longest| MaxWait { per_missing: part(300), total: part(longest) };
@@ -39,26 +42,31 @@ impl BatchWaits {
     }
 }
 
-/// The steps at which a vote is still expected.
+/// A committee duty's reservations in the signing and recombination batches, which wait for it while it holds
+/// them.
 #[derive(Default)]
 pub(crate) struct BatchReservations {
     pub signing: Option<Reservation>,
     pub recombining: Option<Reservation>,
 }
 
-/// The shared steps.
+/// A committee's recombination job with its slot, and the channel for the result.
+type RecombineRequest = PendingRequest<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>;
+
+/// The batched steps of committee duties, shared by all committees.
 pub(crate) struct AttestationBatches {
-    /// What shares have signed so far. Nobody is waited for here.
+    /// Reads the attestation watermarks of shares. This step has no reservations, so it waits for no
+    /// committee.
     pub watermarks: SlotBatcher<Vec<PublicKeyBytes>, Vec<Watermark>>,
     pub signing: SlotBatcher<AttestationJob, Vec<Signed>>,
-    /// With whole signatures comes a place among those who submit.
+    /// Recombines and verifies signatures. Each result comes with a reservation in the submission batch.
     pub recombining: SlotBatcher<(Slot, RecombineJob), (Vec<Recombined>, Reservation)>,
     pub submitting: SubmissionBatcher,
     clock: Arc<SlotClock>,
 }
 
 impl AttestationBatches {
-    /// Starts the tasks; they end with the returned handle.
+    /// Starts one batching task for each step. The tasks end when the returned value is dropped.
     pub(crate) fn start(
         batch_waits: BatchWaits,
         clock: Arc<SlotClock>,
@@ -86,11 +94,11 @@ impl AttestationBatches {
             let (worker, submitters) = (worker.clone(), submitters.clone());
             async move {
                 let recombine = async |all: Vec<(Slot, RecombineJob)>| {
-                    let (slots, parts): (Vec<_>, _) = all.into_iter().unzip();
-                    let results = worker.recombine(parts, Priority::First).await.unwrap_or_default();
+                    let (slots, jobs): (Vec<_>, _) = all.into_iter().unzip();
+                    let results = worker.recombine(jobs, Priority::First).await.unwrap_or_default();
                     let until = Instant::now() + batch_waits.submitting.total;
-                    let places = slots.into_iter().map(|slot| submitters.reserve(slot, until));
-                    results.into_iter().zip(places).collect()
+                    let reservations = slots.into_iter().map(|slot| submitters.reserve(slot, until));
+                    results.into_iter().zip(reservations).collect()
                 };
                 join_all(split_by_root(batch).into_iter().map(|group| answer_in_order(group, recombine)))
                     .await;
@@ -99,7 +107,8 @@ impl AttestationBatches {
         Self { watermarks, signing, recombining, submitting, clock }
     }
 
-    /// Announces a vote that begins. Nobody waits for it once half of the time from the slot's votes to its aggregates is over.
+    /// Makes the reservations for a committee duty that begins. They lapse halfway between the time when
+    /// attestations are due and the time when aggregates are due.
     pub(crate) fn reserve(&self, slot: Slot) -> BatchReservations {
         let due = deadlines::due_millis(self.clock.rules(), RunnerRole::Committee, slot);
         let last = self.clock.start_of(slot).saturating_add(due).saturating_add(due / 2);
@@ -111,16 +120,16 @@ impl AttestationBatches {
     }
 }
 
-/// Each of few roots is worked on by itself, so that attestations do not wait for sync committee messages. Many roots share one batch.
-fn split_by_root<A>(
-    batch: Vec<PendingRequest<(Slot, RecombineJob), A>>,
-) -> Vec<Vec<PendingRequest<(Slot, RecombineJob), A>>> {
+/// Splits a batch by signing root, so that attestations need not wait for sync committee messages. With more
+/// than [`MAX_SEPARATE_ROOTS`] roots, it stays one batch.
+fn split_by_root(batch: Vec<RecombineRequest>) -> Vec<Vec<RecombineRequest>> {
     let groups = group_by(batch, |((_, job), _)| job.tasks.first().map(|task| task.id.root));
     if groups.len() > MAX_SEPARATE_ROOTS { vec![groups.into_iter().flatten().collect()] } else { groups }
 }
 
 impl Interpreter {
-    /// Announces a committee duty that begins, so that aggregators, the outbox and the shared batches wait for it.
+    /// Announces a committee duty that begins, so that aggregators, the outbox and the shared batches wait
+    /// for it.
     pub(crate) fn announce_committee_duty(&self, run: &mut Run) {
         self.decided.begin(run.id.slot);
         if run.duty.rank == Rank::Established {

@@ -1,5 +1,5 @@
-//! What the own beacon node would vote for in a slot: asked once for all committees, again until it answers. The last answer is kept: the
-//! checkpoints in it hold for the whole epoch.
+//! Requests a slot's attestation data from the beacon nodes, once for all committees and with retries. The
+//! latest data are kept, because their source and target checkpoints hold for the whole epoch.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,23 +14,26 @@ use types::{BeaconVote, CommitteeIndex, Epoch, Slot};
 use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 
-/// How long to wait before a failed question is asked again: at first, and at most.
+/// Delay before the first retry of a failed request for attestation data. It grows with each failure.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Maximum delay between two retries while a request is urgent.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Slots for which a question is urgent. All slots of an epoch may wait here at once, so older ones ask only a node that is ready, and twice a slot.
+/// Number of slots for which a request is urgent. Requests for a whole epoch of slots may be waiting at once,
+/// so older ones are retried only twice per slot, and only when a beacon node is ready.
 const URGENT_SLOTS: u64 = 2;
 
-/// Records the error of a beacon node in the duty's ledger entry.
+/// A callback that stores a beacon node's error message in a duty's ledger record.
 pub(crate) type ErrorRecorder<'a> = dyn Fn(&str) + Send + Sync + 'a;
 
-/// The own view of the chain.
+/// Fetches attestation data from our beacon nodes, shares each slot's response, and remembers the latest.
 #[derive(Clone)]
 pub(crate) struct AttestationDataCache {
     beacon: BeaconNodes,
     clock: Arc<SlotClock>,
     last: Arc<ArcSwapOption<AttestationData>>,
-    /// By slot, and by the slot in which requests ends; a failure in words.
+    /// The shared requests, keyed by the slot of the data and the slot at which retries stop. Errors are
+    /// text.
     requests: Arc<SingleFlight<(Slot, Slot), AttestationData, String>>,
 }
 
@@ -39,7 +42,8 @@ impl AttestationDataCache {
         Self { beacon, clock, last: Arc::default(), requests: Arc::default() }
     }
 
-    /// What can be said of a slot's vote before the beacon node said it: that of the last slot, if it was of the same epoch.
+    /// Returns a provisional beacon vote for `slot` from the data of an earlier slot of the same epoch, if
+    /// any.
     pub(crate) fn earlier_beacon_vote(&self, slot: Slot) -> Option<AnyBeaconVote> {
         let epoch = |slot| self.clock.rules().network.epoch_of(slot);
         let last = self.last.load();
@@ -48,17 +52,18 @@ impl AttestationDataCache {
             .map(|data| self.committee_duty_record(data, slot))
     }
 
-    /// The source of this epoch's votes, once a beacon node has given one.
+    /// Returns the source epoch of this epoch's attestations, once a beacon node has provided data for it.
     pub(crate) fn source_epoch_in(&self, epoch: Epoch) -> Option<Epoch> {
         self.last.load().as_deref().filter(|data| data.target.epoch == epoch).map(|data| data.source.epoch)
     }
 
-    /// Whether a slot is over, and no beacon node has given its vote or a later one.
+    /// Returns `true` if `slot` has ended and no beacon node has provided attestation data for it or a later
+    /// slot.
     pub(crate) fn has_missed_slot(&self, slot: Slot) -> bool {
         slot < self.clock.slot() && self.last.load().as_deref().is_none_or(|data| data.slot < slot)
     }
 
-    /// The vote of this slot. `None` if no beacon node gave one before the duty expired.
+    /// Returns the beacon vote for `slot`, or `None` if no beacon node provided data before the duty expired.
     pub(crate) async fn beacon_vote(
         &self,
         slot: Slot,
@@ -68,7 +73,7 @@ impl AttestationDataCache {
         self.get(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
     }
 
-    /// The vote of a slot that such data make: from Gloas on with the index that the beacon node gave.
+    /// Converts attestation data to a beacon vote. From Gloas on, the vote includes the data's `index`.
     fn committee_duty_record(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
         let beacon =
             BeaconVote { block_root: data.beacon_block_root, source: data.source, target: data.target };
@@ -76,8 +81,9 @@ impl AttestationDataCache {
         AnyBeaconVote { beacon, index: is_gloas.then_some(data.index) }
     }
 
-    /// The attestation data of this slot, the same for all who ask. What stood in the way when the slot ended is noted: later the nodes
-    /// may only say that it is over.
+    /// Returns the attestation data for `slot`, the same for all callers, retrying for up to an epoch. The
+    /// last error within the slot itself is passed to `note`: later errors may only say that the slot has
+    /// passed.
     pub(crate) async fn get(
         &self,
         slot: Slot,
@@ -101,7 +107,8 @@ impl AttestationDataCache {
         self.requests.get((slot, last), late).await.ok()
     }
 
-    /// Asks until the slot `end` begins. The committee index is asked for as 0 in every fork: what is voted for does not depend on it.
+    /// Requests attestation data, with retries until slot `end` begins. The committee index in the request is
+    /// 0 in every fork, because the beacon vote does not depend on it.
     async fn request_until(
         &self,
         slot: Slot,
@@ -119,7 +126,8 @@ impl AttestationDataCache {
                 Err(error) => error,
             };
             tracing::debug!(%slot, %error, "no attestation data yet");
-            // Prysm serves the present slot alone.
+            // Prysm serves attestation data only for the current slot, so its refusal of a past slot is
+            // final.
             if is_over() || (error.is_final() && self.clock.slot() > slot) {
                 return Err(error.to_string());
             }
@@ -136,13 +144,11 @@ impl AttestationDataCache {
         }
     }
 
+    /// Keeps `data` as the latest, unless newer data are known. Known data of a future slot are replaced,
+    /// because they stem from a clock that was ahead.
     fn remember(&self, data: AttestationData) {
-        if self
-            .last
-            .load()
-            .as_deref()
-            .is_none_or(|last| last.slot < data.slot || last.slot > self.clock.slot())
-        {
+        let is_replaced = |last: &AttestationData| last.slot < data.slot || last.slot > self.clock.slot();
+        if self.last.load().as_deref().is_none_or(is_replaced) {
             self.last.store(Some(Arc::new(data)));
         }
     }

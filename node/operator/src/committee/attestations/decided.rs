@@ -1,71 +1,63 @@
-//! What a committee decided to vote for in its last slots.
+//! The attestation data that a committee decided in its last slots, and whether its attestations are
+//! submitted.
 //!
-//! An aggregate is of the votes that equal the aggregator's own (consensus specification, "Attestation aggregation"). When a block comes close to
-//! the votes of its slot, the own beacon node may see another head than the one the committee decided on.
+//! An aggregator aggregates the attestations whose data equal its own (consensus specification, "Attestation
+//! aggregation"). If a block arrives near the attestation deadline, our beacon node may have another head
+//! than the one that the committee decided, so aggregators use the decided data.
 //!
-//! A vote that comes after the aggregates of its slot were made is in none of them, and in no block. Aggregates earn nothing and votes do, so
-//! aggregators wait a while for the votes of their own committee.
+//! An attestation that is published after the aggregates of its slot is in none of them, and so in no block.
+//! Attestations earn rewards and aggregates do not, so aggregators wait briefly for their committee's
+//! attestations.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use common::sync::Mutex;
-use duty::{SignRequest, SigningObject};
+use duty::{SignRequest, SigningObject, SigningTask};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
 use types::beacon::AttestationData;
 use types::{Root, Slot};
 
-/// Slots that are remembered: aggregates are asked for in the slot of their votes or soon after.
+/// Number of slots remembered. Aggregates are requested in the slot of their attestations or soon after.
 const SLOTS: usize = 8;
 
-/// What was signed in one slot.
+/// The attestation data and head block that a committee decided in one slot.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct DecidedAttestation {
-    /// The attesters' data.
+    /// The decided attestation data, or `None` if the duty had only sync committee messages.
     pub attestation: Option<AttestationData>,
-    /// The head of attestations and sync committee messages.
+    /// The head block root in the attestations and sync committee messages.
     pub head: Root,
-    /// When the beacon nodes had them, or the duty failed. An aggregate that was asked for earlier may lack them.
+    /// When the attestations were submitted or the duty ended. An aggregate requested earlier may lack them.
     pub ended: Option<Instant>,
 }
 
-/// The last votes of one committee.
+/// One committee's recently decided attestations, and the slots whose attestations are still in progress.
 #[derive(Debug, Default)]
 pub(crate) struct DecidedAttestations {
     by_slot: Mutex<BTreeMap<Slot, DecidedAttestation>>,
-    /// Slots whose votes are on their way to the beacon nodes, and since when.
+    /// The slots whose attestations have not been submitted yet, each with the time at which its duty began.
     in_flight: watch::Sender<BTreeMap<Slot, Instant>>,
 }
 
 impl DecidedAttestations {
-    /// Notes the decision that is about to be signed.
+    /// Records the decided attestation data and head of a request that is about to be signed.
     pub(crate) fn record(&self, request: &SignRequest) {
-        let mut decided = None;
-        for task in &request.tasks {
-            match task.object {
-                SigningObject::Attestation(data) => {
-                    decided = Some(DecidedAttestation {
-                        attestation: Some(data),
-                        head: data.beacon_block_root,
-                        ended: None,
-                    });
-                    break;
-                }
-                SigningObject::SyncMessage(head) => {
-                    decided = Some(DecidedAttestation { attestation: None, head, ended: None });
-                }
-            }
-        }
-        let Some(decided) = decided else { return };
+        let is_attestation = |task: &&SigningTask| matches!(task.object, SigningObject::Attestation(_));
+        let Some(task) = request.tasks.iter().find(is_attestation).or(request.tasks.last()) else { return };
+        let (attestation, head) = match task.object {
+            SigningObject::Attestation(data) => (Some(data), data.beacon_block_root),
+            SigningObject::SyncMessage(head) => (None, head),
+        };
         let mut by_slot = self.by_slot.lock();
-        by_slot.insert(request.slot, decided);
+        by_slot.insert(request.slot, DecidedAttestation { attestation, head, ended: None });
         while by_slot.len() > SLOTS {
             by_slot.pop_first();
         }
     }
 
-    /// The duty of this slot's votes begins.
+    /// Marks the attestations of `slot` as in progress.
     pub(crate) fn begin(&self, slot: Slot) {
         self.in_flight.send_modify(|slots| {
             slots.insert(slot, Instant::now());
@@ -75,7 +67,7 @@ impl DecidedAttestations {
         });
     }
 
-    /// The beacon nodes have the votes of this slot, or will not get any.
+    /// Marks the attestations of `slot` as finished: they were submitted, or their duty has ended.
     pub(crate) fn end(&self, slot: Slot) {
         if let Some(decided) = self.by_slot.lock().get_mut(&slot) {
             decided.ended.get_or_insert_with(Instant::now);
@@ -83,29 +75,29 @@ impl DecidedAttestations {
         self.in_flight.send_if_modified(|slots| slots.remove(&slot).is_some());
     }
 
-    /// Waits until no votes of this slot are under way.
+    /// Waits until the attestations of `slot` are no longer in progress.
     pub(crate) async fn wait_until_ended(&self, slot: Slot) {
-        // It fails when the sender is gone, which is here.
+        // `wait_for` fails only if the sender is dropped, and `self` holds the sender.
         let _ = self.in_flight.subscribe().wait_for(|slots| !slots.contains_key(&slot)).await;
     }
 
-    /// Waits while the newest votes are under way, until `longest` after they began.
+    /// Waits while the newest slot's attestations are in progress, at most until `longest` after they began.
     pub(crate) async fn yield_to_attestations(&self, longest: Duration) {
         let newest = self.in_flight.borrow().last_key_value().map(|(slot, began)| (*slot, began.elapsed()));
         if let Some((slot, age)) = newest
             && let Some(rest) = longest.checked_sub(age)
         {
-            // Votes that take longer wait for something else than the processor.
+            // Attestations that take longer are not waiting for the CPU, so yielding to them would not help.
             let _ = timeout(rest, self.wait_until_ended(slot)).await;
         }
     }
 
-    /// What was decided for this slot, if anything was.
+    /// Returns what the committee decided in `slot`, if it decided and the slot is still remembered.
     pub(crate) fn get(&self, slot: Slot) -> Option<DecidedAttestation> {
         self.by_slot.lock().get(&slot).copied()
     }
 
-    /// The head that was decided for each of the last slots.
+    /// Returns the decided head block root of each remembered slot.
     pub(crate) fn heads(&self) -> Vec<(Slot, Root)> {
         self.by_slot.lock().iter().map(|(slot, decided)| (*slot, decided.head)).collect()
     }

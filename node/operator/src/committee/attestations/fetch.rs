@@ -1,4 +1,5 @@
-//! Fetches what a runner needs in order to attest: attestation data and watermarks, or payload attestation data.
+//! Fetches what a runner needs in order to attest: attestation data and watermarks, or payload attestation
+//! data.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,16 +14,16 @@ use crate::clock::unix_millis;
 use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::committee::{Context, Interpreter, Run};
 
-/// Consensus waits 1/48 of a slot for attestation data (250 ms of 12 s), then begins with the checkpoints of an
-/// earlier slot. A healthy beacon node takes a tenth of that time.
+/// Consensus waits 1/48 of a slot for attestation data (250 ms of 12 s), then begins with the checkpoints of
+/// an earlier slot. A healthy beacon node takes a tenth of that time.
 const DATA_TIMEOUT_SLOT_DIVISOR: u64 = 48;
 
 /// Delay before a failed request for payload attestation data is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Interpreter {
-    /// Requests attestation data in the background until a beacon node answers or the duty expires. If that is
-    /// slow, the runner first receives the data of an earlier slot of the same epoch.
+    /// Requests attestation data in the background until a beacon node answers or the duty expires. If that
+    /// is slow, the runner first receives the data of an earlier slot of the same epoch.
     pub(crate) fn fetch_attestation_data(&self, run: &Run, head_source: Option<NodeId>) {
         let Run { id, scope, .. } = *run;
         let (context, mailbox) = (Arc::clone(&self.context), self.mailbox.clone());
@@ -62,8 +63,8 @@ impl Interpreter {
         });
     }
 
-    /// Requests payload attestation data in the background when they are due, with one request for all duties of
-    /// the slot. The runner receives no input if no beacon node answers before the slot ends.
+    /// Requests payload attestation data in the background when they are due, with one request for all duties
+    /// of the slot. The runner receives no input if no beacon node answers before the slot ends.
     pub(crate) fn fetch_payload_attestation_data(&self, run: &Run) {
         let scope = run.scope;
         self.answer_later(run.id, |context| async move {

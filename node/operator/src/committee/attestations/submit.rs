@@ -22,8 +22,8 @@ pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refu
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
 impl Interpreter {
-    /// Submits a committee duty's attestations or sync committee messages in the background, and sends the result
-    /// for each validator to the runner.
+    /// Submits a committee duty's attestations or sync committee messages in the background, and sends the
+    /// result for each validator to the runner.
     pub(crate) fn submit_committee_duty(
         &self,
         id: RunId,
@@ -71,8 +71,8 @@ pub(crate) fn submit_batch(beacon: &BeaconNodes, rules: &Arc<ChainRules>, batch:
         let key = match first.object {
             SigningObject::SyncMessage(head) => (true, head, None),
             SigningObject::Attestation(data) => {
-                // Before Electra each committee gets its own request: an attestation with a malformed duty is left
-                // out, which would shift the indices by which the beacon node reports failures.
+                // Before Electra each committee gets its own request: an attestation with a malformed duty is
+                // left out, which would shift the indices by which the beacon node reports failures.
                 let is_single = rules.forks_at(data.slot).beacon.has_electra_attestations();
                 (false, data.beacon_block_root, (!is_single).then_some(number))
             }
@@ -97,10 +97,8 @@ async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<Su
         };
         join_all(group.into_iter().map(alone)).await;
     } else {
-        submissions::answer(
-            group.into_iter().map(|(objects, responder)| (objects.len(), responder)).collect(),
-            &result,
-        );
+        let responders = group.into_iter().map(|(objects, responder)| (objects.len(), responder));
+        submissions::answer(responders.collect(), &result);
     }
 }
 
@@ -115,15 +113,15 @@ async fn send_objects(
     rules: &ChainRules,
     objects: &[SignedObject],
 ) -> Result<Refused, BeaconError> {
-    if are_sync_messages(objects) {
-        send_sync_messages(beacon, objects).await
-    } else {
-        send_attestations(beacon, rules, objects).await
+    if !are_sync_messages(objects) {
+        return send_attestations(beacon, rules, objects).await;
     }
+    let messages: Vec<_> = objects.iter().filter_map(to_sync_message).collect();
+    beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
 }
 
-/// Resubmits attestations once per slot until a beacon node answers, for at most an epoch: the other operators'
-/// beacon nodes may have been down too. The duty does not wait for this.
+/// Resubmits attestations once per slot until a beacon node answers, for at most an epoch: the other
+/// operators' beacon nodes may have been down too. The duty does not wait for this.
 async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[SignedObject]>) {
     let network = &context.clock.rules().network;
     for _ in 0..network.slots_per_epoch() {
@@ -132,12 +130,11 @@ async fn retry_attestations(context: Arc<Context>, slot: Slot, objects: Arc<[Sig
         if is_replaced || deadlines::is_over(network, RunnerRole::Committee, slot, context.clock.slot()) {
             return;
         }
-        if context.beacon.status().is_ready()
-            && !send_attestations(&context.beacon, context.clock.rules(), &objects)
-                .await
-                .as_ref()
-                .is_err_and(is_unanswered)
-        {
+        if !context.beacon.status().is_ready() {
+            continue;
+        }
+        let result = send_attestations(&context.beacon, context.clock.rules(), &objects).await;
+        if !result.as_ref().is_err_and(is_unanswered) {
             tracing::info!(%slot, count = objects.len(), "attestations submitted again after an outage");
             return;
         }
@@ -173,7 +170,8 @@ fn to_single_attestation(object: &SignedObject) -> Option<SingleAttestation> {
     })
 }
 
-/// Converts a signed attestation to the format before Electra. Returns `None` if the duty's position is invalid.
+/// Converts a signed attestation to the format before Electra. Returns `None` if the duty's position is
+/// invalid.
 fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
     let SigningObject::Attestation(data) = &object.object else { return None };
     let length = usize::try_from(object.duty.committee_length).ok()?;
@@ -182,17 +180,13 @@ fn to_pre_electra_attestation(object: &SignedObject) -> Option<Attestation> {
     Some(Attestation { aggregation_bits, data: *data, signature: object.signature })
 }
 
-/// Sends sync committee messages to the beacon nodes.
-async fn send_sync_messages(beacon: &BeaconNodes, objects: &[SignedObject]) -> Result<Refused, BeaconError> {
-    let message = |object: &SignedObject| {
-        let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
-        Some(SyncCommitteeMessage {
-            slot: object.duty.slot,
-            beacon_block_root: *beacon_block_root,
-            validator_index: object.duty.validator_index,
-            signature: object.signature,
-        })
-    };
-    let messages: Vec<_> = objects.iter().filter_map(message).collect();
-    beacon.submit_sync_messages(&messages).await.map(|done| done.refused)
+/// Converts a signed sync committee message to the beacon API's type.
+fn to_sync_message(object: &SignedObject) -> Option<SyncCommitteeMessage> {
+    let SigningObject::SyncMessage(beacon_block_root) = &object.object else { return None };
+    Some(SyncCommitteeMessage {
+        slot: object.duty.slot,
+        beacon_block_root: *beacon_block_root,
+        validator_index: object.duty.validator_index,
+        signature: object.signature,
+    })
 }

@@ -1,5 +1,6 @@
-//! What can be known to be wrong with a block before it is signed: its parent, and whom it pays (`decisions/0144-the-leaders-block.md`).
-//! What follows from that is [`crate::committee::blocks::first_round`]'s.
+//! Checks a block's parent and fee recipient before the block is signed
+//! (`decisions/0144-the-leaders-block.md`). [`crate::committee::blocks::first_round`] decides what follows
+//! from a failed check.
 
 use std::collections::BTreeSet;
 
@@ -17,21 +18,23 @@ use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
 use crate::state::recent_heads::Parent;
 
-/// Epochs for which a former fee recipient may still be paid: relays keep a registration until the next one.
+/// Epochs for which a former fee recipient is still accepted. Relays keep a registration until the next one.
 const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
 
-/// What speaks against a block.
+/// The reason why a proposed block is considered wrong.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Objection {
-    /// The chain has moved on from its parent.
+    /// The block builds on a parent that is no longer the head.
     OldParent,
-    /// Its parent is no head that this node has seen, although it has the block of the slot before.
+    /// The block's parent is no head that this node has seen, although this node has the previous slot's
+    /// block.
     UnknownParent,
-    /// It pays somebody whom the owner has not named.
+    /// The block pays a fee recipient that the validator's owner has not set.
     Payee,
 }
 
 impl Objection {
+    /// Returns the category under which the journal records this objection.
     pub(crate) const fn flaw(self) -> Flaw {
         match self {
             Self::OldParent | Self::UnknownParent => Flaw::Parent,
@@ -40,23 +43,25 @@ impl Objection {
     }
 }
 
-/// What the check reads of a block.
+/// The fields of a block that are checked before signing: its parent and its fee recipient.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BlockSummary {
     pub parent: Root,
-    /// Who gets the fees; `None` if the block does not tell.
+    /// The fee recipient, or `None` if the block does not reveal it.
     pub payee: Option<Address>,
 }
 
 impl BlockSummary {
+    /// Reads the parent and fee recipient from a block and, if it is self-built, from its payload.
     pub(crate) fn of(block: &AnyProposedBlock, payload: Option<&OwnPayload>) -> Self {
         let facts = PayloadFacts::with_payload(block, payload);
-        // Before Gloas a blinded block may be a builder's, which names the builder and pays in a transaction. No builder burns its fees.
+        // Before Gloas a blinded block may come from a builder, which names itself as fee recipient and pays
+        // the proposer in a transaction. No builder names the zero address, so only that is conclusive.
         let is_telling = |named: &Address| !block.is_blinded() || *named == Address::ZERO;
         Self { parent: facts.parent, payee: facts.fee_recipient.filter(is_telling) }
     }
 
-    /// Those of an own beacon node's block.
+    /// Summarises a block from our beacon node. Returns `None` for aggregates.
     pub(crate) fn of_fetched(fetched: &Fetched) -> Option<Self> {
         match fetched {
             Fetched::Block(block) => Some(Self::of(block, None)),
@@ -65,14 +70,15 @@ impl BlockSummary {
         }
     }
 
-    /// The payee, if it is none of these. Nothing is known without any.
+    /// Returns the block's fee recipient if it is not in `owed_to`. An empty list accepts every recipient.
     pub(crate) fn unexpected_payee(self, owed_to: &[Address]) -> Option<Address> {
         self.payee.filter(|payee| !owed_to.is_empty() && !owed_to.contains(payee))
     }
 }
 
 impl Context {
-    /// Whom a block of this validator may pay: the owner's fee recipient first, then those that other operators may use already, or still.
+    /// Returns the fee recipients that this validator's block may pay: first the owner's current one, then
+    /// recent and upcoming ones, which other operators may still or already use.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
         let former = self.guards.recipients.since(own.owner, slot.saturating_sub(window));
@@ -82,12 +88,13 @@ impl Context {
         std::iter::once(own.fee_recipient).chain(others).collect()
     }
 
-    /// The same for judging other operators: nobody, if they may have read blocks that this node has not.
+    /// Returns the fee recipients that another operator's block must pay. The list is empty, which disables
+    /// the check, if other operators may have seen contract events that this node has not.
     pub(crate) fn enforceable_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         if self.freshness.has_caught_up(slot) { self.accepted_fee_recipients(own, slot) } else { Vec::new() }
     }
 
-    /// What speaks against the parent of a block of this slot, by the heads of the own beacon nodes.
+    /// Checks the parent of a block of `slot` against the heads that our beacon nodes have reported.
     pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
         match self.guards.heads.check_parent(parent, slot) {
             Parent::Plausible => None,
@@ -96,8 +103,9 @@ impl Context {
         }
     }
 
-    /// Whether the own beacon nodes have stalled at `parent`: since their newest block, f + 1 leaders have had the committee attest to
-    /// other heads. By themselves they cannot tell that from a chain without blocks.
+    /// Returns `true` if our beacon nodes have stalled at `parent`: since their newest block, the committee
+    /// has attested to other heads under f + 1 different leaders. A beacon node alone cannot tell a stall
+    /// from empty slots.
     pub(crate) fn has_stalled_at(
         &self,
         parent: Root,

@@ -1,7 +1,9 @@
-//! The builders that the beacon nodes ask directly, from Gloas on (`decisions/0137-direct-builders.md`). Each needs an authorisation, which the
-//! committee signs beside the proposer's preferences. A block takes those that are there, and waits for none.
+//! Authorisations for the builders that beacon nodes query directly from Gloas on
+//! (`decisions/0137-direct-builders.md`). The committee signs one for each builder along with the proposer
+//! preferences. A block request uses those that are complete, and waits for none.
 //!
-//! **Bound**: one authorisation for each configured builder and proposal to come; those of past slots leave when the next is kept.
+//! **Bound**: one authorisation for each configured builder and upcoming proposal. Those of past slots are
+//! dropped when the next one is stored.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,14 +17,15 @@ use crate::committee::Context;
 use crate::committee::blocks::settings::Proposals;
 use crate::ledger::scope::Scope;
 
-/// By proposal. A reorganisation can give its slot to another validator.
+/// Signed authorisations by slot and proposer. The proposer is part of the key because a reorg can change it.
 type Held = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
 
-/// The authorisations that have their quorum.
+/// The builder authorisations for upcoming proposals whose signatures have been recombined.
 #[derive(Default)]
 pub(crate) struct Authorisations(Mutex<Held>);
 
 impl Authorisations {
+    /// Stores an authorisation unless it is already known, and drops those of slots before `now`.
     fn keep(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         let mut held = self.0.lock();
         held.retain(|(slot, _), _| *slot >= now);
@@ -32,7 +35,7 @@ impl Authorisations {
         }
     }
 
-    /// What the request for this validator's block says of builders.
+    /// Returns the builder configuration for a block request. Builders without an authorisation are skipped.
     fn config(&self, settings: &Proposals, slot: Slot, validator: ValidatorIndex) -> BuilderConfig {
         let held = self.0.lock().get(&(slot, validator)).cloned().unwrap_or_default();
         let mut builders = Vec::new();
@@ -58,7 +61,7 @@ impl Authorisations {
 }
 
 impl Context {
-    /// The builders to ask for the block of this duty.
+    /// Returns the builders to query for this duty's block. Before Gloas there are none.
     pub(crate) fn builders_for(&self, Scope { slot, validator, .. }: Scope) -> BuilderConfig {
         let proposer = validator.filter(|_| self.clock.rules().forks_at(slot).beacon.is_gloas());
         proposer
@@ -66,7 +69,8 @@ impl Context {
             .unwrap_or_default()
     }
 
-    /// Keeps an authorisation for its block, and tells its builders ahead what they may pay in the payload. They are asked whether that works or not.
+    /// Stores an authorisation for its proposal, and sends the builder preferences to its builders in
+    /// advance. They are queried for a bid even if that fails.
     pub(crate) fn authorise(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.keep(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
@@ -85,7 +89,8 @@ impl Context {
             }];
             let (beacon, clock, name) = (self.beacon.clone(), Arc::clone(&self.clock), builder.name.clone());
             let url = builder.url.clone();
-            // A builder that does not answer holds up no other, and is told again in each slot until the proposal.
+            // One task per builder, so that an unresponsive one delays no other. It retries in each slot
+            // until the proposal.
             tokio::spawn(async move {
                 for attempt in 0..clock.rules().network.slots_per_epoch().saturating_mul(2) {
                     let (error, is_final) = match beacon.submit_builder_preferences(&told).await {
@@ -93,7 +98,7 @@ impl Context {
                         Err(error) => (Some(error.to_string()), error.is_final()),
                     };
                     if let Some(error) = error.filter(|_| attempt == 0) {
-                        // A beacon node may repeat the address, with its credentials.
+                        // The beacon node's error may contain the builder's URL, including credentials.
                         let error = error.replace(&url, &name);
                         tracing::warn!(%slot, %validator, builder = %name, %error, "builder preferences not accepted: check that the beacon nodes can reach this builder");
                     }

@@ -1,10 +1,10 @@
 //! Requests the block that this operator would propose from its beacon nodes.
 //!
-//! The request is sent after the configured delay, and the best block of all beacon nodes is taken at the times of
-//! [`BlockTimes`]. A failed request is repeated only in the first half of the slot: a later block would be decided
-//! too late. No attempt begins once the committee has decided, because a beacon node that has the slot's block
-//! refuses to build another and would be considered broken. An attempt that has begun is completed, so that its
-//! offers are recorded.
+//! The request is sent after the configured delay, and the best block of all beacon nodes is taken at the
+//! times of [`BlockTimes`]. A failed request is repeated only in the first half of the slot: a later block
+//! would be decided too late. No attempt begins once the committee has decided, because a beacon node that
+//! has the slot's block refuses to build another and would be considered broken. An attempt that has begun is
+//! completed, so that its offers are recorded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -62,8 +62,9 @@ pub(crate) struct BlockFetch<'a> {
 }
 
 impl BlockFetch<'_> {
-    /// Returns a block for the validator `own`. If the first block pays the wrong fee recipient and time allows,
-    /// this calls `on_retry`, sends the fee recipient to the beacon nodes again, and requests a second block.
+    /// Returns a block for the validator `own`. If the first block pays the wrong fee recipient and time
+    /// allows, this calls `on_retry`, sends the fee recipient to the beacon nodes again, and requests a
+    /// second block.
     async fn block_paying_owner(
         &self,
         own: Option<&OwnValidator>,
@@ -85,7 +86,8 @@ impl BlockFetch<'_> {
         let took =
             now.saturating_sub(began.max(BlockTimes::of(&rules.network, fork, &context.proposals).delay));
         let times = RoundTimes::of(&rules.network, fork, began);
-        // Go nodes leave the first round when their timers expire, even if the second round's leader is absent.
+        // Go nodes leave the first round when their timers expire, even if the second round's leader is
+        // absent.
         let go_deadline = if is_only_leader.load(Ordering::Relaxed) {
             times.last_proposal_for_go_nodes()
         } else {
@@ -108,7 +110,8 @@ impl BlockFetch<'_> {
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))
     }
 
-    /// Returns the best block of our beacon nodes, or `None` if none arrived in time or the committee decided first.
+    /// Returns the best block of our beacon nodes, or `None` if none arrived in time or the committee decided
+    /// first.
     pub(crate) async fn best_block(&self, fee_recipient: Option<Address>) -> Option<Fetched> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);

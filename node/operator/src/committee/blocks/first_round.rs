@@ -1,8 +1,9 @@
-//! Whether to stay in the first round of a block: a function of who was heard, without a clock or a question
-//! (`decisions/0144-the-leaders-block.md`).
+//! Decides whether to stay in the first QBFT round of a block proposal. This is a pure function of the
+//! messages received and the time (`decisions/0144-the-leaders-block.md`).
 //!
-//! A block has two rounds, and there is no way back from the second. So the first is left only for a second that can do better. To
-//! consensus, every verdict is a timer that runs out early or late, or a message that is delayed: safety does not depend on it.
+//! A proposal has two rounds, and cannot return from the second. So the first is left only if the second can
+//! do better. To QBFT, every verdict is a timer that expires early or late, or a delayed message, so safety
+//! does not depend on it.
 
 use std::collections::BTreeSet;
 
@@ -11,58 +12,60 @@ use types::{OperatorId, Thresholds};
 use crate::committee::blocks::check::Objection;
 use crate::committee::blocks::round_times::RoundTimes;
 
-/// Who has said what about one block.
+/// The operators from which each kind of message has been received for one block proposal.
 #[derive(Debug, Default)]
 pub struct Heard {
-    /// Anything at all. Whoever takes part sends its RANDAO signature as the slot begins.
+    /// Operators that have sent any message. Every live operator sends its RANDAO partial signature as the
+    /// slot begins.
     pub alive: BTreeSet<OperatorId>,
-    /// When the first round's proposal came, in milliseconds after the start of the slot.
+    /// When the first round's proposal arrived, in milliseconds after the start of the slot.
     pub proposed: Option<u64>,
-    /// A prepare in the first round.
+    /// Operators that have sent a prepare in the first round.
     pub prepared: BTreeSet<OperatorId>,
-    /// A commit in the first round.
+    /// Operators that have sent a commit in the first round.
     pub committed: BTreeSet<OperatorId>,
-    /// A round change: they have left the first round.
+    /// Operators that have sent a round change, and so have left the first round.
     pub left: BTreeSet<OperatorId>,
 }
 
-/// A block that is kept from consensus: the leader's proposal, or this operator's own block if it leads.
+/// A wrong block that is held back from QBFT: the leader's proposal, or our own block if this operator leads.
 #[derive(Debug, Clone, Copy)]
 pub struct Held {
-    /// What speaks against it.
+    /// Why the block is considered wrong.
     pub objection: Objection,
-    /// When the proposal came, or the own beacon node's first block, in milliseconds after the start of the slot.
+    /// When the proposal or our beacon node's first block arrived, in milliseconds after the start of the
+    /// slot.
     pub since: u64,
 }
 
-/// What this operator could propose in the second round.
+/// The state of our beacon node's block, which this operator could propose in the second round.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum OwnBlock {
-    /// Nothing yet.
+    /// Our beacon node has not returned a block yet.
     #[default]
     Missing,
-    /// On an old parent.
+    /// The block builds on an outdated parent.
     Stale,
-    /// It pays a stranger.
+    /// The block pays the wrong fee recipient.
     Unpaid,
-    /// Nothing speaks against it.
+    /// The block has passed all checks.
     Sound,
 }
 
-/// What to do now.
+/// What an operator should do in the first round of a block proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing yet.
+    /// Stay in the first round, and keep holding any held block.
     Stay,
-    /// Give the held block to consensus.
+    /// Pass the held block to QBFT after all.
     Release,
-    /// Ask for the second round.
+    /// Send a round change for the second round.
     Leave,
 }
 
-/// The first round as one operator sees it at one moment.
+/// A snapshot of a block proposal's first QBFT round, as this operator sees it.
 pub struct FirstRound<'a> {
-    /// The committee.
+    /// The operators of the committee.
     pub members: &'a [OperatorId],
     /// This operator.
     pub own: OperatorId,
@@ -70,24 +73,24 @@ pub struct FirstRound<'a> {
     pub leader: OperatorId,
     /// The leader of the second round.
     pub next_leader: OperatorId,
-    /// Those that have been silent for many slots.
+    /// The operators that have been silent for many slots.
     pub silent: &'a [OperatorId],
-    /// What was said so far.
+    /// The messages received so far for this proposal.
     pub heard: &'a Heard,
-    /// What this operator could propose.
+    /// The state of the block that this operator could propose.
     pub own_block: OwnBlock,
-    /// The wrong block, if there is one.
+    /// The wrong block that is held back from QBFT, if there is one.
     pub held: Option<Held>,
-    /// The round timer has run out.
+    /// Whether the first round's timer has expired.
     pub is_overdue: bool,
-    /// Milliseconds after the start of the slot.
+    /// The current time, in milliseconds after the start of the slot.
     pub now: u64,
     /// The deadlines of this proposal.
     pub times: RoundTimes,
 }
 
 impl FirstRound<'_> {
-    /// What to do now.
+    /// Decides whether to stay in the first round, release the held block, or move to the second round.
     pub fn verdict(&self) -> Verdict {
         match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held(held)) {
             Verdict::Stay if self.is_round_lost() || self.is_round_expired() => Verdict::Leave,
@@ -95,14 +98,17 @@ impl FirstRound<'_> {
         }
     }
 
-    /// Whether time alone can still change the verdict.
+    /// Returns `true` if the verdict can change without a new message, merely because time passes.
     pub fn depends_on_time(&self) -> bool {
         let waits = self.held.is_some() || self.is_overdue || !self.heard.left.is_empty();
         waits && self.now < self.times.due.max(self.times.round)
     }
 
+    /// Decides whether to keep holding a wrong block, release it, or move to the second round for a better
+    /// one.
     fn verdict_on_held(&self, Held { objection, since }: Held) -> Verdict {
-        // A block on an old parent is lost anyway. Any other earns the consensus reward, which a late second round would forfeit.
+        // A block on an old parent will be orphaned anyway. Any other block earns the consensus reward, which
+        // a late second round would forfeit.
         let is_worthless = objection == Objection::OldParent;
         let is_next_no_better = self.own == self.next_leader
             && (self.own_block == OwnBlock::Stale || (self.own_block == OwnBlock::Unpaid && !is_worthless));
@@ -115,20 +121,24 @@ impl FirstRound<'_> {
             return Verdict::Release;
         }
         if self.own == self.leader {
-            // Nothing tells whether the others are Go nodes, which follow no single operator and wait for their timers.
+            // The other operators may be Go nodes, which do not follow a single round change but wait for
+            // their timers.
             if !is_worthless && !self.times.leaves_time_for_go_nodes(since) {
                 return Verdict::Release;
             }
             return if self.heard.alive.contains(&self.next_leader) { Verdict::Leave } else { Verdict::Stay };
         }
-        // The Go node prepares once it has its own block. So does a Capstan whose beacon node vouches for the parent: ours is heard first.
+        // A prepare shows that the next leader has a block: the Go node prepares only once it has its own. So
+        // does a Capstan node whose beacon node chose the same parent, so we wait for our own block before we
+        // object to a parent.
         let is_confirmed = objection == Objection::Payee || self.own_block != OwnBlock::Missing;
         let is_ready =
             self.is_next_ready() || (self.heard.prepared.contains(&self.next_leader) && is_confirmed);
         if is_worthless {
             return if is_ready { Verdict::Leave } else { Verdict::Stay };
         }
-        // Fewer than f + 1 draw nobody along: the others would wait for their timers. And they may all be in error.
+        // Fewer than f + 1 round changes make no other operator follow, and all those objectors may be
+        // faulty.
         let objectors = self.count(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
@@ -138,7 +148,7 @@ impl FirstRound<'_> {
         if is_ready && are_counted { Verdict::Leave } else { Verdict::Stay }
     }
 
-    /// Whether the round cannot decide any more, and the next one can.
+    /// Returns `true` if the first round can no longer decide, and the second round can.
     fn is_round_lost(&self) -> bool {
         if self.heard.left.contains(&self.leader) && self.heard.proposed.is_none() && self.is_next_ready() {
             return true;
@@ -151,12 +161,14 @@ impl FirstRound<'_> {
             && self.is_present(self.next_leader)
     }
 
-    /// Whether the round's time is over, and waiting longer would not help.
+    /// Returns `true` if the first round's timer has expired and waiting longer for its leader would not
+    /// help.
     fn is_round_expired(&self) -> bool {
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);
-        // Without an operator to spare, the second round needs the leader too, so that it cannot begin before the leader has its block.
+        // Without a spare operator, the second round needs the first leader for its quorum, so it cannot
+        // begin before that leader has a block.
         let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
@@ -165,7 +177,8 @@ impl FirstRound<'_> {
         self.is_overdue && self.is_present(self.next_leader) && !waits_for_leader
     }
 
-    /// The next leader shows that it has its block by asking first.
+    /// Returns `true` if the second round's leader has a block. Another operator shows that by sending its
+    /// round change.
     fn is_next_ready(&self) -> bool {
         if self.own == self.next_leader {
             return matches!(self.own_block, OwnBlock::Unpaid | OwnBlock::Sound);
@@ -173,18 +186,20 @@ impl FirstRound<'_> {
         self.heard.left.contains(&self.next_leader)
     }
 
-    /// Whether an operator takes part, or may yet: clocks differ, so everybody is given a round to be heard in.
+    /// Returns `true` if an operator takes part or still may. Clocks differ, so each operator that is not
+    /// known to be silent gets one round to send its first message.
     fn is_present(&self, operator: OperatorId) -> bool {
         operator == self.own
             || self.heard.alive.contains(&operator)
             || (self.now < self.times.round && !self.silent.contains(&operator))
     }
 
-    /// Those that are present, and of which this holds.
+    /// Counts the present operators for which `holds` returns `true`.
     fn count(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
         self.members.iter().filter(|one| self.is_present(**one) && holds(**one)).count()
     }
 
+    /// Returns the quorum sizes of the committee.
     fn thresholds(&self) -> Thresholds {
         Thresholds::of_size(self.members.len())
     }

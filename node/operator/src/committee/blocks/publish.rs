@@ -18,9 +18,10 @@ const POLL_MILLIS: u64 = 100;
 
 /// Publishes a block, and succeeds if a beacon node accepts it or has it by the end of its slot.
 ///
-/// All operators publish, and a beacon node may refuse: it may have the block already, or the block may be the
-/// blinded form of one that only another operator's beacon node can complete. If the beacon nodes do not answer,
-/// the block is sent again at growing intervals, because this operator may be the only one with the payload.
+/// All operators publish, and a beacon node may refuse: it may have the block already, or the block may be
+/// the blinded form of one that only another operator's beacon node can complete. If the beacon nodes do not
+/// answer, the block is sent again at growing intervals, because this operator may be the only one with the
+/// payload.
 pub(crate) async fn publish_block(
     context: &Context,
     (slot, validator): (Slot, ValidatorIndex),
@@ -55,8 +56,8 @@ async fn wait_for_next_poll(clock: &SlotClock, slot: Slot) -> bool {
     unix_millis() < end
 }
 
-/// Awaits `publish`. If that fails, polls `knows` while `wait` returns `true`, and succeeds as soon as a beacon
-/// node has the block or payload anyway.
+/// Awaits `publish`. If that fails, polls `knows` while `wait` returns `true`, and succeeds as soon as a
+/// beacon node has the block or payload anyway.
 async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future<Output = bool>>(
     publish: impl Future<Output = Result<(), E>>,
     knows: impl Fn() -> K,
@@ -74,8 +75,8 @@ async fn publish_or_confirm<E: fmt::Display, K: Future<Output = bool>, W: Future
     }
 }
 
-/// Publishes the execution payload of a self-built block, and succeeds if a beacon node has it by the end of the
-/// slot. Operators that share a beacon node all have the payload, and that node refuses the duplicates.
+/// Publishes the execution payload of a self-built block, and succeeds if a beacon node has it by the end of
+/// the slot. Operators that share a beacon node all have the payload, and that node refuses the duplicates.
 pub(crate) async fn publish_payload(
     context: &Context,
     slot: Slot,
@@ -102,8 +103,8 @@ mod tests {
 
     use super::*;
 
-    /// How a block ends whose publication is answered so, which the chain has at the look with number `known`, where there is time for
-    /// `looks`; and how often it was looked.
+    /// How a block ends whose publication is answered so, which the chain has at the look with number
+    /// `known`, where there is time for `looks`; and how often it was looked.
     async fn round_end_millis(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
         let count = Cell::new(0);
         let knows = || {
@@ -115,7 +116,8 @@ mod tests {
         (is_out.is_ok(), count.get())
     }
 
-    /// Only the leader's beacon node has the rest of a local block that was decided in its blinded form; it takes a moment to come round.
+    /// Only the leader's beacon node has the rest of a local block that was decided in its blinded form; it
+    /// takes a moment to come round.
     #[tokio::test]
     async fn a_refused_block_that_the_chain_has_by_the_end_of_the_slot_is_out() {
         assert_eq!(end_of(Ok(()), 1, 9).await, (true, 0), "taken");

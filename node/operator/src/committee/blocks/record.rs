@@ -1,14 +1,15 @@
-//! What the ledger keeps of a proposal's block.
+//! Writes the details of a proposal's block into its ledger record.
 
 use beacon::{BlockOffer, PayloadFacts};
 use journal::{DutyRecord, Offer, Origin, Wei};
 use types::Root;
 
+/// Returns the journal's name for where a block was built: by a builder or locally.
 const fn origin(is_builders: bool) -> Origin {
     if is_builders { Origin::Builder } else { Origin::Local }
 }
 
-/// The own beacon nodes have built these blocks.
+/// Records the blocks that our beacon nodes offered for a proposal.
 pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
     let kept = |offer: &BlockOffer| Offer {
         beacon_node: offer.node.to_string(),
@@ -20,7 +21,7 @@ pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
     record.block.get_or_insert_default().offers = offers.iter().map(kept).collect();
 }
 
-/// The committee has signed this block.
+/// Records the block that the committee signed.
 pub(crate) fn note_signed(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
     let block = record.block.get_or_insert_default();
     block.root = Some(root);

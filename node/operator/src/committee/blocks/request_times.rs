@@ -1,4 +1,5 @@
-//! When a block is asked for, and how long a better one is waited for (`decisions/0134-the-best-block.md`).
+//! When a block is requested, and how long the node waits for a better one
+//! (`decisions/0134-the-best-block.md`).
 //!
 //! | With 12 s slots | Before Gloas | From Gloas on |
 //! |---|---|---|
@@ -12,36 +13,38 @@ use types::rules::NetworkRules;
 
 use crate::committee::blocks::settings::{LOCAL, Proposals};
 
-/// The part of a slot that consensus, the signatures and the block's way to the attesters need: 1.5 s of 12 s.
+/// Consensus, signing and the block's propagation to attesters need 1/8 of a slot (1.5 s of 12 s).
 const PROPAGATION_SLOT_DIVISOR: u64 = 8;
-/// The part of a slot in which a beacon node builds a block without a builder: 0.5 s of 12 s.
+/// A beacon node needs 1/24 of a slot (0.5 s of 12 s) to build a block locally.
 const BUILD_SLOT_DIVISOR: u64 = 24;
-/// The part of a proposer's round that is kept for consensus: 0.25 s of 1.5 s.
+/// 1/6 of a proposer's QBFT round (0.25 s of 1.5 s) is reserved for consensus.
 const CONSENSUS_ROUND_DIVISOR: u64 = 6;
 
-/// The times of a proposal, in milliseconds.
+/// The timing of a proposal's block request, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct BlockTimes {
-    /// From the start of the slot until the block is asked for.
+    /// Time from the start of the slot until the block is requested.
     pub delay: u64,
-    /// From the start of the slot until the best block so far is taken.
+    /// Time from the start of the slot until the best block so far is taken.
     deadline: u64,
-    /// The same from the request.
+    /// Maximum time from the request until the best block so far is taken.
     max_wait: u64,
-    /// From the start of the slot until only a local block can still be in time.
+    /// Time from the start of the slot after which only a locally built block can still be in time.
     last_resort: u64,
-    /// The least that a beacon node is given before that.
+    /// The length of a QBFT round, which is the minimum time that a beacon node gets before the local
+    /// fallback.
     round: u64,
 }
 
 impl BlockTimes {
-    /// Those of a slot of `fork`.
+    /// Returns the timing for a slot of `fork` under these settings.
     pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
         let deadline =
             rules.votes_due_millis(fork).saturating_sub(rules.slot_millis() / PROPAGATION_SLOT_DIVISOR);
         let building = rules.slot_millis() / BUILD_SLOT_DIVISOR;
         let delay = settings.gloas_delay_millis.filter(|_| fork.is_gloas()).unwrap_or(settings.delay_millis);
-        // An operator without a relay begins its round as soon as it has a block, and gives the leader up when that round ends.
+        // An operator without a relay starts its round as soon as it has a block, and abandons the leader
+        // when that round times out. So the leader must propose within one round.
         let round = rules.timeouts.proposer_ms;
         let max_wait = if settings.boost() == LOCAL {
             building / 2
@@ -52,12 +55,13 @@ impl BlockTimes {
         Self { delay: delay.min(deadline.saturating_sub(building)), deadline, max_wait, last_resort, round }
     }
 
-    /// How long better blocks are waited for, when they are asked for so long after the start of the slot.
+    /// Returns how long to wait for better blocks, for a request sent `elapsed` milliseconds into the slot.
     pub(crate) fn best_block_wait_millis(self, elapsed: u64) -> u64 {
         self.max_wait.min(self.deadline.saturating_sub(elapsed))
     }
 
-    /// How long a beacon node is given for its block, likewise.
+    /// Returns how long a beacon node may take before it is asked for a local block instead, for a request
+    /// sent `elapsed` milliseconds into the slot.
     pub(crate) fn local_fallback_millis(self, elapsed: u64) -> u64 {
         self.round.max(self.last_resort.saturating_sub(elapsed))
     }

@@ -1,64 +1,68 @@
-//! The settings of `[proposals]`.
+//! The `[proposals]` section of the configuration.
 
 use std::fmt;
 
 use types::rules::NetworkRules;
 use types::{ByteList, Epoch, PublicKeyBytes};
 
-/// The boost factor at which no builder is asked.
+/// The builder boost factor that selects local blocks only.
 pub(crate) const LOCAL: u64 = 0;
 
-/// A registration is made once in so many epochs (`ssv operator/duties/validator_registration.go`).
+/// Each validator is registered with builders once in this many epochs (`ssv
+/// operator/duties/validator_registration.go`).
 pub(crate) const REGISTRATION_EPOCHS: u64 = 10;
 
-/// The gas limit of the other clients where none is set, in registrations and preferences alike.
+/// The gas limit that other SSV clients use in registrations and proposer preferences when none is
+/// configured.
 pub const DEFAULT_GAS_LIMIT: u64 = 36_000_000;
 
-/// How this operator has blocks built.
+/// This operator's settings for block production: graffiti, gas limit, builders and timing.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proposals {
-    /// What own blocks carry; zeroes fill it up.
+    /// The graffiti of blocks that this operator requests, padded with zeroes.
     pub graffiti: [u8; 32],
-    /// The gas limit of registrations and preferences; `None` to follow the committee.
+    /// The gas limit in registrations and proposer preferences, or `None` to follow the other operators.
     pub gas_limit: Option<u64>,
-    /// Whether builders are registered with and asked.
+    /// Whether validators are registered with builders, and builders' blocks are requested.
     pub builder: bool,
-    /// 0 local blocks, 100 whichever pays more, 2^64-1 builders' blocks.
+    /// The weight of builders' bids: 0 prefers local blocks, 100 whichever pays more, and 2^64-1 builders'
+    /// blocks.
     pub builder_boost_factor: u64,
-    /// How long after the start of a slot a block is asked for, in milliseconds.
+    /// Delay from the start of the slot until a block is requested, in milliseconds.
     pub delay_millis: u64,
-    /// The same from Gloas on, where it is another one.
+    /// Replaces `delay_millis` from Gloas on, if set.
     pub gloas_delay_millis: Option<u64>,
-    /// The least that a bid must pay from Gloas on, in gwei.
+    /// The minimum value of a builder's bid from Gloas on, in gwei.
     pub min_bid: u64,
-    /// The builders that the beacon nodes ask directly from Gloas on.
+    /// The builders that the beacon nodes query directly from Gloas on.
     pub builders: Vec<DirectBuilder>,
 }
 
-/// What a builder knows a proposer's requests by. It may be a secret of the two.
+/// The data by which a builder authenticates a proposer's requests. It may be a secret that the two share.
 pub type AuthData = ByteList<4_096>;
 
-/// A builder that is asked directly. A quorum of the committee must have one with the same `auth_data`.
+/// A builder that the beacon nodes query directly. A quorum of operators must configure it with the same
+/// `auth_data`.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct DirectBuilder {
-    /// Where the beacon nodes reach it.
+    /// The URL at which the beacon nodes reach the builder.
     pub url: String,
-    /// The same without credentials and path, for logs.
+    /// The builder's URL without credentials and path, for logs.
     pub name: String,
-    /// What is signed for each proposal.
+    /// The authentication data that the validator signs for each proposal.
     pub auth_data: AuthData,
-    /// The keys that its bids must be signed with; any if there are none.
+    /// The keys with which the builder's bids must be signed. An empty list accepts any key.
     pub public_keys: Vec<PublicKeyBytes>,
-    /// The most that counts of what it promises to pay in the payload, in gwei.
+    /// The maximum in-payload payment that counts towards the value of the builder's bid, in gwei.
     pub max_execution_payment: u64,
-    /// In the place of [`Proposals::min_bid`].
+    /// Overrides [`Proposals::min_bid`] for this builder.
     pub min_bid: Option<u64>,
-    /// In the place of [`Proposals::builder_boost_factor`].
+    /// Overrides [`Proposals::builder_boost_factor`] for this builder.
     pub boost_factor: Option<u64>,
 }
 
 impl DirectBuilder {
-    /// How many a node can have: peers take no more authorisations for a proposal.
+    /// Maximum number of direct builders. Peers accept no more authorisations than this for one proposal.
     pub const MOST: usize = duty::sign_only::MAX_AUTHORISATIONS;
 }
 
@@ -86,12 +90,13 @@ impl Default for Proposals {
 }
 
 impl Proposals {
-    /// The weight of builders' blocks.
+    /// Returns the builder boost factor for block requests, which is 0 if builders are disabled.
     pub(crate) const fn boost(&self) -> u64 {
         if self.builder { self.builder_boost_factor } else { LOCAL }
     }
 
-    /// What is signed for the direct builders, in their order. Builders with the same data share an authorisation.
+    /// Returns the distinct authentication data of the direct builders, in order. Builders with the same data
+    /// share one authorisation.
     pub(crate) fn auth_data(&self) -> Vec<AuthData> {
         let mut all = Vec::new();
         for builder in self.builders.iter().take(DirectBuilder::MOST) {
@@ -102,13 +107,15 @@ impl Proposals {
         all
     }
 
-    /// The gas limit of registrations and preferences of this epoch, unless the committee is followed to another.
+    /// Returns the configured gas limit, or else the network's default for this epoch. A gas poll may replace
+    /// it.
     pub(crate) fn gas_limit_at(&self, rules: &NetworkRules, epoch: Epoch) -> u64 {
         self.gas_limit.unwrap_or_else(|| network_gas_limit(&rules.name, epoch))
     }
 }
 
-/// The gas limit that the reference registers with (`ssv networkconfig`): 30 million, and 36 million from an epoch of each network on.
+/// Returns the Go node's default gas limit (`ssv networkconfig`): 30 million, raised to 36 million at an
+/// epoch that depends on the network.
 fn network_gas_limit(network: &str, epoch: Epoch) -> u64 {
     let raised_from = match network {
         "mainnet" => 385_150,

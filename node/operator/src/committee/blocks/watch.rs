@@ -1,7 +1,8 @@
-//! Stands between a proposal's inputs and its machine. It notes who says what, holds back a wrong block of the first round, carries out
-//! the verdicts of [`FirstRound`], and names the leaders of wrong blocks in the ledger.
+//! Filters the inputs of a block proposal's runner. It tracks the operators' messages, holds back a wrong
+//! block in the first round, carries out the verdicts of [`FirstRound`], and records the leaders of wrong
+//! blocks in the ledger.
 //!
-//! **Bound**: one held block, and [`MAX_PROPOSALS`] proposals, for each running proposal.
+//! **Bound**: one held block and [`MAX_PROPOSALS`] proposed blocks for each running proposal.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -21,13 +22,14 @@ use crate::committee::consensus::silent_leaders::SlotLeaders;
 use crate::ledger::scope::Scope;
 use crate::state::directory::{Committee, OwnValidator};
 
-/// Two rounds, and gossip passes on two versions of a message.
+/// Maximum number of proposed blocks kept: there are two rounds, and gossip relays two versions of a message.
 const MAX_PROPOSALS: usize = 4;
 
-/// How often in a slot a round is looked at again while its time matters: every 0.1 s of 12 s.
+/// How often per slot the first round is checked again while its verdict depends on the time (every 0.1 s of
+/// 12 s).
 const RECHECKS_PER_SLOT: u64 = 120;
 
-/// A block that a leader has proposed.
+/// A block that a QBFT leader has proposed, and the result of checking it.
 struct ProposedBlock {
     leader: OperatorId,
     value: Value,
@@ -35,50 +37,47 @@ struct ProposedBlock {
     objection: Option<Objection>,
 }
 
-/// What the machine is to be told.
+/// What the block watch wants done with the proposal's runner.
 pub(crate) enum WatchAction {
     Nothing,
-    /// Nothing now, but something may follow from the time: look again after so many milliseconds.
+    /// Nothing now, but the verdict depends on the time: check again after this many milliseconds.
     RecheckBlock(u64),
     Feed(Input),
 }
 
-/// The watch over one proposal.
+/// Checks the blocks of one proposal duty, and decides when its first QBFT round is left.
 pub(crate) struct BlockWatch {
     context: Arc<Context>,
     scope: Scope,
     validator: Arc<OwnValidator>,
     committee: Arc<Committee>,
     heard: Heard,
-    /// When a quorum had been heard.
+    /// When messages from a quorum of operators had arrived, in milliseconds after the start of the slot.
     quorum_heard: Option<u64>,
-    /// This operator leads the first round, and the leader of the second has not been heard.
+    /// Set while this operator leads the first round and has received nothing from the second round's leader.
     is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
-    /// When the own beacon node gave a block that is asked for again.
+    /// When our beacon node returned a first block that is being requested again, in milliseconds into the
+    /// slot.
     first_built: Option<u64>,
-    /// The parent of the own block, unless that is stale.
+    /// The parent of our beacon node's block, unless that beacon node has stalled.
     own_parent: Option<Root>,
     held: Option<(Held, Input)>,
     proposed: Vec<ProposedBlock>,
     is_overdue: bool,
-    /// The first round was left or decided.
+    /// Whether the first round has been left or decided.
     is_over: bool,
     is_reported: bool,
 }
 
 impl BlockWatch {
-    /// `None` if the validator has left this operator meanwhile.
-    pub(crate) fn new(
-        context: &Arc<Context>,
-        scope: Scope,
-        validator: types::PublicKeyBytes,
-    ) -> Option<Self> {
+    /// Creates the watch for a proposal, or returns `None` if the validator has left this operator meanwhile.
+    pub(crate) fn new(context: &Arc<Context>, scope: Scope, key: types::PublicKeyBytes) -> Option<Self> {
         let directory = context.directory.load();
         let watch = Self {
             context: Arc::clone(context),
             scope,
-            validator: Arc::clone(directory.own(&validator)?),
+            validator: Arc::clone(directory.own(&key)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
             heard: Heard::default(),
             quorum_heard: None,
@@ -96,12 +95,14 @@ impl BlockWatch {
         Some(watch)
     }
 
-    /// For the task that asks for the own block: set while nobody else could propose one.
+    /// Returns a flag for the task that requests our block. It is set while no other operator could propose
+    /// one.
     pub(crate) fn only_leader_flag(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.is_only_leader)
     }
 
-    /// Notes an input, and gives it back unless it is held.
+    /// Inspects an input and returns it, unless it carries a wrong block of the first round, which is held
+    /// back.
     pub(crate) fn filter_input(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
             self.hear(message)
@@ -119,21 +120,25 @@ impl BlockWatch {
         None
     }
 
-    /// The own beacon node has built a block that is asked for again. The other operators' timers run from about now.
+    /// Records that our beacon node has built a first block, which is being requested again. The other
+    /// operators' round timers start at about this time.
     pub(crate) fn note_first_built(&mut self) {
         self.first_built = Some(self.now());
     }
 
-    /// The first round's timer has run out. True if the watch decides what follows from that.
+    /// Records that the round timer has expired. Returns `true` if the first round is still open: then the
+    /// watch decides when to leave it, and the runner must not receive the timeout.
     pub(crate) const fn intercept_timeout(&mut self) -> bool {
         self.is_overdue = true;
         !self.is_over
     }
 
-    /// What follows from all that was heard. `round` is that of consensus, once it has begun.
+    /// Decides the next action from the messages received so far. `round` is the current QBFT round, if
+    /// consensus has begun.
     pub(crate) fn next_action(&mut self, round: Option<Round>) -> WatchAction {
         self.is_over |= round > Some(Round::FIRST);
-        // Consensus refuses a proposal of a round that it has left, and takes the own block for the next.
+        // After the first round the held input is harmless: QBFT refuses a proposal of a round that it has
+        // left, and needs our block for the next round.
         if self.is_over || self.shares_our_parent() {
             return self.release();
         }
@@ -143,6 +148,7 @@ impl BlockWatch {
         let (context, slot) = (&self.context, self.scope.slot);
         let rules = context.clock.rules();
         let leaders = SlotLeaders::with_silent(context, self.scope.committee, slot);
+        let fork = rules.forks_at(slot).beacon;
         let first = FirstRound {
             members: &self.committee.members,
             own: context.identity.id,
@@ -154,11 +160,7 @@ impl BlockWatch {
             held: self.held.as_ref().map(|(held, _)| *held),
             is_overdue: self.is_overdue,
             now: self.now(),
-            times: RoundTimes::of(
-                &rules.network,
-                rules.forks_at(slot).beacon,
-                self.quorum_heard.unwrap_or(0),
-            ),
+            times: RoundTimes::of(&rules.network, fork, self.quorum_heard.unwrap_or(0)),
         };
         match first.verdict() {
             Verdict::Stay if first.depends_on_time() => {
@@ -176,7 +178,8 @@ impl BlockWatch {
         }
     }
 
-    /// Writes down whose block was decided and whom it owes, and names the leaders of wrong blocks. `None` if the duty ends undecided.
+    /// Records in the ledger which leader's block was decided, the fee recipients it should pay, and the
+    /// leaders of wrong blocks. `decided` is `None` if the duty ends without a decision.
     pub(crate) fn report(&mut self, decided: Option<&Value>) {
         self.is_over = true;
         if std::mem::replace(&mut self.is_reported, true) {
@@ -193,12 +196,12 @@ impl BlockWatch {
         }
         for ProposedBlock { leader, value, claims, objection } in proposed {
             let was_signed = decided == Some(&value);
-            // Head events can mislead, so the own beacon node must have chosen another parent.
+            // Head events can mislead, so a leader is blamed only if our beacon node built on another parent.
             let has_other_parent = self.own_parent.is_some_and(|parent| parent != claims.parent);
             let is_proven = |objection: &Objection| match objection {
                 Objection::Payee => true,
                 Objection::OldParent => has_other_parent,
-                // This node may be the one on another branch, unless the committee has preferred another block.
+                // This node may itself be on the wrong branch, unless the committee decided on another block.
                 Objection::UnknownParent => has_other_parent && decided.is_some() && !was_signed,
             };
             if let Some(objection) = objection.filter(is_proven) {
@@ -209,7 +212,8 @@ impl BlockWatch {
         }
     }
 
-    /// Notes a message; what speaks against it if it is another operator's proposal of the first round.
+    /// Records a message. If it is another operator's first-round proposal, returns the objection to its
+    /// block.
     fn hear(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
@@ -234,7 +238,7 @@ impl BlockWatch {
             QbftMessageType::Prepare if is_first => self.heard.prepared.extend(signers),
             QbftMessageType::Commit if is_first => {
                 self.heard.committed.extend(signers);
-                // A decision carries its block, whose proposal may have been lost.
+                // A decided message carries its block, whose proposal this node may have missed.
                 if self.thresholds().has_quorum(message.operator_ids.len()) {
                     self.check_proposed_block(self.leader(round), &message.full_data);
                 }
@@ -249,16 +253,15 @@ impl BlockWatch {
         None
     }
 
-    /// A block that the second leader proposes again stays the first one's.
+    /// Checks a proposed block and remembers the result. A block that the second leader proposes again stays
+    /// attributed to the first leader.
     fn check_proposed_block(&mut self, leader: OperatorId, value: &Value) -> Option<Objection> {
         if let Some(known) = self.proposed.iter().find(|known| known.value == *value) {
             return known.objection;
         }
         let (context, slot) = (&self.context, self.scope.slot);
-        let block = ProposerConsensusData::from_ssz_bytes(value)
-            .ok()?
-            .block(context.clock.rules().network.preset)
-            .ok()?;
+        let data = ProposerConsensusData::from_ssz_bytes(value).ok()?;
+        let block = data.block(context.clock.rules().network.preset).ok()?;
         let claims = BlockSummary::of(&block, None);
         let owed_to = context.enforceable_fee_recipients(&self.validator, slot);
         let payee = claims.unexpected_payee(&owed_to).map(|_| Objection::Payee);
@@ -272,16 +275,16 @@ impl BlockWatch {
         objection
     }
 
-    /// Notes the own block; what speaks against it if this operator is to propose it in the first round.
+    /// Checks our beacon node's block. Returns the objection to it only if this operator leads the first
+    /// round.
     fn check_our_block(&mut self, claims: BlockSummary, votes: &DecidedAttestations) -> Option<Objection> {
         let (context, slot) = (&self.context, self.scope.slot);
         let objection = if context.has_stalled_at(claims.parent, &self.committee.members, votes) {
             tracing::warn!(%slot, parent = %claims.parent, "beacon node stalled: it lacks the blocks that the committee attests to; check its peers, or add another to beacon.urls");
             Some(Objection::OldParent)
         } else {
-            claims
-                .unexpected_payee(&context.accepted_fee_recipients(&self.validator, slot))
-                .map(|_| Objection::Payee)
+            let accepted = context.accepted_fee_recipients(&self.validator, slot);
+            claims.unexpected_payee(&accepted).map(|_| Objection::Payee)
         };
         self.own_block = match objection {
             None => OwnBlock::Sound,
@@ -292,7 +295,8 @@ impl BlockWatch {
         objection.filter(|_| self.leader(Round::FIRST) == context.identity.id)
     }
 
-    /// Whether the held proposal is objected to for a parent that the own beacon node has chosen too: that knows more than its head events tell.
+    /// Returns `true` if the held proposal is objected to only for a parent that our beacon node has built on
+    /// too. That choice is better evidence than the beacon node's head events.
     fn shares_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)
@@ -301,21 +305,24 @@ impl BlockWatch {
         matches!(self.held, Some((_, Input::Message(_)))) && self.proposed.iter().any(is_of_parent)
     }
 
+    /// Returns the action that feeds the held input to the runner, if an input is held.
     fn release(&mut self) -> WatchAction {
         self.held.take().map_or(WatchAction::Nothing, |(_, input)| WatchAction::Feed(input))
     }
 
+    /// Returns the QBFT leader of a round of this proposal.
     fn leader(&self, round: Round) -> OperatorId {
         let (slot, members) = (self.scope.slot, &self.committee.members);
         types::leader(self.context.clock.rules().network.fork_at(slot), members, slot, round)
             .unwrap_or_default()
     }
 
+    /// Returns the quorum sizes of the committee.
     fn thresholds(&self) -> types::Thresholds {
         types::Thresholds::of_size(self.committee.members.len())
     }
 
-    /// Milliseconds after the start of the slot.
+    /// Returns the current time in milliseconds after the start of the slot.
     fn now(&self) -> u64 {
         self.context.millis_into(self.scope.slot)
     }

@@ -1,6 +1,8 @@
-//! Leaves a round whose leader has long been silent, without waiting for its end (`decisions/0138-silent-leaders.md`).
+//! Skips a QBFT round whose leader has been silent for many slots, without waiting for the round's timeout
+//! (`decisions/0138-silent-leaders.md`).
 //!
-//! To consensus that is a timer that runs out early, so it has no bearing on safety. The next round does not end sooner for it.
+//! To QBFT a skip is a timer that expires early, so it does not affect safety. It does not shorten the next
+//! round.
 
 use std::sync::Arc;
 
@@ -14,40 +16,43 @@ use crate::committee::duties::deadlines::cut_off;
 use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
 use crate::state::directory::Committee;
 
-/// The part of a quick round by which two operators' clocks may differ: 1 s of 2 s.
+/// Two operators' clocks may differ by half of a quick round (1 s of 2 s).
 const CLOCK_MARGIN_ROUND_DIVISOR: u64 = 2;
 
-/// In a committee of this size, those who draw the others into a round leave one operator to be drawn.
+/// Size of the smallest committee. There, f + 1 round changes leave only one live operator that has to follow
+/// them.
 const MIN_COMMITTEE_SIZE: usize = 4;
 
-/// Whether a vote that was decided so long after the start of its slot cannot have waited for the end of its first round.
+/// Returns `true` if a committee duty that decided `millis` after the start of its slot cannot have waited
+/// for the timeout of its first round.
 pub(crate) fn is_before_first_timeout(rules: &ChainRules, slot: Slot, millis: u64) -> bool {
     let latest = millis.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
     matches!(rules.round_end(slot, RunnerRole::Committee, Round::FIRST), Some(RoundEnd::SinceSlotStart(end)) if latest < end)
 }
 
-/// A round that need not be waited for.
+/// A QBFT round that may be left early because its leader is silent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Skip {
     pub round: Round,
     pub leader: OperatorId,
-    /// Milliseconds after the start of the slot before which it must not be left; `None` for at once.
+    /// The earliest time to leave the round, in milliseconds after the start of the slot. `None` means at
+    /// once.
     pub from: Option<u64>,
 }
 
-/// The leaders of one slot in a committee that has silent operators.
+/// The QBFT leaders of one slot, in a committee that has silent operators.
 pub(crate) struct SlotLeaders {
     committee: Arc<Committee>,
     fork: SsvFork,
     slot: Slot,
     own: OperatorId,
     silent: Vec<OperatorId>,
-    /// Whether f + 1 operators were seen to skip.
+    /// Whether f + 1 operators have been seen to skip silent leaders.
     others_skip: bool,
 }
 
 impl SlotLeaders {
-    /// `None` if every round is waited for.
+    /// Returns `None` if skipping is disabled or no other operator of the committee is silent.
     pub(crate) fn with_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
             return None;
@@ -61,11 +66,12 @@ impl SlotLeaders {
         Some(Self { committee, fork, slot, own, silent, others_skip })
     }
 
+    /// Returns the leader of a QBFT round.
     fn of(&self, round: Round) -> OperatorId {
         types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
     }
 
-    /// The round of this instance, unless its end has to be waited for.
+    /// Returns the instance's current round if it may be skipped, or `None` if its timeout must be awaited.
     pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
         let round = instance.state().round;
         let leader = self.of(round);
@@ -76,26 +82,32 @@ impl SlotLeaders {
             let is_ready = role != RunnerRole::Proposer || self.is_next_leader_ready(instance);
             return is_ready.then_some(Skip { round, leader, from: None });
         }
-        // Peers ignore a round that is more than one ahead of their clock, and nothing is sent twice.
+        // Wait until the round has begun by the clock: peers ignore a round change that is more than one
+        // round ahead of their clock, and it is not sent again.
         let begins = self.round_end_millis(rules, role, Round(round.get().saturating_sub(1)))?;
         let from = begins.saturating_add(rules.network.timeouts.quick_ms / CLOCK_MARGIN_ROUND_DIVISOR);
         Some(Skip { round, leader, from: Some(from) })
     }
 
-    /// If this operator leads the first round that is not skipped: when that would have begun, in milliseconds after the start of the slot.
+    /// If this operator leads the first round that is not skipped, returns when that round would have begun
+    /// without skipping, in milliseconds after the start of the slot.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
         let last = rounds.take_while(|round| self.silent.contains(&self.of(*round))).last()?;
         self.round_end_millis(rules, role, last).filter(|_| self.of(last.next()) == self.own)
     }
 
-    /// The operators that have long been silent.
+    /// Returns the other operators that have been silent for many slots.
     pub(crate) fn silent(&self) -> &[OperatorId] {
         &self.silent
     }
 
-    /// The second round of a block is its last, and the other clients time it from their entry: two of them that begin far apart would miss
-    /// each other. So it is asked for only where at most one must be drawn there, and when its leader has its block, which that shows by asking first.
+    /// Returns `true` if a block proposal's first round may be skipped.
+    ///
+    /// The second round is the last, and other clients time it from their own entry, so two of them that
+    /// enter far apart would miss each other. It is therefore requested only if at most one operator has to
+    /// follow, and only once its leader has a block, which that leader shows by sending its round change
+    /// first.
     fn is_next_leader_ready(&self, instance: &Instance) -> bool {
         if self.committee.members.len() > MIN_COMMITTEE_SIZE || !self.others_skip {
             return false;
@@ -108,6 +120,8 @@ impl SlotLeaders {
         instance.state().round_changes.of_round(second).iter().any(|asked| asked.signers() == [leader])
     }
 
+    /// Returns when a round times out, in milliseconds after the start of the slot, if its timer is tied to
+    /// the slot.
     fn round_end_millis(&self, rules: &ChainRules, role: RunnerRole, round: Round) -> Option<u64> {
         match rules.round_end(self.slot, role, round)? {
             RoundEnd::SinceSlotStart(millis) => Some(millis),
@@ -117,7 +131,8 @@ impl SlotLeaders {
 }
 
 impl Interpreter {
-    /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be skipped.
+    /// Returns the duty's current round if it has no proposal yet, its leader is silent, and it may be
+    /// skipped.
     pub(crate) fn skippable_round(&self, run: &Run) -> Option<Skip> {
         let instance = run.duty.runner.instance()?;
         if instance.state().decided || instance.state().accepted_proposal.is_some() {
@@ -127,8 +142,8 @@ impl Interpreter {
         leaders.skip(self.context.clock.rules(), run.id.role(), instance)
     }
 
-    /// Returns the timeout that ends a silent leader's round, if the round may be skipped at once. If it may be
-    /// skipped only later, schedules a [`CommitteeEvent::MaySkip`] for that time.
+    /// Returns the timeout that ends a silent leader's round, if the round may be skipped at once. If it may
+    /// be skipped only later, schedules a [`CommitteeEvent::MaySkip`] for that time.
     pub(crate) fn skip_silent_leader(&self, run: &mut Run) -> Option<Input> {
         let Skip { round, leader, from } =
             self.skippable_round(run).filter(|skip| skip.round > run.skipped)?;
@@ -141,8 +156,8 @@ impl Interpreter {
         None
     }
 
-    /// Reports a committee duty's decision to the quorum watch, which learns from it which operators are silent
-    /// and whether the other operators skip silent leaders too.
+    /// Reports a committee duty's decision to the quorum watch, which learns from it which operators are
+    /// silent and whether the other operators skip silent leaders too.
     pub(crate) fn note_decided_round(&self, run: &Run, round: Round) {
         if run.id.role() != RunnerRole::Committee {
             return;

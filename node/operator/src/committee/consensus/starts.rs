@@ -1,7 +1,9 @@
-//! Records the start of a consensus in the signing history before its first message is sent. The schedule does that for all duties of a slot in
-//! one write ([`record_starts_ahead`]). A duty for which that has failed tries again when it begins ([`ConsensusStarts`]).
+//! Records the start of each consensus instance in the slashing protection database before its first message
+//! is sent, so that a restarted node cannot send conflicting messages. The schedule records all duties of a
+//! slot in one write ([`record_starts_ahead`]). If that fails, a duty tries again when it begins
+//! ([`ConsensusStarts`]).
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] requests wait; who comes then waits for a place.
+//! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room.
 
 use std::collections::BTreeMap;
 
@@ -14,23 +16,23 @@ use vault::ConsensusStart;
 use crate::committee::signing::signer::Signer;
 use crate::committee::{Assignment, Interpreter, Run};
 
-/// Requests that wait.
+/// Maximum number of queued requests to record a consensus start.
 const QUEUE_CAPACITY: usize = 1024;
-/// Requests answered by one write.
+/// Maximum number of requests that one database write answers.
 const MAX_BATCH_SIZE: usize = 256;
 
-/// Who would speak in which consensus.
+/// Identifies a consensus instance in the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ConsensusKey {
-    /// The committee, or for the duties of one validator the [`voice`] of that validator in it.
+    /// The committee's ID, or for a single validator's duty the [`validator_record_id`].
     pub voice: CommitteeId,
     pub role: RunnerRole,
     pub slot: Slot,
 }
 
 impl ConsensusKey {
-    /// Who speaks in the consensus of this duty. The validators of a committee speak for themselves in the duties of one validator:
-    /// several of them may aggregate in one slot.
+    /// Returns the key of a duty's consensus instance. Duties of single validators are recorded per
+    /// validator, because several validators of a committee may aggregate in the same slot.
     pub(crate) fn of(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
         let role = id.role();
         let voice = if role.is_committee_role() { committee } else { voice(committee, id) };
@@ -38,15 +40,16 @@ impl ConsensusKey {
     }
 }
 
-/// The name under which the consensus of one validator is recorded: a digest in the place of a committee's name, which is a
-/// digest too.
+/// Returns the ID under which one validator's consensus is recorded: a hash of the committee ID and the
+/// validator's key, stored where a committee ID would be.
 fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     let digest = Sha256::new().chain_update(committee.0).chain_update(id.executor()).finalize();
     CommitteeId(digest.into())
 }
 
-/// Writes down that this node speaks in the consensus of these duties of `slot`, and notes in each whether it may. With `used_reach` the
-/// same write records the slot as used.
+/// Records in one write that this node joins the consensus of these duties of `slot`, and sets
+/// `is_start_recorded` in each duty that may do so. With `used_reach`, the same write also records the slot
+/// as used.
 pub(crate) async fn record_starts_ahead(
     signer: &Signer,
     slot: Slot,
@@ -69,27 +72,30 @@ pub(crate) async fn record_starts_ahead(
     }
 }
 
+/// A consensus start to be recorded, and the channel for the answer whether the node may take part.
 type Request = (ConsensusKey, oneshot::Sender<bool>);
 
-/// A handle to the task that writes.
+/// A handle to the task that records consensus starts in batches.
 #[derive(Clone)]
 pub(crate) struct ConsensusStarts(mpsc::Sender<Request>);
 
 impl ConsensusStarts {
-    /// Starts the task; it ends with the last of the returned handles.
+    /// Starts the recording task, which ends when the last handle is dropped.
     pub(crate) fn start(signer: Signer) -> Self {
         let (sender, requests) = mpsc::channel(QUEUE_CAPACITY);
         tokio::spawn(write_batches(signer, requests));
         Self(sender)
     }
 
-    /// Writes down that this node speaks. False if it may have spoken before, or if nothing could be written: then it must not.
+    /// Records that this node joins a consensus instance. Returns `false` if it may have joined before a
+    /// restart, or if the write failed: then it must send no consensus message.
     pub(crate) async fn may_participate(&self, key: ConsensusKey) -> bool {
         let (answer, answered) = oneshot::channel();
         self.0.send((key, answer)).await.is_ok() && answered.await.unwrap_or(false)
     }
 }
 
+/// Records the queued consensus starts with one database write per slot, and answers each request.
 async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
     let mut batch = Vec::with_capacity(MAX_BATCH_SIZE);
     while requests.recv_many(&mut batch, MAX_BATCH_SIZE).await > 0 {
@@ -105,7 +111,7 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
                 if let Some(ConsensusStart::AlreadyStarted { last }) = begun {
                     tracing::info!(%slot, role = ?key.role, %last, "not sending consensus messages in this slot: this node may have sent some before it restarted");
                 }
-                // The duty may be over.
+                // The duty may have ended and dropped its receiver.
                 let _ = answer.send(begun == Some(ConsensusStart::Started));
             }
         }
@@ -113,7 +119,8 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
 }
 
 impl Interpreter {
-    /// Records the start of a duty's consensus in the background, and tells the runner whether it may take part.
+    /// Records the start of a duty's consensus in the background, and tells the runner whether it may take
+    /// part.
     pub(crate) fn record_consensus_start(&self, run: &Run) {
         let committee = self.committee;
         let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);

@@ -48,8 +48,8 @@ impl Committee {
 }
 
 impl Interpreter {
-    /// Returns the runner's next input: a queued one, unless the block watch holds it back; then one that skips
-    /// a silent leader's round; then one from the block watch.
+    /// Returns the runner's next input: a queued one, unless the block watch holds it back; then one that
+    /// skips a silent leader's round; then one from the block watch.
     fn next_input(&self, run: &mut Run, queued: &mut VecDeque<Input>) -> Option<Input> {
         while let Some(input) = queued.pop_front() {
             let Some(watch) = &mut run.block_watch else { return Some(input) };

@@ -1,9 +1,10 @@
-//! When a duty is due, and when it expires: then it is given up, and what is left of it ends as failed.
+//! When a duty is due, and when it expires. An expired duty is given up, and its unfinished parts end as
+//! failed.
 
 use types::rules::{ChainRules, NetworkRules, RoundBase};
 use types::{Round, RunnerRole, Slot};
 
-/// Slots after its own in which a duty still helps; `None` for ever.
+/// Returns for how many slots after its own a duty is still useful, or `None` if it never expires.
 ///
 /// | Role | Slots | Because |
 /// |---|---|---|
@@ -29,13 +30,13 @@ const fn lifetime_slots(rules: &NetworkRules, role: RunnerRole) -> Option<u64> {
     }
 }
 
-/// Whether a duty of `slot` has expired in slot `now`.
+/// Returns `true` if a duty of `slot` has expired by slot `now`.
 pub(crate) fn is_over(rules: &NetworkRules, role: RunnerRole, slot: Slot, now: Slot) -> bool {
     lifetime_slots(rules, role).is_some_and(|slots| now > slot.saturating_add(slots))
 }
 
-/// When the consensus of a role is due, in milliseconds after the start of the slot: its beacon data are there then. 0 for a role
-/// whose rounds begin with its own steps.
+/// Returns when a role's consensus is due, in milliseconds after the start of the slot: its beacon chain data
+/// are available then. Returns 0 for a role whose rounds are not timed from the start of the slot.
 pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u64 {
     match rules.role_rules(slot, role).and_then(|rules| rules.round_base) {
         Some(RoundBase::SlotStart(millis)) => millis,
@@ -43,7 +44,8 @@ pub(crate) fn due_millis(rules: &ChainRules, role: RunnerRole, slot: Slot) -> u6
     }
 }
 
-/// The round at which consensus of a duty stops: no peer listens beyond the last useful round of the role.
+/// Returns the QBFT round at which a duty's consensus stops. Peers accept no message beyond a role's maximum
+/// round.
 pub fn cut_off(rules: &ChainRules, role: RunnerRole, slot: Slot) -> Round {
     let last = rules.role_rules(slot, role).and_then(|rules| rules.max_round);
     let cut_off = rules.network.timeouts.cutoff_round;

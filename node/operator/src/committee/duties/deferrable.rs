@@ -1,19 +1,22 @@
-//! Which duties can wait a moment, so that their signatures are made and verified together with those of others.
+//! Which duties are deferrable: they can wait briefly, so that their signatures are made and verified in
+//! batches.
 
 use std::time::Duration;
 
 use duty::Stage;
 use types::RunnerRole;
 
-/// The part of a slot that such a duty waits: 100 ms at 12 s. Selection proofs are begun seconds before they are needed.
+/// A deferrable duty waits 1/120 of a slot (100 ms of 12 s). Selection proofs begin seconds before they are
+/// needed.
 const DELAY_SLOT_DIVISOR: u64 = 120;
 
-/// How long such a duty waits.
+/// Returns how long the signatures of deferrable duties are collected into one batch.
 pub(crate) const fn batching_delay(slot_millis: u64) -> Duration {
     Duration::from_millis(slot_millis / DELAY_SLOT_DIVISOR)
 }
 
-/// Whether nothing hangs on this stage of a duty for some hundred milliseconds: selection proofs of aggregators, and what is signed long ahead.
+/// Returns `true` if this stage of a duty can be delayed by some hundred milliseconds without harm. That
+/// holds for aggregators' selection proofs and for validator registrations.
 pub(crate) const fn can_wait(role: RunnerRole, stage: Stage) -> bool {
     match role {
         RunnerRole::Aggregator | RunnerRole::SyncCommitteeContribution | RunnerRole::AggregatorCommittee => {

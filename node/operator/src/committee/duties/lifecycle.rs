@@ -1,4 +1,5 @@
-//! The life of a duty in its committee's task: it is prepared, begins, receives messages, and ends or expires.
+//! The life of a duty in its committee's task: it is prepared, begins, receives messages, and ends or
+//! expires.
 
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
@@ -12,7 +13,8 @@ use crate::committee::{Assignment, Committee, Origin, Run, RunId, Start};
 use crate::drops::DropReason;
 
 impl Committee {
-    /// Creates the runs of these duties, or renews those that exist, and feeds them the messages that came early.
+    /// Creates the runs of these duties, or renews those that exist, and feeds them the messages that came
+    /// early.
     pub(crate) async fn prepare(&mut self, slot: Slot, duties: Vec<Assignment>) {
         for assignment in duties {
             let mut run = Run::new(self.id, assignment);
@@ -59,8 +61,8 @@ impl Committee {
         }
     }
 
-    /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old early
-    /// messages, and repeats an unfinished exit if one is due.
+    /// Does the work of each new slot: reports late committee duties, gives up expired duties, drops old
+    /// early messages, and repeats an unfinished exit if one is due.
     pub(crate) async fn tick(&mut self, slot: Slot) {
         let rules = Arc::clone(&self.context.clock.rules().network);
         // Ticks arrive a third into the slot, and may skip slots.

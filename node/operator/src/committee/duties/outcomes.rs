@@ -1,4 +1,5 @@
-//! What a committee tells of its duties that fail: one line in the log for all validators of a duty, and a verdict on each vote.
+//! Records how duties end. Failures get one log line for all validators of a duty. The result of each
+//! committee duty also goes to the node's health checks, with the party that caused a failure.
 
 use std::time::Duration;
 
@@ -12,25 +13,21 @@ use crate::safety::results::Failure;
 use crate::safety::slowness::SlowParty;
 use crate::state::ranks::Rank;
 
-/// The failures of one batch of events: how many validators, and the first of them.
+/// The duties that failed during one batch of events, each with its number of validators and the first of
+/// them.
 #[derive(Default)]
 pub(crate) struct FailedDuties(Vec<((Slot, RunnerRole, FailureReason), usize, ValidatorIndex)>);
 
 impl FailedDuties {
-    pub(crate) fn add(
-        &mut self,
-        slot: Slot,
-        role: RunnerRole,
-        reason: FailureReason,
-        validator: ValidatorIndex,
-    ) {
+    /// Counts the failure of one validator's duty.
+    fn add(&mut self, slot: Slot, role: RunnerRole, reason: FailureReason, validator: ValidatorIndex) {
         match self.0.iter_mut().find(|(duty, ..)| *duty == (slot, role, reason)) {
             Some((_, count, _)) => *count = count.saturating_add(1),
             None => self.0.push(((slot, role, reason), 1, validator)),
         }
     }
 
-    /// Writes the lines, and forgets them.
+    /// Logs one warning for each failed duty that `may_warn` allows, and clears the list.
     pub(crate) fn log(&mut self, committee: CommitteeId, may_warn: impl Fn() -> bool) {
         for ((slot, role, reason), validators, validator) in self.0.drain(..).filter(|_| may_warn()) {
             tracing::warn!(%slot, %committee, ?role, validators, %validator, %reason, room = reason.phase().name(), "duty failed");
@@ -39,7 +36,8 @@ impl FailedDuties {
 }
 
 impl Context {
-    /// As [`Self::record_committee_duty_result`], unless it is a failure of a lower rank while the node completes other votes: anybody can cause those.
+    /// Reports a committee duty's result to the health checks. The failure of lower-ranked validators is left
+    /// out while the node completes other duties, because any owner can cause such a failure.
     pub(crate) fn record_run_result(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
@@ -47,32 +45,34 @@ impl Context {
         {
             self.guards.quorums.record_no_decision(committee, slot);
         }
-        if end == End::Submitted
-            || (self.counts_as_node_failure(run.duty.rank, run.id.slot)
-                && !run.is_submitted_with_lower_ranks())
-        {
+        let counts =
+            || self.counts_as_node_failure(run.duty.rank, slot) && !run.is_submitted_with_lower_ranks();
+        if end == End::Submitted || counts() {
             self.record_committee_duty_result(slot, committee, end);
         }
     }
 
-    /// Whether a failed vote of this rank says something of the node.
+    /// Returns `true` if a failed committee duty of this rank indicates a problem of this node. For lower
+    /// ranks that holds only if no duty has succeeded in the last two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.now().has_worked_after(lately)
     }
 
-    /// Whether a warning about a committee goes into the log.
+    /// Returns `true` if a warning about this committee may be logged. Warnings about lower ranks are
+    /// rate-limited.
     pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
         self.ranks.may_warn(self.ranks.now().of_committee(committee))
     }
 
-    /// Notes how a committee's vote ended, or stands when it is late.
+    /// Reports to the health checks how a committee duty ended, or why it is overdue.
     pub(crate) fn record_committee_duty_result(&self, slot: Slot, committee: CommitteeId, end: End) {
         if end != End::Submitted && self.guards.committees.latest().1.explains_failures(committee) {
             return;
         }
         let failure = match end {
-            // Observation and moves have a readiness of their own, and a committee that left has nothing to do.
+            // Doppelganger protection and moved validators have their own readiness checks. A committee that
+            // has left, or a node that stops, has no duty to fail.
             End::NotSelected
             | End::Failed(
                 FailureReason::Doppelganger
@@ -80,13 +80,13 @@ impl Context {
                 | FailureReason::CommitteeLeft
                 | FailureReason::NodeStopped,
             ) => return,
-            // A vote that it would not have signed anyway must not hide that this node had no data for it.
+            // A guard that withheld the signature must not hide that this node had no attestation data.
             End::Failed(FailureReason::HeadUnverified | FailureReason::RegistryTooOld)
                 if self.attestation_data.has_missed_slot(slot) && !self.freshness.age().is_too_old() =>
             {
                 Some(Failure::own(FailureReason::NoAttestationData))
             }
-            // The registry is recent, so it is the validator that leaves.
+            // The registry is up to date, so the refusal means that the validator is leaving this operator.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
             End::Failed(reason) => {
@@ -96,16 +96,16 @@ impl Context {
         self.guards.results.note(slot, committee, failure);
     }
 
-    /// Whose fault it is.
-    fn failure(&self, reason: FailureReason, slot: Slot, vote: Option<DutyRecord>) -> Failure {
-        let Some(vote) = vote else {
+    /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
+    fn failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> Failure {
+        let Some(record) = self.ledger.committee_duty_record(slot, committee) else {
             return Failure { slow: self.slow_dependency(reason, slot, None, false), ..Failure::own(reason) };
         };
-        let DutyRecord { operators, leader, heard, micros, .. } = &vote;
+        let DutyRecord { operators, leader, heard, micros, .. } = &record;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
         let is_of_the_head =
             matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
-        let tolerated = operators.len().saturating_sub(vote.quorum().unwrap_or(0));
+        let tolerated = operators.len().saturating_sub(record.quorum().unwrap_or(0));
         if let Some(leader) = leader.filter(|leader| is_of_the_head && is_other(leader)) {
             return Failure {
                 is_own: false,
@@ -116,18 +116,16 @@ impl Context {
         }
         let has_spoken = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
-            // A round begins just when a late vote is judged, so the others' round changes may still be on their way.
+            // Any message counts: an overdue duty is checked just as a new round begins, so the other
+            // operators' round changes may still be in transit.
             None => heard.any_of(*operator),
         };
-        let missing: Vec<_> = operators
-            .iter()
-            .copied()
-            .filter(|operator| is_other(operator) && !has_spoken(operator))
-            .collect();
-        // A node that waits for its processor or its signer reads messages late. Any other hears who is there, and without a quorum of
-        // them no speed would have helped.
+        let mut missing = operators.clone();
+        missing.retain(|operator| is_other(operator) && !has_participated(operator));
+        // Without a quorum of operators, more speed would not have helped. Only a slow CPU or remote signer
+        // can still be the cause then, because they make this node read the other operators' messages late.
         let is_hopeless = !reason.is_own() && missing.len() > tolerated;
-        let slow = self.slow_dependency(reason, slot, Some(&vote), is_hopeless);
+        let slow = self.slow_dependency(reason, slot, Some(&record), is_hopeless);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
         if reason.is_own() || slow.is_some() || (!is_hopeless && self.signer.is_slow(since_the_slot)) {
             return Failure { slow, ..Failure::own(reason) };
@@ -135,23 +133,26 @@ impl Context {
         Failure { is_own: false, missing, ..Failure::own(reason) }
     }
 
-    /// Who has kept the vote of this slot waiting so long that it explains the failure. Calls that have not ended count with their time so far.
+    /// Returns the dependency whose latency explains the failure of this slot's committee duty, if any. Calls
+    /// that are still running count with their duration so far.
     pub(super) fn slow_dependency(
         &self,
         reason: FailureReason,
         slot: Slot,
-        vote: Option<&DutyRecord>,
+        record: Option<&DutyRecord>,
         is_hopeless: bool,
     ) -> Option<SlowParty> {
         let (now, lag) = (self.micros_since(slot), self.guards.lag());
         let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
-        // Once a beacon node has answered with an error, it is not slow but failing.
-        if let Some(vote) = vote.filter(|vote| vote.beacon_answer.is_none() || vote.micros.data.is_some()) {
+        // A beacon node that answered with an error is failing rather than slow.
+        if let Some(record) =
+            record.filter(|record| record.beacon_answer.is_none() || record.micros.data.is_some())
+        {
             let since = |moment: Option<u64>| Some(now.saturating_sub(moment?));
             waited.beacon_node = if reason == FailureReason::SubmissionUnanswered {
-                since(vote.micros.submit_start).filter(|_| vote.beacon_answer.is_none())
+                since(record.micros.submit_start).filter(|_| record.beacon_answer.is_none())
             } else {
-                vote.waits.beacon_node.or_else(|| since(vote.micros.asked))
+                record.waits.beacon_node.or_else(|| since(record.micros.asked))
             };
         }
         if is_hopeless {

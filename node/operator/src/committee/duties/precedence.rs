@@ -1,7 +1,9 @@
-//! Keeps the work of lower [ranks](crate::state::ranks) out of the moment in which established committees vote. Priorities alone would not: the
-//! disk, a remote signer and the network's thread know none.
+//! Delays the work of lower [ranks](crate::state::ranks) while established committees attest. The crypto
+//! pool's priorities are not enough, because the disk, a remote signer and the network thread have no
+//! priorities.
 //!
-//! **Bound**: [`MAX_CONCURRENT_JOBS`] jobs of each lower rank sign at a time, and as many messages of its votes. The others wait in their duties.
+//! **Bound**: each lower rank signs at most [`MAX_CONCURRENT_JOBS`] jobs at a time, plus as many messages of
+//! its committee duties. Further jobs wait in their duties' tasks.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,19 +14,21 @@ use types::{CommitteeId, Slot};
 
 use crate::state::ranks::Rank;
 
-/// The part of a slot for which lower ranks give way: 1 s at 12 s. A vote that begins by the clock then has half of its first round left.
+/// Lower ranks yield for at most 1/12 of a slot (1 s of 12 s). A committee duty that starts by the clock then
+/// has half of its first round left.
 const YIELD_SLOT_DIVISOR: u32 = 12;
+/// Maximum number of signing jobs that one lower rank runs at a time.
 const MAX_CONCURRENT_JOBS: usize = 2;
 
-/// The established committees whose votes of a slot are under way.
+/// The established committees whose attestations of one slot are in progress.
 struct Attesting {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
-    /// Votes that take longer wait for something else than the processor.
+    /// When lower ranks stop yielding. Attestations that take longer are not waiting for the CPU.
     until: Instant,
 }
 
-/// Who may go on, and when.
+/// Decides when the signing jobs of lower-ranked validators may run.
 #[derive(Default)]
 pub(crate) struct Precedence {
     attesting: watch::Sender<Option<Attesting>>,
@@ -32,7 +36,7 @@ pub(crate) struct Precedence {
     for_other_duties: RankPermits,
 }
 
-/// The jobs of lower ranks that may sign now.
+/// Limits the concurrent signing jobs of each of the two lower ranks.
 struct RankPermits {
     unproven: Semaphore,
     last: Semaphore,
@@ -45,13 +49,13 @@ impl Default for RankPermits {
 }
 
 impl Precedence {
-    /// The votes of these established committees begin.
+    /// Records that these established committees begin to attest, so that lower ranks yield to them.
     pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
         self.attesting.send_replace(Some(Attesting { slot, committees, until }));
     }
 
-    /// A committee's vote is submitted, or has failed.
+    /// Records that a committee's attestations were submitted or have failed.
     pub(crate) fn end(&self, slot: Slot, committee: CommitteeId) {
         self.attesting.send_if_modified(|attesting| {
             let attesting = attesting.as_mut().filter(|attesting| attesting.slot == slot);
@@ -61,7 +65,7 @@ impl Precedence {
         });
     }
 
-    /// Waits while established votes are under way.
+    /// Waits while established committees are attesting, for at most 1/12 of a slot.
     pub(crate) async fn yield_to_attestations(&self) {
         let end = |attesting: &Option<Attesting>| {
             attesting
@@ -76,17 +80,20 @@ impl Precedence {
         }
     }
 
-    /// Waits until a job of this rank may sign; it does so while it holds the answer. An established one never waits.
+    /// Waits until a job of this rank may sign, and returns the permit to hold meanwhile. Established
+    /// validators never wait, and need no permit.
     pub(crate) async fn acquire(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_other_duties, rank).await
     }
 
-    /// The same for a message of a vote. Its round would be over before a remote signer is through with hundreds of selection proofs or exits,
-    /// and its committee's task, which may have a block too, waits with it.
+    /// Like [`Self::acquire`], but with separate permits for the messages of attestations and blocks. Their
+    /// QBFT round would expire behind hundreds of selection proofs or exits at a remote signer, and their
+    /// committee's task waits for them inline.
     pub(crate) async fn acquire_for_attestation(&self, rank: Rank) -> Option<SemaphorePermit<'_>> {
         self.acquire_from(&self.for_attestations, rank).await
     }
 
+    /// Takes the rank's permit from `permits`, then waits for the attestations of established committees.
     async fn acquire_from<'a>(&self, permits: &'a RankPermits, rank: Rank) -> Option<SemaphorePermit<'a>> {
         let permits = match rank {
             Rank::Established => return None,

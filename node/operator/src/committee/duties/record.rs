@@ -44,8 +44,8 @@ impl Context {
             record.start_cause = Some(start.cause);
             record.head_event_unix_micros = start.head_event_unix_micros;
         });
-        // A duty starts only after the database write that records its start, so that write may have delayed it.
-        // Validator registrations are left out: they come by the thousand, and are not urgent.
+        // A duty starts only after the database write that records its start, so that write may have delayed
+        // it. Validator registrations are left out: they come by the thousand, and are not urgent.
         if scope.role != RunnerRole::ValidatorRegistration {
             self.note_signing_times(scope, Duration::from_micros(self.micros_since(scope.slot)));
         }
@@ -106,8 +106,8 @@ impl Context {
         }
     }
 
-    /// Awaits a beacon node request for the duty's data, and records how long it took. Call this only after any
-    /// planned delay, which would otherwise count as the beacon node's latency.
+    /// Awaits a beacon node request for the duty's data, and records how long it took. Call this only after
+    /// any planned delay, which would otherwise count as the beacon node's latency.
     pub(crate) async fn time_beacon_request<T>(&self, scope: Scope, request: impl Future<Output = T>) -> T {
         let (began, asked) = (Instant::now(), self.micros_since(scope.slot));
         self.ledger.update_records(scope, |record| record.micros.asked = record.micros.asked.or(Some(asked)));
@@ -121,8 +121,8 @@ impl Context {
         self.ledger.update_records(scope, |record| record.waits.note(Wait { party, micros: micros(took) }));
     }
 
-    /// Records the recent latency of the disk, etcd, the remote signer and the CPU. Duties share these calls, so
-    /// the values are those of the whole node during the last `within`.
+    /// Records the recent latency of the disk, etcd, the remote signer and the CPU. Duties share these calls,
+    /// so the values are those of the whole node during the last `within`.
     pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
         let waited = self.signer.times.within(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));

@@ -1,6 +1,6 @@
 //! The state of one duty, from its assignment by the schedule until it ends.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,6 +12,7 @@ use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::gas_limit::poll::GasPoll;
+use crate::committee::signing::signer::Shares;
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
 use crate::state::ranks::{Rank, RankTable};
@@ -35,8 +36,9 @@ pub(crate) struct Assignment {
     /// The parsed public keys of the duty's validators and of their shares.
     pub keys: Arc<CommitteeKeys>,
     /// This operator's share of each validator.
-    pub signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
-    /// Whether the start of consensus was recorded in the slashing protection database for this very assignment.
+    pub signers: Shares,
+    /// Whether the start of consensus was recorded in the slashing protection database for this very
+    /// assignment.
     pub is_start_recorded: bool,
     /// Present if the duty may adopt the gas limit that the other operators sign.
     pub gas_poll: Option<Box<GasPoll>>,
@@ -47,11 +49,7 @@ pub(crate) struct Assignment {
 }
 
 impl Assignment {
-    pub(crate) fn new(
-        runner: DutyRunner,
-        keys: Arc<CommitteeKeys>,
-        signers: Arc<HashMap<ValidatorIndex, vault::Signer>>,
-    ) -> Self {
+    pub(crate) fn new(runner: DutyRunner, keys: Arc<CommitteeKeys>, signers: Shares) -> Self {
         let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
         Self { runner, keys, signers, is_start_recorded: false, gas_poll: None, rank, lower_ranked }
     }
@@ -79,13 +77,11 @@ impl Assignment {
 
     /// Updates proposer preferences from a newer assignment of the same duty, as is needed after a reorg.
     pub(crate) fn renew(&mut self, newer: &Self) {
-        if let (DutyRunner::SignOnly(runner), DutyRunner::SignOnly(newer)) = (&mut self.runner, &newer.runner)
-        {
+        let DutyRunner::SignOnly(runner) = &mut self.runner else { return };
+        if let DutyRunner::SignOnly(newer) = &newer.runner {
             runner.renew(newer);
         }
-        if let (true, Some(poll), Some(newer)) =
-            (self.runner.is_sign_only(), &mut self.gas_poll, &newer.gas_poll)
-        {
+        if let (Some(poll), Some(newer)) = (&mut self.gas_poll, &newer.gas_poll) {
             poll.renew(newer);
         }
     }
@@ -114,7 +110,8 @@ pub(crate) struct Run {
     pub is_permit_known: bool,
     /// Whether consensus has decided. Shared with the task that requests the block.
     pub is_decided: Arc<AtomicBool>,
-    /// Whether the beacon nodes delayed the attestation data beyond the duty's slot. Set by the fetching task.
+    /// Whether the beacon nodes delayed the attestation data beyond the duty's slot. Set by the fetching
+    /// task.
     pub is_data_late: Arc<AtomicBool>,
     has_data: bool,
     reported: ReportedResults,
@@ -140,8 +137,9 @@ pub(crate) enum DataStatus {
 impl DataStatus {
     /// Returns `NoAttestationData` if missing or late data explain the failure, and `reason` otherwise.
     ///
-    /// A runner has no clock. Data that arrive after an outage are refused because the shares have signed later
-    /// attestations, or find all rounds expired. The runner reports that symptom, but the beacon node is the cause.
+    /// A runner has no clock. Data that arrive after an outage are refused because the shares have signed
+    /// later attestations, or find all rounds expired. The runner reports that symptom, but the beacon node
+    /// is the cause.
     pub(crate) const fn root_cause(self, reason: FailureReason) -> FailureReason {
         use FailureReason::{DecidedValueRefused, NoProposal, NotDecided, OwnValueRefused};
         let lacked_data = match self {
@@ -186,7 +184,8 @@ impl Run {
 
     /// Returns `true` for the first submission and for the first failure among a committee duty's validators.
     pub(crate) fn take_first_result(&mut self, end: End) -> bool {
-        // One owner's slashing brake says nothing about this node, and must not hide other validators' failures.
+        // One owner's slashing brake says nothing about this node, and must not hide other validators'
+        // failures.
         if end == End::Failed(FailureReason::SlashingBrake) {
             return false;
         }
@@ -195,14 +194,15 @@ impl Run {
         matches!(self.duty.runner, DutyRunner::Committee(_)) && !std::mem::replace(is_reported, true)
     }
 
-    /// Returns `true` if this committee duty has been submitted, and may still fail for lower-ranked validators.
+    /// Returns `true` if this committee duty has been submitted, and may still fail for lower-ranked
+    /// validators.
     pub(crate) fn is_submitted_with_lower_ranks(&self) -> bool {
         self.reported.submission && !self.duty.lower_ranked.is_empty()
     }
 
-    /// Returns why an overdue committee duty has not finished, unless that was already reported. A cause in this
-    /// node takes priority, and is reported even after another cause: a duty that waited for a decision may
-    /// then decide a value that this node refuses.
+    /// Returns why an overdue committee duty has not finished, unless that was already reported. A cause in
+    /// this node takes priority, and is reported even after another cause: a duty that waited for a decision
+    /// may then decide a value that this node refuses.
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
         let obstacles = runner.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
@@ -227,7 +227,8 @@ impl Run {
         self.is_permit_known |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
-        // Without our partial signatures the quorum takes longer, so other committees stop waiting for this duty.
+        // Without our partial signatures the quorum takes longer, so other committees stop waiting for this
+        // duty.
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }

@@ -1,5 +1,6 @@
-//! Duties that follow from an event begin in batches. An owner may have thousands of validators, and a new fee recipient or an exit of all of them is
-//! thousands of duties in one slot: begun at once, their messages would fill the queues of this node and its peers, and be lost.
+//! Starts validator registrations and exits in batches. An owner may have thousands of validators, so a new
+//! fee recipient or a mass exit causes thousands of duties in one slot. Started at once, their messages would
+//! overflow the queues of this node and its peers.
 
 use std::time::Duration;
 
@@ -7,17 +8,18 @@ use types::RunnerRole;
 
 use crate::committee::{CommitteeEvent, Mailbox, RunId, Start};
 
-/// Duties that begin together.
+/// Number of registrations and exits that start together.
 const BATCH_SIZE: usize = 64;
-/// Portions that a slot has time for: those of the largest committee begin within half of it.
+/// Batches started per slot. At this rate the largest committee's duties all start within half a slot.
 const BATCHES_PER_SLOT: u64 = 96;
 
-/// Whether a duty follows from an event of the contract, and not from the beacon chain.
+/// Returns `true` for validator registrations and exits, which an event of the SSV contract can trigger.
 pub(crate) const fn is_contract_triggered(id: &RunId) -> bool {
     matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit)
 }
 
-/// Begins duties: those of the beacon chain and the first batch of the others at once, the rest without holding up the caller.
+/// Starts duties: beacon chain duties and the first batch of registrations and exits at once, and the
+/// remaining batches from a background task.
 pub(crate) async fn begin(mailbox: &Mailbox, duties: Vec<RunId>, slot_millis: u64) {
     let (following, mut at_once): (Vec<_>, Vec<_>) = duties.into_iter().partition(is_contract_triggered);
     let (first, rest) = following.split_at(following.len().min(BATCH_SIZE));

@@ -1,7 +1,8 @@
 //! Makes validator registrations and proposer preferences follow the gas limit that the other operators sign.
 //!
-//! A node without a configured gas limit delays these duties briefly while a [`GasPoll`] counts the other operators'
-//! signing roots. It cannot sign first and correct later: peers accept only one registration per operator.
+//! A node without a configured gas limit delays these duties briefly while a [`GasPoll`] counts the other
+//! operators' signing roots. It cannot sign first and correct later: peers accept only one registration per
+//! operator.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +39,8 @@ impl Committee {
         self.runs.get_mut(&id)?.duty.gas_poll.as_deref_mut()
     }
 
-    /// Starts a duty that has a gas poll: at once if it need not wait, or else when the poll or the wait ends.
+    /// Starts a duty that has a gas poll: at once if it need not wait, or else when the poll or the wait
+    /// ends.
     pub(crate) async fn begin_with_gas_poll(&mut self, id: RunId) {
         if self.gas_poll(id).is_some_and(GasPoll::begin) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
@@ -52,9 +54,9 @@ impl Committee {
 
     /// Returns how long a duty waits for the other operators' signatures.
     ///
-    /// That is half a slot, as other clients sign at the start of the slot. If they used another gas limit last
-    /// time, a registration waits up to half an epoch, because operators see a new fee recipient at different
-    /// times. Proposer preferences wait at most until the building of their payload begins.
+    /// That is half a slot, as other clients sign at the start of the slot. If they used another gas limit
+    /// last time, a registration waits up to half an epoch, because operators see a new fee recipient at
+    /// different times. Proposer preferences wait at most until the building of their payload begins.
     fn max_gas_limit_wait(&self, id: RunId) -> Duration {
         let (network, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         let is_long = self.gas.last.is_some() && id.role() == RunnerRole::ValidatorRegistration;
@@ -68,8 +70,8 @@ impl Committee {
         Duration::from_millis(millis.min(payload_begins.saturating_sub(unix_millis())))
     }
 
-    /// Acts on the roots that the other operators have signed so far: signs the default gas limit, or starts a
-    /// search for the gas limit behind their root.
+    /// Acts on the roots that the other operators have signed so far: signs the default gas limit, or starts
+    /// a search for the gas limit behind their root.
     pub(crate) async fn act_on_gas_poll(&mut self, id: RunId) {
         while let Some((action, draft)) =
             self.gas_poll(id).and_then(|poll| Some((poll.next()?, poll.draft())))

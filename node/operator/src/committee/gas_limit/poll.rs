@@ -1,10 +1,12 @@
-//! What the other operators sign in one registration or one proposer's preferences, for a node whose gas limit is not set
+//! Counts the signing roots that the other operators sign in one validator registration or proposer
+//! preferences duty, so that this node can adopt their gas limit
 //! (`decisions/0135-the-gas-limit-agrees-by-itself.md`).
 //!
-//! A gas limit is followed when f + 1 others have signed it *in this duty*. The first honest operator among them has followed nobody, so the
-//! value is that operator's own. Nothing that was signed in another duty counts.
+//! A gas limit is adopted when f + 1 other operators have signed it *in this duty*. The first honest operator
+//! among them followed no other, so the value is that operator's own choice. Signatures from other duties
+//! never count.
 //!
-//! **Bound**: [`MAX_PREFERENCES`] roots of each member; further ones are not counted.
+//! **Bound**: at most [`MAX_PREFERENCES`] roots are counted for each operator.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +19,8 @@ use types::{
     SignedSsvMessage, Thresholds, TreeHash,
 };
 
-/// What this node signs if it follows nobody, with its domain.
+/// The registration or preferences that this node signs unless it adopts another gas limit, with the signing
+/// domain.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Draft {
     Registration(ValidatorRegistration, BeaconDomain),
@@ -25,7 +28,7 @@ pub(crate) enum Draft {
 }
 
 impl Draft {
-    /// Its signing root with this gas limit.
+    /// Returns the signing root that the message would have with this gas limit.
     pub(crate) fn root_with(&self, gas_limit: u64) -> Root {
         match *self {
             Self::Registration(ours, domain) => {
@@ -38,6 +41,7 @@ impl Draft {
         }
     }
 
+    /// Returns the signing root of the message with this node's own gas limit.
     fn root(&self) -> Root {
         self.root_with(match self {
             Self::Registration(ours, _) => ours.gas_limit,
@@ -45,6 +49,7 @@ impl Draft {
         })
     }
 
+    /// Returns the type of the partial signature messages that sign this draft.
     const fn kind(&self) -> PartialSignatureType {
         match self {
             Self::Registration(..) => PartialSignatureType::ValidatorRegistration,
@@ -53,34 +58,36 @@ impl Draft {
     }
 }
 
+/// How far a gas poll has progressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Prepared,
     Waiting,
-    /// With the default.
+    /// This node has signed its draft unchanged.
     Signed,
-    /// Enough others were found to sign another gas limit. There is no way back to the default: those who signed that come round too.
+    /// At least f + 1 other operators sign another gas limit. The poll never returns to the default:
+    /// operators that signed the default adopt the other value too.
     Closed,
 }
 
-/// What to do next.
+/// What the committee's task should do as a result of a gas poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Next {
-    /// Enough others sign the default.
+    /// At least f + 1 other operators sign the same root as this node's draft: sign it now.
     SignDefault,
-    /// Enough others sign this root: find its gas limit.
+    /// At least f + 1 other operators sign this different root: search for the gas limit behind it.
     Search(Root),
 }
 
-/// The roots of one duty, by who signed them.
+/// Tracks which signing roots the other operators have signed in one registration or preferences duty.
 #[derive(Debug)]
 pub(crate) struct GasPoll {
     draft: Draft,
     stage: Stage,
-    /// The draft has the operator's own setting, which is signed at once.
+    /// Whether the draft has a configured gas limit, which is signed without waiting.
     is_set: bool,
     thresholds: Thresholds,
-    /// Has an entry for each other member.
+    /// The roots signed by each other operator. Only committee members have an entry.
     roots: BTreeMap<OperatorId, BTreeSet<Root>>,
     searched: BTreeSet<Root>,
 }
@@ -98,23 +105,27 @@ impl GasPoll {
         }
     }
 
-    /// For an operator that has set a gas limit. Preferences carry the fee recipient, which is worth more than the setting: so it signs those of
-    /// f + 1 others too. A registration can be signed only once, and needs no poll.
+    /// Adapts the poll for an operator with a configured gas limit. Proposer preferences also carry the fee
+    /// recipient, which matters more than that setting, so the operator additionally signs those of f + 1
+    /// others. Returns `None` for a registration, which can be signed only once.
     pub(crate) fn with_configured_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_set: true, ..self })
     }
 
+    /// Returns the message that this node signs unless it adopts another gas limit.
     pub(crate) const fn draft(&self) -> Draft {
         self.draft
     }
 
-    /// The preferences depend on another block now. What the others signed stays: they may have seen that block first.
+    /// Restarts the poll because the preferences have a new dependent root. The other operators' roots are
+    /// kept: they may have seen the reorg first.
     pub(crate) fn renew(&mut self, newer: &Self) {
         (self.draft, self.stage) = (newer.draft, Stage::Prepared);
         self.searched.clear();
     }
 
-    /// Counts a message of this duty. The operator's signature is enough: it says what its operator wants.
+    /// Counts the signing root in a partial signature message. The BLS signature need not be verified: the
+    /// operator's RSA signature proves which root that operator wants.
     pub(crate) fn receive(&mut self, message: &SignedSsvMessage) {
         if let [signer] = message.operator_ids.as_slice()
             && message.ssv_message.msg_type == MsgType::PartialSignature
@@ -126,23 +137,25 @@ impl GasPoll {
         }
     }
 
+    /// Records that an operator has signed `root`, unless it is no member or has reached its limit of roots.
     fn count(&mut self, signer: OperatorId, root: Root) {
         if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MAX_PREFERENCES) {
             roots.insert(root);
         }
     }
 
-    /// The duty may begin; true if it now waits for the others.
+    /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
     pub(crate) fn begin(&mut self) -> bool {
         self.advance(Stage::Prepared, if self.is_set { Stage::Signed } else { Stage::Waiting })
             && !self.is_set
     }
 
-    /// Nobody is waited for any longer; true if the default is to be signed now.
+    /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
     pub(crate) fn stop_waiting(&mut self) -> bool {
         self.advance(Stage::Waiting, Stage::Signed)
     }
 
+    /// Moves to stage `to` if the poll is in stage `from`, and returns whether it was.
     fn advance(&mut self, from: Stage, to: Stage) -> bool {
         let is_there = self.stage == from;
         if is_there {
@@ -151,7 +164,7 @@ impl GasPoll {
         is_there
     }
 
-    /// What follows from the roots so far, each thing once.
+    /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
     pub(crate) fn next(&mut self) -> Option<Next> {
         if !matches!(self.stage, Stage::Waiting | Stage::Signed) {
             return None;
@@ -168,9 +181,10 @@ impl GasPoll {
         (is_backed(&ours) && self.stop_waiting()).then_some(Next::SignDefault)
     }
 
-    /// The answer to [`Next::Search`]; true if this gas limit is to be signed now. Peers take one registration of an operator, but several preferences.
+    /// Takes the gas limit that a [`PollAction::Search`] found, and returns `true` if it is to be signed now.
+    /// Peers accept only one registration from an operator, but several proposer preferences.
     pub(crate) fn follow(&mut self, gas_limit: u64) -> bool {
-        // The preferences may have begun anew during the search.
+        // A reorg may have restarted the poll during the search.
         if !self.searched.contains(&self.draft.root_with(gas_limit)) {
             return false;
         }

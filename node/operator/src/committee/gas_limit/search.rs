@@ -1,7 +1,9 @@
-//! Finds the gas limit behind a signing root, which is all that other operators send.
+//! Finds the gas limit behind a signing root by trying candidates, because other operators send only the
+//! root.
 //!
-//! **Bound**: a committee has one search at a time, of some 110,000 roots in small jobs that give way to votes, and to all work of better ranks. One that finds nothing, as when
-//! the fee recipient differs, is followed by an epoch in which only the likely values are tried.
+//! **Bound**: a committee runs one search at a time, over about 110,000 candidates, in small jobs that yield
+//! to attestations and to higher ranks. After a failed search (as when the fee recipient differs), only the
+//! likely values are tried for an epoch.
 
 use std::sync::Arc;
 
@@ -14,26 +16,27 @@ use crate::pool::Priority;
 use crate::safety::registration_mismatch::GAS_LIMITS;
 use crate::state::ranks::Rank;
 
-/// The highest gas limit that is tried.
+/// The highest gas limit that the search tries.
 const MAX_GAS_LIMIT: u64 = 1_000_000_000;
-/// Its multiples are tried, the roundest first.
+/// The search tries the multiples of these steps, largest step first.
 const STEPS: [u64; 3] = [1_000_000, 100_000, 10_000];
-/// Values in one job: some milliseconds.
+/// Candidates tried in one job of the crypto pool, which then takes some milliseconds.
 const VALUES_PER_JOB: u64 = 1_000;
 
-/// The searches of one committee.
+/// Runs one committee's gas limit searches, one at a time.
 #[derive(Clone, Default)]
 pub(crate) struct GasSearch(Arc<Mutex<SearchHistory>>);
 
+/// The results of a committee's earlier gas limit searches.
 #[derive(Default)]
 struct SearchHistory {
     found: Option<u64>,
-    /// When the last long search was in vain.
+    /// The slot of the last full search, if it found nothing.
     failed: Option<Slot>,
 }
 
 impl GasSearch {
-    /// The gas limit with which `draft` has this root.
+    /// Returns the gas limit with which `draft` has this signing root, if the search finds one.
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut history = self.0.lock().await;
         let (rules, now) = (context.clock.rules(), context.clock.slot());
@@ -54,6 +57,7 @@ impl GasSearch {
     }
 }
 
+/// Returns the first multiple of one of the [`STEPS`], up to [`MAX_GAS_LIMIT`], for which `fits` holds.
 async fn search_round_numbers(
     context: &Context,
     priority: Priority,

@@ -1,4 +1,4 @@
-//! Signs a committee's own messages with the operator's key, and publishes them.
+//! Signs a committee's outgoing SSV messages with the operator key, and publishes them.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,15 +15,17 @@ use crate::safety::waits::CallTimer;
 use crate::state::costs::Cost;
 use crate::state::ranks::Rank;
 
-/// Messages that one job of the crypto pool signs: a vote that finds every thread busy waits some milliseconds.
+/// Messages signed by one job of the crypto pool. Jobs are short, so that an attestation that finds every
+/// thread busy waits only some milliseconds.
 pub(crate) const MESSAGES_PER_JOB: usize = 8;
 
-/// An own message that is not signed yet, and its duty.
+/// An outgoing SSV message that is not signed yet, and the duty that it belongs to.
 pub(crate) struct Outgoing {
     pub id: RunId,
     scope: Scope,
     message: qbft::Unsigned,
-    /// Whether it goes last in the outbox, and shares its writes with other committees' messages.
+    /// Whether the message is deferrable: it is sent after urgent ones, and shares network writes with other
+    /// committees' messages.
     pub can_wait: bool,
     pub rank: Rank,
 }
@@ -33,22 +35,23 @@ impl Outgoing {
         Self { id: run.id, scope: run.scope, message, can_wait, rank: run.duty.rank }
     }
 
-    /// Says in the record of its duty that it was given up: the duty's reason alone would blame the other operators.
+    /// Records in the duty's ledger entry that this message was dropped. Without that warning, the duty's
+    /// failure reason would blame the other operators.
     pub(crate) fn note_unsent(&self, context: &Context) {
         context.note_warning(self.scope, Warning::NotPublished);
     }
 
-    /// The round of a consensus message; `None` for partial signatures.
+    /// Returns the round of a QBFT message, or `None` for partial signatures.
     pub(crate) fn round(&self) -> Option<Round> {
         let message = Some(&self.message.message).filter(|message| message.msg_type == MsgType::Consensus)?;
         Some(QbftMessage::from_ssz_bytes(&message.data).ok()?.round)
     }
 }
 
-/// Signed messages on their way back to their machines: own messages count like all others.
+/// Our signed messages, to be fed back to their runners, which count them like any other operator's.
 pub(crate) type Sent = Vec<(RunId, SignedSsvMessage)>;
 
-/// Sends the messages of one committee.
+/// Signs and publishes the SSV messages of one committee.
 #[derive(Clone)]
 pub(crate) struct Broadcaster {
     committee: CommitteeId,
@@ -60,7 +63,8 @@ impl Broadcaster {
         Self { committee, context }
     }
 
-    /// Signs, and publishes with one request. The ledger notes only those as sent that were published.
+    /// Signs messages and publishes them with one request to the network. Returns all that were signed; the
+    /// ledger records only the published ones as sent.
     pub(crate) async fn broadcast(&self, all: Vec<Outgoing>, priority: Priority) -> Sent {
         let (can_wait, ledger) = (all.iter().all(|one| one.can_wait), &self.context.ledger);
         let (mut all, mut sent) = (all.into_iter().peekable(), Vec::new());
@@ -78,7 +82,8 @@ impl Broadcaster {
         sent.into_iter().map(|(id, _, message)| (id, message)).collect()
     }
 
-    /// At the best rank in the committee, whose other messages wait for these.
+    /// Signs messages with the operator key. They get the highest rank in the committee, because its other
+    /// messages wait behind them.
     async fn sign(&self, all: Vec<Outgoing>, priority: Priority) -> Vec<(RunId, Scope, SignedSsvMessage)> {
         let of_committee = self.context.ranks.now().of_committee(self.committee);
         let rank = all.iter().map(|one| one.rank).fold(of_committee, Rank::min);
@@ -116,7 +121,8 @@ impl Broadcaster {
         signed
     }
 
-    /// Publishes messages of these slots with one request; whether each is out.
+    /// Publishes signed messages with one request to the network, and returns for each whether it was
+    /// published.
     pub(crate) async fn publish(
         &self,
         messages: Vec<(Slot, &SignedSsvMessage)>,
@@ -132,7 +138,7 @@ impl Broadcaster {
         let committee = self.committee;
         let mut is_out = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
-            // A decided message is the same whoever makes it: a peer was faster.
+            // A decided message is identical whichever operator builds it, so a peer has published it first.
             Err(PublishError::Duplicate) => {
                 tracing::debug!(%slot, %committee, "published by a peer");
                 true
@@ -147,7 +153,7 @@ impl Broadcaster {
         slots.into_iter().map(|slot| slot.is_some_and(&mut is_out)).collect()
     }
 
-    /// The topic and the bytes of an own message.
+    /// Returns the gossip topic and the wire encoding of an outgoing message, or logs why it has none.
     fn encode(&self, slot: Slot, message: &SignedSsvMessage) -> Option<(Topic, Vec<u8>)> {
         let committee = self.committee;
         let Some(topic) = self.context.topic(slot, committee) else {

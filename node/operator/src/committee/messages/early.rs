@@ -1,12 +1,14 @@
-//! Messages of duties that are not prepared yet: held until they are.
+//! Holds messages whose duty is not prepared yet, as happens when a peer's clock is slightly ahead of ours.
 //!
-//! All duties of a slot are prepared together, so a message of a prepared slot without a duty is nobody's. Registrations and exits
-//! follow from events of the contract, which operators may see one after the other: their messages wait whatever is prepared.
+//! All duties of a slot are prepared together, so a message for a prepared slot that matches no duty is
+//! dropped. Registrations and exits are triggered by contract events, which operators see at different times,
+//! so their messages are held whichever slot is prepared.
 //!
-//! **Bounds**: each operator has a [`QUOTA`]; what comes beyond it is for the caller to count. For messages of registrations and exits it has
-//! [`EVENT_QUOTA`] beside it, one for each validator that a committee can have; there its oldest should_take, since other operators may register validators
-//! that this one does not. Messages leave with their slot's epoch. The names of the last [`MAX_ENDED_DUTIES`] registrations and exits that ended are
-//! remembered, because late messages of them would take places.
+//! **Bounds**: each operator has a [`QUOTA`]; the caller counts messages beyond it as dropped. Registrations
+//! and exits have the separate [`EVENT_QUOTA`]. When that is full, the operator's oldest message is dropped,
+//! because other operators may register validators that this one does not. Messages are dropped an epoch
+//! after their slot. The last [`MAX_ENDED_DUTIES`] ended registrations and exits are remembered, so that
+//! their late messages use no quota.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -16,28 +18,30 @@ use types::{SignedSsvMessage, Slot};
 use crate::committee::RunId;
 use crate::committee::duties::staggered_start::is_contract_triggered;
 
-/// What is held of one operator: the first messages of a slot, which come before its duties are prepared, have one bundle of the largest size
-/// (5,048 signatures are 727 kB) or small ones for single validators.
+/// Limit on one operator's held messages. The first messages of a slot are either one large bundle of partial
+/// signatures (5,048 signatures are 727 kB) or small messages for single validators.
 pub(crate) const QUOTA: Quota = Quota { messages: 64, bytes: 1 << 20 };
-/// The validators of the largest committee, as in the protocol's list of its aggregators.
+/// Number of validators in the largest committee, taken from the protocol's limit on a committee's
+/// aggregators.
 pub(crate) const MAX_VALIDATORS: usize = 3_000;
-/// What is held of one operator's registrations and exits: one signature each. All validators of an owner may have one at once.
+/// Limit on one operator's held registration and exit messages. Each has one signature, and all validators of
+/// a committee may have one at once.
 const EVENT_QUOTA: Quota = Quota { messages: MAX_VALIDATORS, bytes: MAX_VALIDATORS << 10 };
-/// Ended registrations and exits remembered.
+/// Number of ended registration and exit duties that are remembered.
 const MAX_ENDED_DUTIES: usize = 2 * MAX_VALIDATORS;
 
-/// The messages of one committee's duties to come.
+/// The messages that one committee has received for duties that are not prepared yet.
 pub(crate) struct EarlyMessages {
     messages: MessageQueue,
-    /// Those of registrations and exits.
+    /// The messages of validator registrations and exits.
     contract_triggered: MessageQueue,
-    /// The slot whose duties were prepared last. It goes back with the clock.
+    /// The slot whose duties were prepared last. It decreases if the clock is set back.
     prepared: Option<Slot>,
-    /// In the order of their slots.
+    /// The registration and exit duties that have ended, ordered by slot.
     ended: BTreeSet<RunId>,
 }
 
-/// Messages in the order of their arrival, and whose they are.
+/// Held messages in order of arrival, counted against a quota for each operator.
 struct MessageQueue {
     messages: VecDeque<(RunId, SignedSsvMessage)>,
     quotas: Quotas,
@@ -48,6 +52,7 @@ impl MessageQueue {
         Self { messages: VecDeque::new(), quotas: Quotas::of(quota) }
     }
 
+    /// Appends a message, or returns `false` if its sender's quota is full.
     fn keep(&mut self, id: RunId, message: SignedSsvMessage) -> bool {
         let has_room = self.quotas.take(&message);
         if has_room {
@@ -56,7 +61,7 @@ impl MessageQueue {
         has_room
     }
 
-    /// Makes room for a message of an operator whose quota is full.
+    /// Drops the oldest held message that has the same signers as `message`, to make room in their quota.
     fn drop_oldest_of_signers(&mut self, message: &SignedSsvMessage) {
         let oldest = self.messages.iter().position(|(_, held)| held.operator_ids == message.operator_ids);
         if let Some((_, held)) = oldest.and_then(|at| self.messages.remove(at)) {
@@ -64,7 +69,7 @@ impl MessageQueue {
         }
     }
 
-    /// Takes out what `should_take`, in the order in which it came.
+    /// Removes and returns the messages whose duty matches `should_take`, in order of arrival.
     fn take(&mut self, should_take: impl Fn(&RunId) -> bool) -> Vec<(RunId, SignedSsvMessage)> {
         let held = std::mem::take(&mut self.messages).into_iter();
         let (taken, rest): (Vec<_>, Vec<_>) = held.partition(|(id, _)| should_take(id));
@@ -86,12 +91,14 @@ impl Default for EarlyMessages {
 }
 
 impl EarlyMessages {
-    /// Holds a message of a duty that is not there. False if this one or an older one was dropped for lack of room; a message that helps nobody needs none.
+    /// Holds a message until its duty is prepared. Returns `false` if this or an older message was dropped
+    /// for lack of room. A message that no duty will ever need is discarded, and the result is `true`.
     pub(crate) fn keep(&mut self, id: RunId, message: SignedSsvMessage, now: Slot) -> bool {
         let is_useless = if is_contract_triggered(&id) {
             self.ended.contains(&id)
         } else {
-            // A clock that has jumped ahead may come back before the slots between are prepared.
+            // An earlier slot counts as past only by the clock too: a clock that jumped ahead may be
+            // corrected, and the slots in between are prepared then.
             self.prepared == Some(id.slot)
                 || (id.slot < now && self.prepared.is_none_or(|last| id.slot < last))
         };
@@ -109,7 +116,7 @@ impl EarlyMessages {
         true
     }
 
-    /// The duties of `slot` are there, those that `is_prepared` names: their messages in the order in which they came.
+    /// Marks `slot` as prepared, and returns the held messages of the duties for which `is_prepared` holds.
     pub(crate) fn take(
         &mut self,
         slot: Slot,
@@ -117,13 +124,14 @@ impl EarlyMessages {
     ) -> Vec<(RunId, SignedSsvMessage)> {
         self.prepared = Some(slot);
         let mut ready = self.messages.take(&is_prepared);
-        // All duties up to this slot are prepared: the rest is nobody's.
+        // All duties up to this slot are prepared, so the remaining messages of those slots belong to no
+        // duty.
         self.messages.take(|id| id.slot <= slot);
         ready.extend(self.contract_triggered.take(&is_prepared));
         ready
     }
 
-    /// A duty ended.
+    /// Remembers that a registration or exit has ended, so that its late messages are not held.
     pub(crate) fn note_ended(&mut self, id: RunId) {
         if !is_contract_triggered(&id) {
             return;
@@ -134,7 +142,7 @@ impl EarlyMessages {
         }
     }
 
-    /// Messages of slots before this one leave.
+    /// Drops the held messages of all slots before `before`.
     pub(crate) fn drop_before(&mut self, before: Slot) {
         self.messages.take(|id| id.slot < before);
         self.contract_triggered.take(|id| id.slot < before);

@@ -1,8 +1,9 @@
-//! Own messages of duties other than votes and blocks. They are signed and published beside the committee's task, so that a vote never waits for
-//! them. What has become useless while it waited is not signed: round changes would otherwise feed the overload that caused them.
+//! Queues the outgoing messages of duties other than attestations and blocks. They are signed and published
+//! outside the committee's task, so that an attestation never waits for them. Messages that became obsolete
+//! in the queue are not signed: round changes would otherwise add to the overload that caused them.
 //!
-//! **Bound**: [`QUEUE_CAPACITY`] messages wait in each of four queues, and [`MAX_BURST`] are being sent. Beyond that the oldest is dropped, which the record
-//! of its duty says.
+//! **Bound**: each of the four queues holds [`QUEUE_CAPACITY`] messages, and at most [`MAX_BURST`] are being
+//! sent. A full queue drops its oldest message, and adds a warning to that duty's record.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -20,22 +21,26 @@ use crate::drops::DropReason;
 use crate::pool::Priority;
 use crate::state::ranks::Rank;
 
-/// A registration or an exit of each validator of the largest committee, and room for its aggregators.
+/// Capacity of each queue: a registration or exit for every validator of the largest committee, and as many
+/// aggregation messages.
 pub(crate) const QUEUE_CAPACITY: usize = 2 * MAX_VALIDATORS;
-/// Selection proofs and registrations that are published together. They wake this node's threads and those of its peers once, not once each.
+/// Maximum number of selection proofs and registrations published together. A burst wakes the threads of this
+/// node and its peers once, instead of once per message.
 const MAX_BURST: usize = 64;
-/// The part of a slot for which these messages give way to a vote that has begun: 1.5 s at 12 s, less than one of their rounds.
+/// The outbox yields to a committee duty for at most 1/8 of a slot (1.5 s of 12 s), which is less than a QBFT
+/// round.
 const YIELD_SLOT_DIVISOR: u64 = 8;
 
-/// The waiting messages of one committee.
+/// One committee's outgoing messages that wait to be signed and published.
 pub(crate) struct Outbox {
     context: Arc<Context>,
     broadcaster: Broadcaster,
     decided: Arc<DecidedAttestations>,
-    /// In the order in which they are emptied. First consensus and what follows it, exits and preferences. Then what can wait: an overloaded node
-    /// finishes aggregates before it begins new ones. Then the same two of lower ranks.
+    /// The queues, by priority. First urgent messages (consensus, post-consensus, exits and preferences),
+    /// then deferrable ones, so that an overloaded node finishes aggregations before it begins new ones. Then
+    /// the same two queues for lower-ranked validators.
     queues: [VecDeque<Outgoing>; 4],
-    /// One burst at a time keeps the order.
+    /// The burst that is being sent. There is only one at a time, which keeps the messages in order.
     sending: Option<JoinHandle<Sent>>,
 }
 
@@ -48,6 +53,7 @@ impl Outbox {
         Self { context, broadcaster, decided, queues: Default::default(), sending: None }
     }
 
+    /// Queues a message by its rank and urgency. If that queue is full, its oldest message is dropped.
     pub(crate) fn push(&mut self, message: Outgoing) {
         let [prompt, patient, lower_prompt, lower_patient] = &mut self.queues;
         let queue = match (message.rank == Rank::Established, message.can_wait) {
@@ -65,7 +71,8 @@ impl Outbox {
         queue.push_back(message);
     }
 
-    /// A duty has entered `round`. These duties' rounds end by the slot's clock, so the other operators have left the earlier ones too.
+    /// Drops a duty's queued QBFT messages of rounds before `round`. These duties' rounds are timed from the
+    /// start of the slot, so the other operators have left the earlier rounds too.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
         let [prompt, _, lower_prompt, _] = &mut self.queues;
@@ -78,7 +85,7 @@ impl Outbox {
         self.queues.iter_mut().for_each(|queue| queue.retain(|one| one.id != id));
     }
 
-    /// Sends nothing more of what it has.
+    /// Drops all queued messages, and aborts the burst that is being sent.
     pub(crate) fn clear(&mut self) {
         self.queues.iter_mut().for_each(VecDeque::clear);
         if let Some(sending) = self.sending.take() {
@@ -86,10 +93,12 @@ impl Outbox {
         }
     }
 
-    /// Sends the next burst, or waits for the one that is under way; `None` if there is nothing to send. A call that is cancelled loses nothing.
+    /// Sends the next burst, or waits for the one in progress. Returns `None` if there is nothing to send.
+    /// This method is cancel safe.
     pub(crate) async fn send(&mut self) -> Option<Sent> {
         if self.sending.is_none() && !self.queues.iter().all(VecDeque::is_empty) {
-            // Each message is work for the peers too, who vote at the same moment. Until then it stays where it can still be dropped.
+            // Yield to attestations: each message is also work for the peers, which attest at the same time.
+            // Meanwhile the messages stay queued, where they can still be dropped as obsolete.
             let slot_millis = self.context.clock.rules().network.slot_millis();
             self.decided.yield_to_attestations(Duration::from_millis(slot_millis / YIELD_SLOT_DIVISOR)).await;
             let (burst, broadcaster) = (self.next_burst(), self.broadcaster.clone());
@@ -101,7 +110,9 @@ impl Outbox {
         Some(sent.unwrap_or_default())
     }
 
-    /// Nothing is published before its whole burst is signed, so a burst is short unless it can wait and holds up no better rank.
+    /// Drops the messages of expired duties, and takes the next burst from the first queue that has messages.
+    /// A burst is published only when all of it is signed, so only established validators' deferrable
+    /// messages form long bursts.
     fn next_burst(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {

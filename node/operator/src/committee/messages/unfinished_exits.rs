@@ -1,10 +1,12 @@
-//! Own partial signatures of exits that have no quorum, kept to be sent again. An exit never expires, and a signature that a peer missed in a
-//! partition or a restart would otherwise be missing for ever.
+//! Keeps our partial signatures of voluntary exits that lack a quorum, in order to send them again. An exit
+//! never expires, and a peer that missed our signature in a partition or a restart would otherwise never get
+//! it.
 //!
-//! Other clients penalise a repetition while they remember the first message, and every message of the exit that we send or relay renews that
-//! memory. So ours is repeated only after a silence of [`PEER_MEMORY`], or when it is [`OVERDUE`].
+//! Other clients penalise a repeated message while they remember the first, and every message of the exit
+//! that we send or relay renews that memory. So we repeat ours only after a silence of [`PEER_MEMORY`], or
+//! when it is [`OVERDUE`].
 //!
-//! **Bound**: one message for each exit duty that runs.
+//! **Bound**: one message for each running exit duty.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,36 +18,42 @@ use types::RunnerRole;
 use crate::committee::messages::broadcast::Outgoing;
 use crate::committee::{Committee, RunId};
 
-/// 100 slots of 12 s. The Go node remembers 34, Anchor 64.
+/// Time after which peers have forgotten an exit's messages: 100 slots of 12 s. The Go node remembers 34
+/// slots, and Anchor 64.
 const PEER_MEMORY: Duration = Duration::from_mins(20);
-/// When we end the silence ourselves. By then it has been long enough for the other members too, and they follow.
+/// Silence after which we repeat our message first. It exceeds [`PEER_MEMORY`], so the other operators then
+/// repeat theirs too.
 const PAUSE: Duration = Duration::from_mins(21);
-/// One peer that replays a message can prevent every silence. So long after our own last message, the exit is worth a penalty.
+/// Time after our last message at which we repeat it despite a penalty. Otherwise a single peer that replays
+/// a message could prevent every silence.
 const OVERDUE: Duration = Duration::from_hours(1);
 
+/// Our partial signature messages for the voluntary exits of one committee that have no quorum yet.
 #[derive(Default)]
 pub(crate) struct UnfinishedExits {
     waiting: BTreeMap<RunId, Unfinished>,
-    /// The others may have made a quorum before our own message is sent.
+    /// Exits that have a quorum. The other operators may reach it before our message is sent.
     complete: BTreeSet<RunId>,
 }
 
+/// Our partial signature message for one exit, and the times that decide when it is repeated.
 struct Unfinished {
     message: Unsigned,
     sent: Instant,
-    /// When a message of this exit was last sent or heard.
+    /// When any operator's message for this exit was last sent or received.
     last: Instant,
-    /// Another member has ended a silence in which peers forgot our message.
+    /// Whether another operator's message ended a silence long enough for peers to forget ours.
     is_prompted: bool,
 }
 
 impl UnfinishedExits {
+    /// Records that our message for an exit was sent, and keeps it for repetition.
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
         self.waiting.insert(id, Unfinished { message, sent: now, last: now, is_prompted: false });
     }
 
-    /// A message of a duty was accepted, and so relayed.
+    /// Records that a message for this duty was received, and so relayed to peers.
     pub(crate) fn note_received(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
@@ -54,14 +62,15 @@ impl UnfinishedExits {
         }
     }
 
-    /// The validator's signature is complete.
+    /// Records that an exit's signature is recombined, so that our message is not repeated. Ignores other
+    /// duties.
     pub(crate) fn finished(&mut self, id: &RunId) {
         if id.role() == RunnerRole::VoluntaryExit {
             self.complete.insert(*id);
         }
     }
 
-    /// The message that is most due, if any is. Those that are not `is_wanted` are forgotten.
+    /// Returns the most overdue message, if any is due. Forgets exits that are complete or no longer wanted.
     pub(crate) fn next_due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
@@ -72,7 +81,8 @@ impl UnfinishedExits {
 }
 
 impl Committee {
-    /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide limit allows it.
+    /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide limit allows
+    /// it.
     pub(crate) fn repeat_exits(&mut self) {
         let is_wanted = |id: &RunId| {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };

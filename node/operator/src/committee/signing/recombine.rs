@@ -18,8 +18,9 @@ use crate::state::ranks::Rank;
 const ISOLATION_EPOCHS: u64 = 64;
 
 impl Interpreter {
-    /// Isolates the committee if `input` reports a signature that failed to verify, because the search for the bad
-    /// partial signature delays a whole batch. Lower-ranked validators do not count: they are in no shared batch.
+    /// Isolates the committee if `input` reports a signature that failed to verify, because the search for
+    /// the bad partial signature delays a whole batch. Lower-ranked validators do not count: they are in no
+    /// shared batch.
     pub(crate) fn note_bad_signatures(
         &mut self,
         slot: Slot,
@@ -34,8 +35,8 @@ impl Interpreter {
         }
     }
 
-    /// Recombines and verifies signatures in the background. A committee duty's lower-ranked validators get their
-    /// own batch, because their owners can register shares that never recombine.
+    /// Recombines and verifies signatures in the background. A committee duty's lower-ranked validators get
+    /// their own batch, because their owners can register shares that never recombine.
     pub(crate) fn recombine(&self, run: &mut Run, stage: Stage, mut tasks: Vec<RecombineTask>) {
         let is_lower = |task: &mut RecombineTask| {
             run.id.role() == RunnerRole::Committee && run.duty.lower_ranked.contains(&task.id.validator)
@@ -51,8 +52,8 @@ impl Interpreter {
 
     /// Starts one job for each batch of `tasks`. Only established validators share batches with other duties.
     ///
-    /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators from
-    /// the first result that it receives.
+    /// Pre-consensus signatures stay in one batch, because the runner determines the selected aggregators
+    /// from the first result that it receives.
     fn recombine_at_rank(&self, rank: Rank, run: &mut Run, stage: Stage, tasks: Vec<RecombineTask>) {
         let batches = if stage == Stage::Pre { vec![tasks] } else { split_by_root(tasks) };
         let id = run.id;
@@ -84,8 +85,8 @@ impl Interpreter {
     }
 }
 
-/// Splits tasks into one batch per signing root, so that attestations (one root from Electra on) need not wait
-/// for sync committee messages. With more than [`MAX_SEPARATE_ROOTS`] roots, all stay in one batch.
+/// Splits tasks into one batch per signing root, so that attestations (one root from Electra on) need not
+/// wait for sync committee messages. With more than [`MAX_SEPARATE_ROOTS`] roots, all stay in one batch.
 fn split_by_root(tasks: Vec<RecombineTask>) -> Vec<Vec<RecombineTask>> {
     let roots: BTreeSet<_> = tasks.iter().map(|task| task.id.root).collect();
     if roots.len() > MAX_SEPARATE_ROOTS { vec![tasks] } else { group_by(tasks, |task| task.id.root) }

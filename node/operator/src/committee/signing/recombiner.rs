@@ -1,4 +1,4 @@
-//! From partial signatures to whole ones, on the crypto pool.
+//! Recombines partial signatures into full signatures and verifies them, on the crypto pool.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -12,34 +12,36 @@ use types::CommitteeId;
 use crate::batching::batcher::Batcher;
 use crate::pool::{CryptoPool, Priority};
 
-/// Roots that are worked on one by one; with more of them the shared batch saves more than the order gains.
+/// Maximum number of signing roots that get a batch each. With more roots, one shared batch saves more time
+/// than finishing the first root early gains.
 pub(crate) const MAX_SEPARATE_ROOTS: usize = 2;
 
-/// Signatures of one duty to be put together.
+/// The partial signatures of one duty that are to be recombined, with the keys to verify them.
 pub(crate) struct RecombineJob {
     pub committee: CommitteeId,
     pub keys: Arc<CommitteeKeys>,
     pub tasks: Vec<RecombineTask>,
 }
 
-/// Recombines and verifies, at once or together with what else comes soon: many signatures of one root are verified for little more than one.
+/// Recombines and verifies signatures, either at once or in a batch with other deferrable duties. Verifying
+/// many signatures of one root costs little more than verifying one.
 pub(crate) struct Recombiner {
     worker: RecombineWorker,
     gathered: Batcher<RecombineJob, Vec<Recombined>>,
 }
 
 impl Recombiner {
-    /// `pause` is how long duties that can wait are batched.
+    /// Starts the batching task. `pause` is how long it collects the jobs of deferrable duties.
     pub(crate) fn start(worker: RecombineWorker, pause: Duration) -> Self {
-        let patient = worker.clone();
+        let batching = worker.clone();
         let gathered = Batcher::start(pause, move |all| {
-            let worker = patient.clone();
+            let worker = batching.clone();
             async move { worker.recombine(all, Priority::Later).await.unwrap_or_default() }
         });
         Self { worker, gathered }
     }
 
-    /// The whole signatures of one duty; `None` while the node stops.
+    /// Returns the recombined signatures of one duty, or `None` during shutdown.
     pub(crate) async fn recombine(
         &self,
         parts: RecombineJob,
@@ -54,12 +56,12 @@ impl Recombiner {
     }
 }
 
-/// Does the mathematics.
+/// Runs the BLS recombination and verification of a batch on the crypto pool.
 #[derive(Clone)]
 pub(crate) struct RecombineWorker {
     pool: CryptoPool,
     coefficients: Arc<CoefficientCaches>,
-    /// How many signatures each batch had.
+    /// The number of signatures in each batch so far, for tests.
     #[cfg(test)]
     pub batches: Arc<Mutex<Vec<usize>>>,
 }
@@ -74,7 +76,7 @@ impl RecombineWorker {
         }
     }
 
-    /// The signatures of each duty, in their order; `None` while the node stops.
+    /// Returns the recombined signatures of each job, in order, or `None` during shutdown.
     pub(crate) async fn recombine(
         &self,
         all: Vec<RecombineJob>,
@@ -84,8 +86,9 @@ impl RecombineWorker {
         self.pool.run_at(priority, move || worker.recombine_isolating_failures(&all)).await.ok()
     }
 
-    /// A batch stops looking for the good parts of an operator with many bad ones. That must not cost another committee its quorum, so a
-    /// committee in which something fails is judged again by itself.
+    /// Recombines all jobs in one batch. If several committees have failures, repeats their failed jobs one
+    /// committee at a time: a batch stops searching for the valid partial signatures of an operator with many
+    /// invalid ones, and that must not cost another committee its quorum.
     fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
         let mut results = self.batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
@@ -103,6 +106,7 @@ impl RecombineWorker {
         results
     }
 
+    /// Recombines and verifies the signatures of all these jobs together, blocking the thread.
     fn batch(&self, all: &[&RecombineJob]) -> Vec<Vec<Recombined>> {
         let tasks: Vec<_> =
             all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
@@ -115,24 +119,27 @@ impl RecombineWorker {
     }
 }
 
-/// Whether a signature did not verify.
-pub(crate) fn has_failure(results: &[Recombined]) -> bool {
+/// Returns `true` if any recombined signature failed to verify.
+fn has_failure(results: &[Recombined]) -> bool {
     results.iter().any(|one| one.result.is_err())
 }
 
-/// Caches of Lagrange coefficients, lent to whoever recombines, so that no lock is held over mathematics.
+/// A pool of Lagrange coefficient caches. Each batch borrows one, so that no lock is held during BLS
+/// arithmetic.
 ///
-/// **Bound**: [`Self::CAPACITY`] caches are kept; each is bounded itself.
+/// **Bound**: at most [`Self::CAPACITY`] caches are kept, and each cache is bounded itself.
 #[derive(Default)]
 struct CoefficientCaches(Mutex<Vec<CoefficientCache>>);
 
 impl CoefficientCaches {
     const CAPACITY: usize = 8;
 
+    /// Borrows a cache from the pool, or creates an empty one.
     fn take(&self) -> CoefficientCache {
         self.0.lock().pop().unwrap_or_default()
     }
 
+    /// Returns a cache to the pool, or drops it if the pool is full.
     fn give_back(&self, cache: CoefficientCache) {
         let mut kept = self.0.lock();
         if kept.len() < Self::CAPACITY {

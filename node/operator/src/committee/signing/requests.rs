@@ -82,16 +82,17 @@ impl Interpreter {
     }
 }
 
-/// Adds a warning to a validator duty's record if its partial signature was withheld for a reason that has one.
+/// Adds a warning to a validator duty's record if its partial signature was withheld for a reason that has
+/// one.
 fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
     if let Some(warning) = signature.err().and_then(Withheld::warning) {
         context.ledger.update_record(slot, duty, |record| warn(record, warning));
     }
 }
 
-/// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's task
-/// runs. An exit never expires, and the reasons for a refusal are temporary: a share's waiting period, a failed
-/// database write, or an outage of the remote signer.
+/// Signs a voluntary exit, and retries once per epoch while the exit is still requested and the committee's
+/// task runs. An exit never expires, and the reasons for a refusal are temporary: a share's waiting period, a
+/// failed database write, or an outage of the remote signer.
 async fn sign_exit(
     context: &Context,
     mailbox: &WeakMailbox,

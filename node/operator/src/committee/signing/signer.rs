@@ -1,5 +1,5 @@
-//! The operator's only access to validator key shares. It applies the signing guards, and calls the vault off the
-//! async threads, because the vault waits for the disk and does BLS arithmetic.
+//! The operator's only access to validator key shares. It applies the signing guards, and calls the vault off
+//! the async threads, because the vault waits for the disk and does BLS arithmetic.
 //!
 //! This file has the guards' queries and the signer's status. [`attestations`] and [`objects`] sign, and
 //! [`database`] has the other reads and writes of the slashing protection database.
@@ -29,17 +29,17 @@ use crate::safety::slowness::{SLOW, SigningTimes};
 use crate::safety::waits::CallTimer;
 use crate::state::directory::Directory;
 
+pub(crate) use attestations::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 pub(crate) use database::ShareWatermarks;
 
-/// How often per slot a committee duty checks whether the execution client has verified its head.
-pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
-/// A committee duty waits at most a third of a slot for its head to be verified.
-pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
-
+/// This operator's share of each of a duty's validators.
+pub(crate) type Shares = Arc<HashMap<ValidatorIndex, vault::Signer>>;
+/// A partial signature from the vault, or the vault's reason for refusing it.
+type VaultResult = Result<vault::Signed, vault::Refused>;
 /// A signing request of any duty but the committee duty, with the shares that it may use.
-pub(crate) type SignJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, ShareRequest);
+pub(crate) type SignJob = (Shares, ShareRequest);
 /// The signing request of a decided committee duty, with the shares that it may use.
-pub(crate) type AttestationJob = (Arc<HashMap<ValidatorIndex, vault::Signer>>, SignRequest);
+pub(crate) type AttestationJob = (Shares, SignRequest);
 /// A partial signature, or the reason why it was withheld.
 pub(crate) type SignResult = Result<SignatureBytes, Withheld>;
 
@@ -63,8 +63,8 @@ pub(crate) struct Signer {
 }
 
 impl Signer {
-    /// Creates a signer. `watch` knows the validators under doppelganger observation, and `freshness` whether the
-    /// registry is recent enough to sign by.
+    /// Creates a signer. `watch` knows the validators under doppelganger observation, and `freshness` whether
+    /// the registry is recent enough to sign by.
     pub(crate) fn new(
         vault: Arc<Vault>,
         clock: Arc<SlotClock>,
@@ -77,13 +77,14 @@ impl Signer {
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
-    /// Enables the slashing brake: nothing slashable is signed for a validator in `directory` whose owner it stops.
+    /// Enables the slashing brake: nothing slashable is signed for a validator in `directory` whose owner it
+    /// stops.
     pub(crate) fn with_owners_of(self, directory: Arc<ArcSwap<Directory>>) -> Self {
         Self { directory, ..self }
     }
 
-    /// Enables the guards that need beacon nodes: nothing slashable is signed for a slot that they know to be in
-    /// the future, and nothing for a head that they have not verified.
+    /// Enables the guards that need beacon nodes: nothing slashable is signed for a slot that they know to be
+    /// in the future, and nothing for a head that they have not verified.
     pub(crate) fn with_time_of(self, beacon: BeaconNodes) -> Self {
         Self { beacon: Some(beacon), ..self }
     }
@@ -108,12 +109,14 @@ impl Signer {
         SigningHorizon::at(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns the latest slot for which a recorded consensus start is believed. Later ones stem from a wrong clock.
+    /// Returns the latest slot for which a recorded consensus start is believed. Later ones stem from a wrong
+    /// clock.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
         clock_check::reach(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
-    /// Returns `true` if the chain confirms that `slot` has begun or is near, so it is not due to a wrong clock.
+    /// Returns `true` if the chain confirms that `slot` has begun or is near, so it is not due to a wrong
+    /// clock.
     pub(crate) fn is_witnessed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
         self.horizon().includes(slot)
@@ -125,8 +128,8 @@ impl Signer {
         self.beacon.as_ref().is_some_and(|beacon| beacon.is_unverified(head))
     }
 
-    /// Returns `true` unless the validator has moved here and its former operators could still sign on another
-    /// branch. `source` is the source epoch of an attestation, and `None` for a block.
+    /// Returns `true` unless the validator has moved here and its former operators could still sign on
+    /// another branch. `source` is the source epoch of an attestation, and `None` for a block.
     fn is_handed_over(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_target(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.allow(signer, (slot, source), last_target))
@@ -142,7 +145,8 @@ impl Signer {
         self.vault.open_floors(Certainty::OpenTime)
     }
 
-    /// Returns how many shares keep a strict source watermark until a beacon node reports the justified epoch.
+    /// Returns how many shares keep a strict source watermark until a beacon node reports the justified
+    /// epoch.
     pub(crate) fn shares_awaiting_source(&self) -> usize {
         self.vault.open_floors(Certainty::OpenSource)
     }
@@ -171,14 +175,16 @@ impl Signer {
         })
     }
 
-    /// Returns `true` if recording and signing were slow enough during the last `within` to explain a late duty.
+    /// Returns `true` if recording and signing were slow enough during the last `within` to explain a late
+    /// duty.
     pub(crate) fn is_slow(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW))
     }
 }
 
-/// Maps a refusal of the vault to a duty's failure reason, keeping remote signer failures apart from the rest.
+/// Maps a refusal of the vault to a duty's failure reason, keeping remote signer failures apart from the
+/// rest.
 const fn to_withheld(why: vault::Refused) -> Withheld {
     let is_remote = matches!(why, vault::Refused::SignerDown | vault::Refused::SignerRefused);
     if is_remote { Withheld::SignerFailed } else { Withheld::Refused }

@@ -33,7 +33,8 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
     }
     let data = AttestationData::of_vote(&vote, slot, CommitteeIndex(0));
     let mut asked = questions();
-    // Only then the node is asked for its own view: the committee may have decided on a head that nobody else knows.
+    // Only then the node is asked for its own view: the committee may have decided on a head that nobody else
+    // knows.
     assert!(asked.remove(2).contains("attestation_data"));
     asked.sort();
     assert!(

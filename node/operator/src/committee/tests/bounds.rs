@@ -1,4 +1,5 @@
-//! Promise 5: the bounds of a committee's mailbox and of its early messages; and that its task leaves no duty open.
+//! Promise 5: the bounds of a committee's mailbox and of its early messages; and that its task leaves no duty
+//! open.
 
 use futures::FutureExt;
 use tokio::task::unconstrained;

@@ -1,4 +1,5 @@
-//! The slashing brake: the node follows its committee, and withholds the attestations and blocks of one owner.
+//! The slashing brake: the node follows its committee, and withholds the attestations and blocks of one
+//! owner.
 
 use duty::runner::{ShareObject, ShareRequest, ShareTask};
 use duty::{SignRequest, SigningObject, SigningTask, Stage, Withheld};
@@ -58,7 +59,8 @@ async fn it_hides_no_failure_of_another_owner() {
     assert_eq!(reasons.map(|reason| run.take_first_result(duty::End::Failed(reason))), [false, true]);
 }
 
-/// Why each is withheld: the attestation, the sync committee message, the block and the RANDAO reveal of a validator.
+/// Why each is withheld: the attestation, the sync committee message, the block and the RANDAO reveal of a
+/// validator.
 async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withheld>> {
     let (slot, signer) = (world.slot, &world.context.signer);
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own)), (NEIGHBOUR, neighbour())]));

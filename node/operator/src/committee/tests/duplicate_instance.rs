@@ -1,5 +1,5 @@
-//! Two live nodes with one operator's key, over real gossip: the first message of the other one that this node did not make itself is
-//! recognised, and from then on nothing more is said.
+//! Two live nodes with one operator's key, over real gossip: the first message of the other one that this
+//! node did not make itself is recognised, and from then on nothing more is said.
 
 use beacon::{Validator, ValidatorStatus};
 use types::{
@@ -291,7 +291,8 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     assert_eq!(asked.await.unwrap(), questions);
     assert_eq!(*world.context.identity.duplicate_detector().presence().borrow(), Presence::Active);
     assert!(!world.context.identity.duplicate_detector().has_detected(), "its own words are no other copy's");
-    // The clock may turn out to have been ahead: what is written down for a slot to come silences the committee until then.
+    // The clock may turn out to have been ahead: what is written down for a slot to come silences the
+    // committee until then.
     assert_eq!(world.vault.last_consensus().unwrap(), None);
 }
 

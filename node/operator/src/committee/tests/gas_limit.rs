@@ -63,7 +63,8 @@ async fn signed(world: &mut World, run: RunId) -> u64 {
         .unwrap()
 }
 
-/// Otherwise a liar and the nodes that once followed would keep a value alive that no honest operator has any more.
+/// Otherwise a liar and the nodes that once followed would keep a value alive that no honest operator has any
+/// more.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_followed_in_one_duty_does_not_help_a_liar_in_the_next() {
     let mut world = World::new().await;

@@ -1,4 +1,5 @@
-//! Once a block is decided, no other is asked for: a beacon node that has the block of a slot refuses to build another.
+//! Once a block is decided, no other is asked for: a beacon node that has the block of a slot refuses to
+//! build another.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

@@ -1,4 +1,5 @@
-//! The leader's block as an operator sees it that leads the second round. The slot is far ahead, so no time passes in it.
+//! The leader's block as an operator sees it that leads the second round. The slot is far ahead, so no time
+//! passes in it.
 
 use duty::runner::Fetched;
 use journal::{BlockFault, BlockRecord, Flaw};

@@ -1,4 +1,5 @@
-//! An exit that the others completed without this operator: the chain knows of it, and nobody sends partial signatures again.
+//! An exit that the others completed without this operator: the chain knows of it, and nobody sends partial
+//! signatures again.
 
 use beacon::{Validator, ValidatorStatus};
 use duty::collector::SignatureId;

@@ -1,5 +1,5 @@
-//! One committee's task with everything around it real but the beacon node: a vault, a network, keys. The test stands where the
-//! mailbox is, so only requests for blocks wait for time.
+//! One committee's task with everything around it real but the beacon node: a vault, a network, keys. The
+//! test stands where the mailbox is, so only requests for blocks wait for time.
 
 mod aggregated;
 mod blamed;
@@ -511,8 +511,8 @@ impl Witness {
         }
     }
 
-    /// Everything that comes before sentinels that are published last, one after the other has arrived: gossip may change the order of
-    /// messages that are under way together.
+    /// Everything that comes before sentinels that are published last, one after the other has arrived:
+    /// gossip may change the order of messages that are under way together.
     async fn before_sentinels(&mut self, world: &World) -> Vec<SignedSsvMessage> {
         let mut heard = Vec::new();
         for sentinel in [b"first".as_slice(), b"second", b"third"] {

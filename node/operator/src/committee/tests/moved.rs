@@ -1,4 +1,5 @@
-//! A validator that came from other operators: nothing slashable is signed for it while they may be on another branch.
+//! A validator that came from other operators: nothing slashable is signed for it while they may be on
+//! another branch.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! A validator under observation: the node follows its committee, withholds its own signature, and believes the committee's quorum.
+//! A validator under observation: the node follows its committee, withholds its own signature, and believes
+//! the committee's quorum.
 
 use duty::collector::SignatureId;
 use duty::{Recombined, Stage, Withheld};
@@ -16,7 +17,8 @@ pub(super) fn watching() -> DoppelgangerWatch {
     watch
 }
 
-/// Runs a duty in which this node withholds its signature: it takes part in consensus and signs nothing, and the books say why.
+/// Runs a duty in which this node withholds its signature: it takes part in consensus and signs nothing, and
+/// the books say why.
 pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &str, warning: &str) {
     let mut witness = Witness::of(&mut world).await;
     let signed = run(&mut world).await;

@@ -1,4 +1,5 @@
-//! A registry that is too old: the node follows its committee, and signs nothing that a validator's next operators may sign too.
+//! A registry that is too old: the node follows its committee, and signs nothing that a validator's next
+//! operators may sign too.
 
 use duty::runner::{ShareObject, ShareRequest, ShareTask};
 use duty::{Stage, Withheld};
@@ -26,7 +27,8 @@ async fn it_signs_again_when_the_contract_is_read() {
     assert!(run(&mut world).await[0].signature.is_ok());
 }
 
-/// The value of a proposal names the slot of its duty; the block in it may be of a later one, and is a block of that slot for the chain.
+/// The value of a proposal names the slot of its duty; the block in it may be of a later one, and is a block
+/// of that slot for the chain.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_is_of_its_own_slot_whatever_the_duty() {
     let world = World::new().await;

@@ -1,4 +1,5 @@
-//! Promise 2: nothing is published before what it commits us to is on disk, and a failed write stops the signer.
+//! Promise 2: nothing is published before what it commits us to is on disk, and a failed write stops the
+//! signer.
 
 use std::sync::atomic::Ordering;
 

@@ -1,4 +1,5 @@
-//! An owner's new fee recipient: registered for the slot that all operators know, once the directory has the block of the event.
+//! An owner's new fee recipient: registered for the slot that all operators know, once the directory has the
+//! block of the event.
 
 use beacon::{Validator, ValidatorStatus};
 use registry::{BlockRef, RecipientChange};

@@ -33,7 +33,8 @@ pub(super) fn own_validator(world: &World) -> OwnValidator {
     }
 }
 
-/// Begins a duty of the world's validator that is signed without consensus, as the schedule does. `plan` puts it among its kind.
+/// Begins a duty of the world's validator that is signed without consensus, as the schedule does. `plan` puts
+/// it among its kind.
 pub(super) async fn begin_signing(
     world: &mut World,
     role: BeaconRole,

@@ -1,4 +1,5 @@
-//! Committees that vote in one slot share commits, verifications and requests, and a bad one costs the others nothing.
+//! Committees that vote in one slot share commits, verifications and requests, and a bad one costs the others
+//! nothing.
 
 use crypto::{bls, shamir};
 use duty::RecombineTask;
@@ -21,7 +22,8 @@ pub(super) const COUNT: u8 = 8;
 /// The validator of the committee that a test spoils.
 const BAD: ValidatorIndex = ValidatorIndex(103);
 
-/// A validator with a committee of its own. All committees have the world's operators; the first has the world's name too.
+/// A validator with a committee of its own. All committees have the world's operators; the first has the
+/// world's name too.
 pub(super) struct Voter {
     pub index: ValidatorIndex,
     pub committee: CommitteeId,
@@ -94,7 +96,8 @@ pub(super) struct Slate {
 }
 
 impl Slate {
-    /// Committees whose votes have begun. The share of `unarmed` cannot sign, and `apart` has had a bad signature before.
+    /// Committees whose votes have begun. The share of `unarmed` cannot sign, and `apart` has had a bad
+    /// signature before.
     async fn begun(count: u8, unarmed: Option<ValidatorIndex>, apart: Option<ValidatorIndex>) -> Self {
         Self::ranked(count, unarmed, apart, |_| Rank::Established).await
     }
@@ -144,7 +147,8 @@ impl Slate {
         Self { world, node, voters, mailboxes, before }
     }
 
-    /// One committee after the other decides, and so many other operators sign; one of them lies about the validator `lied_of`.
+    /// One committee after the other decides, and so many other operators sign; one of them lies about the
+    /// validator `lied_of`.
     pub(super) async fn decide(&self, signers: usize, lied_of: Option<ValidatorIndex>) {
         let world = &self.world;
         let others = || members().into_iter().filter(|operator| *operator != world.own);

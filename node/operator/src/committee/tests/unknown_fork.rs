@@ -51,7 +51,8 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
     }
 }
 
-/// The record of a vote that is due when the beacon node has Heze from this epoch on, and how many votes wait for their start.
+/// The record of a vote that is due when the beacon node has Heze from this epoch on, and how many votes wait
+/// for their start.
 async fn vote_under(heze: u64) -> (journal::DutyRecord, usize) {
     let (records, votes) = prepare_a_vote(&world_under(heze).await).await;
     (records.into_iter().find(|record| record.role == journal::DutyRole::Attester).unwrap(), votes)
@@ -73,7 +74,8 @@ pub(super) async fn prepare_a_vote(world: &World) -> (Vec<journal::DutyRecord>, 
         AttesterDuties { dependent_root: Root::ZERO, execution_optimistic: false, duties: vec![duty] };
     let duty_cache = DutyCache::default();
     duty_cache.put_attesters(context.clock.rules().network.epoch_of(slot), [VALIDATOR].into(), duties);
-    // The committee ends its duties with the last sender to its mailbox: the schedule must outlive the look at the ledger.
+    // The committee ends its duties with the last sender to its mailbox: the schedule must outlive the look
+    // at the ledger.
     let mut schedule = schedule(world, duty_cache);
     let votes = schedule.prepare(slot).await;
     let records = context.ledger.of_slot(slot).unwrap();

@@ -1,4 +1,5 @@
-//! A committee of four on the main network, before Gloas. Operator 1 leads the first round, operator 2 the second.
+//! A committee of four on the main network, before Gloas. Operator 1 leads the first round, operator 2 the
+//! second.
 
 use types::BeaconFork;
 use types::rules::NetworkRules;

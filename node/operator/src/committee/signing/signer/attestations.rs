@@ -1,6 +1,6 @@
 //! Signs attestations and sync committee messages: first the guards, then slashing protection, then BLS.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,9 +8,12 @@ use duty::{SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use types::{BeaconRole, Root, Slot, ValidatorIndex};
 use vault::{AttestationRequest, Vault};
 
-use super::{
-    AttestationJob, MAX_VERIFICATION_POLLS, Signer, VERIFICATION_POLLS_PER_SLOT, log_refusals, to_withheld,
-};
+use super::{AttestationJob, Shares, Signer, VaultResult, log_refusals, to_withheld};
+
+/// How often per slot a committee duty checks whether the execution client has verified its head.
+pub(crate) const VERIFICATION_POLLS_PER_SLOT: u64 = 120;
+/// A committee duty waits at most a third of a slot for its head to be verified.
+pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
 
 impl Signer {
     /// Returns `true` if our beacon nodes know the request's head or target block only optimistically.
@@ -23,8 +26,8 @@ impl Signer {
         blocks.into_iter().any(|block| self.is_unverified(block))
     }
 
-    /// Waits up to a third of a slot for the request's head and target to be verified. An optimistic beacon node
-    /// may announce a block just before a healthy one has verified it.
+    /// Waits up to a third of a slot for the request's head and target to be verified. An optimistic beacon
+    /// node may announce a block just before a healthy one has verified it.
     pub(crate) async fn wait_until_verified(&self, request: &SignRequest) {
         let pause =
             Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
@@ -54,49 +57,37 @@ impl Signer {
         answers
     }
 
-    /// Splits a request into the tasks that may be signed now, and the results of those that a guard withholds.
-    fn apply_attestation_guards(
-        &self,
-        request: SignRequest,
-        signers: &HashMap<ValidatorIndex, vault::Signer>,
-    ) -> (SignRequest, Vec<Signed>) {
+    /// Splits a request into the tasks that may be signed now, and the results of those that a guard
+    /// withholds.
+    fn apply_attestation_guards(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
         let (slot, is_unverified) = (request.slot, self.has_unverified(&request));
-        let is_covered = |task: &SigningTask| {
-            signers
-                .get(&task.validator)
-                .is_none_or(|signer| self.freshness.covers_validator(slot, &signer.validator))
-        };
-        let is_braked = |task: &SigningTask| {
-            signers.get(&task.validator).is_some_and(|signer| self.is_braked(&signer.validator))
-        };
-        let why = |task: &SigningTask| match task.object {
-            SigningObject::Attestation(_) if is_braked(task) => Some(Withheld::SlashingBrake),
-            SigningObject::Attestation(_) | SigningObject::SyncMessage(_) if is_unverified => {
+        let guard = |validator, source| {
+            let signer = signers.get(&validator);
+            if signer.is_some_and(|signer| self.is_braked(&signer.validator)) {
+                Some(Withheld::SlashingBrake)
+            } else if is_unverified {
                 Some(Withheld::HeadUnverified)
-            }
-            SigningObject::Attestation(_) if !is_covered(task) => Some(Withheld::RegistryTooOld),
-            SigningObject::Attestation(data)
-                if !self.is_handed_over(signers.get(&task.validator), slot, Some(data.source.epoch)) =>
-            {
+            } else if signer.is_some_and(|signer| !self.freshness.covers_validator(slot, &signer.validator)) {
+                Some(Withheld::RegistryTooOld)
+            } else if !self.is_handed_over(signer, slot, Some(source)) {
                 Some(Withheld::HeldAfterMove)
+            } else {
+                (!self.watch.is_safe(validator)).then_some(Withheld::Doppelganger)
             }
-            SigningObject::Attestation(_) if !self.watch.is_safe(task.validator) => {
-                Some(Withheld::Doppelganger)
-            }
-            SigningObject::Attestation(_) | SigningObject::SyncMessage(_) => None,
         };
+        // Sync committee messages are not slashable, so only an unverified head withholds them.
+        let sync_guard = is_unverified.then_some(Withheld::HeadUnverified);
         let (mut tasks, mut withheld) = (Vec::new(), Vec::new());
         for task in request.tasks {
-            match why(&task) {
+            let (role, why) = match task.object {
+                SigningObject::Attestation(data) => {
+                    (BeaconRole::Attester, guard(task.validator, data.source.epoch))
+                }
+                SigningObject::SyncMessage(_) => (BeaconRole::SyncCommittee, sync_guard),
+            };
+            match why {
                 None => tasks.push(task),
-                Some(why) => withheld.push(Signed {
-                    validator: task.validator,
-                    role: match task.object {
-                        SigningObject::Attestation(_) => BeaconRole::Attester,
-                        SigningObject::SyncMessage(_) => BeaconRole::SyncCommittee,
-                    },
-                    signature: Err(why),
-                }),
+                Some(why) => withheld.push(Signed { validator: task.validator, role, signature: Err(why) }),
             }
         }
         (SignRequest { tasks, ..request }, withheld)
@@ -130,10 +121,8 @@ fn sign_with_vault(vault: &Vault, now: Slot, jobs: &[AttestationJob]) -> Vec<(us
     for ((slot, block), (members, keys)) in by_block {
         let answers = vault.sign_sync_messages(slot, block, &keys);
         log_refusals("sync committee messages", &answers);
-        signed.extend(members.into_iter().zip(answers).map(|((job, validator), answer)| {
-            let signature = answer.map(|signed| signed.signature).map_err(to_withheld);
-            (job, Signed { validator, role: BeaconRole::SyncCommittee, signature })
-        }));
+        let answers = members.into_iter().zip(answers);
+        signed.extend(answers.map(|(member, answer)| to_signed(member, BeaconRole::SyncCommittee, answer)));
     }
     signed
 }
@@ -145,8 +134,6 @@ fn sign_attestations(
     attesters: Vec<JobValidator>,
     requests: &[AttestationRequest],
 ) -> Vec<(usize, Signed)> {
-    let answer =
-        |(job, validator), signature| (job, Signed { validator, role: BeaconRole::Attester, signature });
     let (mut permitted, mut permits, mut signed) = (Vec::new(), Vec::new(), Vec::new());
     let answers = vault.permit_attestations(now, requests);
     log_refusals("attestations", &answers);
@@ -156,14 +143,15 @@ fn sign_attestations(
                 permitted.push(validator);
                 permits.push(permit);
             }
-            Err(why) => signed.push(answer(validator, Err(to_withheld(why)))),
+            Err(why) => signed.push(to_signed(validator, BeaconRole::Attester, Err(why))),
         }
     }
-    let signature =
-        |made: Result<vault::Signed, vault::Refused>| made.map(|made| made.signature).map_err(to_withheld);
-    let signatures = vault.sign_many(permits).into_iter().map(signature);
-    signed.extend(
-        permitted.into_iter().zip(signatures).map(|(validator, signature)| answer(validator, signature)),
-    );
+    let answers = permitted.into_iter().zip(vault.sign_many(permits));
+    signed.extend(answers.map(|(attester, answer)| to_signed(attester, BeaconRole::Attester, answer)));
     signed
+}
+
+/// Converts the vault's answer for one validator into the runner's type, paired with the index of its job.
+fn to_signed((job, validator): JobValidator, role: BeaconRole, answer: VaultResult) -> (usize, Signed) {
+    (job, Signed { validator, role, signature: answer.map(|signed| signed.signature).map_err(to_withheld) })
 }

@@ -23,7 +23,8 @@ impl ShareWatermarks {
     /// Counts the shares whose source watermark is above the chain's `source`, or whose target watermark is
     /// further ahead of `epoch` than any waiting period explains.
     pub(crate) fn count_blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
-        // A waiting share is not blocked while the chain justifies: the source will have advanced when it signs.
+        // A waiting share is not blocked while the chain justifies: the source will have advanced when it
+        // signs.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
             watermarks.source > source && (watermarks.target < epoch || source.next() < epoch)
         };
@@ -41,8 +42,8 @@ impl ShareWatermarks {
 }
 
 impl Signer {
-    /// Records in one write that this node joins these consensus instances of `slot`, and returns the answers in
-    /// order. The result is empty if the write failed: then the node must send no consensus message. With
+    /// Records in one write that this node joins these consensus instances of `slot`, and returns the answers
+    /// in order. The result is empty if the write failed: then the node must send no consensus message. With
     /// `used_reach`, the same write also records the slot as used, like [`Self::record_slot`].
     pub(crate) async fn begin_consensus(
         &self,
@@ -66,8 +67,8 @@ impl Signer {
         }
     }
 
-    /// Records `slot` as used ([`Vault::record_slot`]), and returns `false` if the write failed. The database then
-    /// refuses all writes until it recovers, so no consensus begins and nothing slashable is signed.
+    /// Records `slot` as used ([`Vault::record_slot`]), and returns `false` if the write failed. The database
+    /// then refuses all writes until it recovers, so no consensus begins and nothing slashable is signed.
     pub(crate) async fn record_slot(&self, slot: Slot, reach: u64) -> bool {
         let (vault, _wait) = (Arc::clone(&self.vault), self.waits.begin());
         let written = tokio::task::spawn_blocking(move || vault.record_slot(slot, reach)).await;
@@ -77,8 +78,8 @@ impl Signer {
         matches!(written, Ok(Ok(())))
     }
 
-    /// Returns, for each committee, the last slot in which this operator joined the committee duty's consensus.
-    /// The result is empty if the database cannot be read.
+    /// Returns, for each committee, the last slot in which this operator joined the committee duty's
+    /// consensus. The result is empty if the database cannot be read.
     pub(crate) async fn last_committee_duty_slots(&self, committees: Vec<CommitteeId>) -> Vec<Option<Slot>> {
         let reach = self.latest_plausible_slot();
         self.read_or_default(move |vault| {

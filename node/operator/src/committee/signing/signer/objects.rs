@@ -1,5 +1,5 @@
-//! Signs blocks and all objects other than attestations and sync committee messages. Of these, only blocks are
-//! slashable and need a slashing protection permit.
+//! Signs blocks and all objects other than attestations and sync committee messages. Of these, only blocks
+//! are slashable and need a slashing protection permit.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use duty::runner::{AggregateObject, ShareObject, ShareTask};
 use types::Slot;
 use vault::{BlockRequest, Object, ObjectRequest, Vault};
 
-use super::{SignJob, SignResult, Signer, log_refusals, to_withheld};
+use super::{SignJob, SignResult, Signer, VaultResult, log_refusals, to_withheld};
 use crate::pool::Priority;
 use crate::safety::doppelganger::withheld_role;
 
@@ -19,13 +19,10 @@ impl Signer {
         tokio::task::spawn_blocking(work).await.unwrap_or_default().pop().unwrap_or_default()
     }
 
-    /// Makes the partial signatures of many deferrable duties. Signatures of one root share its hash-to-curve.
-    pub(crate) async fn sign_batch(
-        &self,
-        requests: Vec<SignJob>,
-        priority: Priority,
-    ) -> Vec<Vec<SignResult>> {
-        let work = self.signing_work(requests);
+    /// Makes the partial signatures of many deferrable duties. Signatures of one root share its
+    /// hash-to-curve.
+    pub(crate) async fn sign_batch(&self, jobs: Vec<SignJob>, priority: Priority) -> Vec<Vec<SignResult>> {
+        let work = self.signing_work(jobs);
         match &self.pool {
             Some(pool) => pool.run_at(priority, work).await.unwrap_or_default(),
             None => tokio::task::spawn_blocking(work).await.unwrap_or_default(),
@@ -38,7 +35,7 @@ impl Signer {
         let heads =
             requests.iter().flat_map(|(_, request)| &request.tasks).filter_map(|task| task.object.head());
         let unverified: Vec<_> = heads.filter(|head| self.is_unverified(*head)).collect();
-        let (watch, freshness, signer) = (self.watch.clone(), self.freshness.clone(), self.clone());
+        let signer = self.clone();
         let mut moved = Vec::new();
         for (signers, request) in &requests {
             let is_held = |task: &&ShareTask| {
@@ -56,21 +53,22 @@ impl Signer {
             }
             // The decided block may be of a later slot than its duty.
             if let ShareObject::Block(header) = &task.object
-                && !freshness.covers_validator(duty.max(header.slot), &task.public_key)
+                && !signer.freshness.covers_validator(duty.max(header.slot), &task.public_key)
             {
                 return Some(Withheld::RegistryTooOld);
             }
             if matches!(task.object, ShareObject::Block(_)) && moved.contains(&task.validator) {
                 return Some(Withheld::HeldAfterMove);
             }
-            let is_held_back = withheld_role(&task.object).is_some() && !watch.is_safe(task.validator);
+            let is_held_back = withheld_role(&task.object).is_some() && !signer.watch.is_safe(task.validator);
             is_held_back.then_some(Withheld::Doppelganger)
         };
         move || sign_with_vault(&vault, withheld, now, &requests)
     }
 }
 
-/// Signs each task for which `withheld` gives no reason. Returns one result for each task of each job, in order.
+/// Signs each task for which `withheld` gives no reason. Returns one result for each task of each job, in
+/// order.
 fn sign_with_vault(
     vault: &Vault,
     withheld: impl Fn(&ShareTask, Slot) -> Option<Withheld>,
@@ -113,11 +111,7 @@ fn sign_with_vault(
 }
 
 /// Obtains a slashing protection permit for each block, and signs those that got one.
-fn sign_blocks(
-    vault: &Vault,
-    now: Slot,
-    blocks: &[BlockRequest],
-) -> Vec<Result<vault::Signed, vault::Refused>> {
+fn sign_blocks(vault: &Vault, now: Slot, blocks: &[BlockRequest]) -> Vec<VaultResult> {
     let sign = |permit| vault.sign_many(vec![permit]).pop().unwrap_or(Err(vault::Refused::NotArmed));
     vault.permit_blocks(now, blocks).into_iter().map(|permit| permit.and_then(sign)).collect()
 }
@@ -129,13 +123,11 @@ fn to_vault_object(object: &ShareObject) -> Option<Object> {
         ShareObject::Randao(epoch) => Object::Randao(*epoch),
         ShareObject::SlotSelection(slot) => Object::SlotSelection(*slot),
         ShareObject::SyncSelection(data) => Object::SyncSelection(*data),
-        ShareObject::Aggregate(AggregateObject::Phase0(aggregate)) => Object::Aggregate(aggregate.clone()),
-        ShareObject::Aggregate(AggregateObject::Electra(aggregate)) => {
-            Object::AggregateElectra(aggregate.clone())
-        }
-        ShareObject::Aggregate(AggregateObject::Gloas(aggregate)) => {
-            Object::AggregateGloas(aggregate.clone())
-        }
+        ShareObject::Aggregate(aggregate) => match aggregate.clone() {
+            AggregateObject::Phase0(aggregate) => Object::Aggregate(aggregate),
+            AggregateObject::Electra(aggregate) => Object::AggregateElectra(aggregate),
+            AggregateObject::Gloas(aggregate) => Object::AggregateGloas(aggregate),
+        },
         ShareObject::Envelope(envelope) => Object::Envelope(*envelope),
         ShareObject::PayloadAttestation(data) => Object::PayloadAttestation(*data),
         ShareObject::Preferences(preferences) => Object::Preferences(*preferences),
