@@ -49,7 +49,7 @@ impl AttestationDataCache {
         let last = self.last.load();
         last.as_deref()
             .filter(|data| data.slot < slot && epoch(data.slot) == epoch(slot))
-            .map(|data| self.committee_duty_record(data, slot))
+            .map(|data| self.to_beacon_vote(data, slot))
     }
 
     /// Returns the source epoch of this epoch's attestations, once a beacon node has provided data for it.
@@ -70,11 +70,11 @@ impl AttestationDataCache {
         head_source: Option<NodeId>,
         note: &ErrorRecorder<'_>,
     ) -> Option<AnyBeaconVote> {
-        self.get(slot, head_source, note).await.as_ref().map(|data| self.committee_duty_record(data, slot))
+        self.get(slot, head_source, note).await.as_ref().map(|data| self.to_beacon_vote(data, slot))
     }
 
     /// Converts attestation data to a beacon vote. From Gloas on, the vote includes the data's `index`.
-    fn committee_duty_record(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
+    fn to_beacon_vote(&self, data: &AttestationData, slot: Slot) -> AnyBeaconVote {
         let beacon =
             BeaconVote { block_root: data.beacon_block_root, source: data.source, target: data.target };
         let is_gloas = self.clock.rules().forks_at(slot).beacon.is_gloas();

@@ -57,8 +57,8 @@ impl BlockSummary {
         let facts = PayloadFacts::with_payload(block, payload);
         // Before Gloas a blinded block may come from a builder, which names itself as fee recipient and pays
         // the proposer in a transaction. No builder names the zero address, so only that is conclusive.
-        let is_telling = |named: &Address| !block.is_blinded() || *named == Address::ZERO;
-        Self { parent: facts.parent, payee: facts.fee_recipient.filter(is_telling) }
+        let names_payee = |named: &Address| !block.is_blinded() || *named == Address::ZERO;
+        Self { parent: facts.parent, payee: facts.fee_recipient.filter(names_payee) }
     }
 
     /// Summarises a block from our beacon node. Returns `None` for aggregates.

@@ -111,9 +111,9 @@ mod tests {
             count.set(count.get() + 1);
             ready(count.get() >= known)
         };
-        let is_out = publish_or_confirm(ready(answer), knows, || ready(count.get() < polls)).await;
-        assert!(is_out.is_ok() || is_out == answer);
-        (is_out.is_ok(), count.get())
+        let is_published = publish_or_confirm(ready(answer), knows, || ready(count.get() < polls)).await;
+        assert!(is_published.is_ok() || is_published == answer);
+        (is_published.is_ok(), count.get())
     }
 
     /// Only the leader's beacon node has the rest of a local block that was decided in its blinded form; it

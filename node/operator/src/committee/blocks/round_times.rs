@@ -35,9 +35,9 @@ pub struct RoundTimes {
 impl RoundTimes {
     /// Returns the timing for a slot of `fork` in which messages from a quorum had arrived after
     /// `quorum_millis`.
-    pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_heard: u64) -> Self {
+    pub fn of(rules: &NetworkRules, fork: BeaconFork, quorum_millis: u64) -> Self {
         let slot = rules.slot_millis();
-        let hop = quorum_heard.max(slot / MIN_HOP_SLOT_DIVISOR);
+        let hop = quorum_millis.max(slot / MIN_HOP_SLOT_DIVISOR);
         Self { round: rules.timeouts.proposer_ms, due: rules.votes_due_millis(fork), hop, slot }
     }
 

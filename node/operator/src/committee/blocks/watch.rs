@@ -53,7 +53,7 @@ pub(crate) struct BlockWatch {
     committee: Arc<Committee>,
     heard: Heard,
     /// When messages from a quorum of operators had arrived, in milliseconds after the start of the slot.
-    quorum_heard: Option<u64>,
+    quorum_millis: Option<u64>,
     /// Set while this operator leads the first round and has received nothing from the second round's leader.
     is_only_leader: Arc<AtomicBool>,
     own_block: OwnBlock,
@@ -80,7 +80,7 @@ impl BlockWatch {
             validator: Arc::clone(directory.own(&key)?),
             committee: Arc::clone(directory.committee(scope.committee)?),
             heard: Heard::default(),
-            quorum_heard: None,
+            quorum_millis: None,
             is_only_leader: Arc::default(),
             own_block: OwnBlock::Missing,
             first_built: None,
@@ -105,7 +105,7 @@ impl BlockWatch {
     /// back.
     pub(crate) fn filter_input(&mut self, input: Input, votes: &DecidedAttestations) -> Option<Input> {
         let objection = if let Input::Message(message) = &input {
-            self.hear(message)
+            self.note_message(message)
         } else if let Input::Fetched(Some(fetched)) = &input {
             BlockSummary::of_fetched(fetched).and_then(|claims| self.check_our_block(claims, votes))
         } else {
@@ -160,7 +160,7 @@ impl BlockWatch {
             held: self.held.as_ref().map(|(held, _)| *held),
             is_overdue: self.is_overdue,
             now: self.now(),
-            times: RoundTimes::of(&rules.network, fork, self.quorum_heard.unwrap_or(0)),
+            times: RoundTimes::of(&rules.network, fork, self.quorum_millis.unwrap_or(0)),
         };
         match first.verdict() {
             Verdict::Stay if first.depends_on_time() => {
@@ -214,14 +214,14 @@ impl BlockWatch {
 
     /// Records a message. If it is another operator's first-round proposal, returns the objection to its
     /// block.
-    fn hear(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
+    fn note_message(&mut self, message: &SignedSsvMessage) -> Option<Objection> {
         let signers = message.operator_ids.iter().copied().filter(|one| self.committee.members.contains(one));
         self.heard.alive.extend(signers.clone());
         if self.heard.alive.contains(&self.leader(Round::FIRST.next())) {
             self.is_only_leader.store(false, Ordering::Relaxed);
         }
-        if self.quorum_heard.is_none() && self.thresholds().has_quorum(self.heard.alive.len()) {
-            self.quorum_heard = Some(self.now());
+        if self.quorum_millis.is_none() && self.thresholds().has_quorum(self.heard.alive.len()) {
+            self.quorum_millis = Some(self.now());
         }
         let data = Some(&message.ssv_message).filter(|message| message.msg_type == MsgType::Consensus)?;
         let QbftMessage { msg_type, round, .. } = QbftMessage::from_ssz_bytes(&data.data).ok()?;

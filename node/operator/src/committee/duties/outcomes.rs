@@ -41,7 +41,9 @@ impl Context {
     pub(crate) fn record_run_result(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
-            && !self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)).is_own
+            && !self
+                .attribute_failure(reason, slot, self.ledger.committee_duty_record(slot, committee))
+                .is_own
         {
             self.guards.quorums.record_no_decision(committee, slot);
         }
@@ -90,23 +92,23 @@ impl Context {
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
             End::Failed(reason) => {
-                Some(self.failure(reason, slot, self.ledger.committee_duty_record(slot, committee)))
+                Some(self.attribute_failure(reason, slot, self.ledger.committee_duty_record(slot, committee)))
             }
         };
         self.guards.results.note(slot, committee, failure);
     }
 
     /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
-    fn failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> Failure {
+    fn attribute_failure(&self, reason: FailureReason, slot: Slot, committee: CommitteeId) -> Failure {
         let Some(record) = self.ledger.committee_duty_record(slot, committee) else {
             return Failure { slow: self.slow_dependency(reason, slot, None, false), ..Failure::own(reason) };
         };
         let DutyRecord { operators, leader, heard, micros, .. } = &record;
         let is_other = |operator: &OperatorId| *operator != self.identity.id;
-        let is_of_the_head =
+        let is_about_head =
             matches!(reason, FailureReason::SubmissionRefused | FailureReason::HeadUnverified);
         let tolerated = operators.len().saturating_sub(record.quorum().unwrap_or(0));
-        if let Some(leader) = leader.filter(|leader| is_of_the_head && is_other(leader)) {
+        if let Some(leader) = leader.filter(|leader| is_about_head && is_other(leader)) {
             return Failure {
                 is_own: false,
                 missing: vec![leader],
@@ -114,7 +116,7 @@ impl Context {
                 ..Failure::own(reason)
             };
         }
-        let has_spoken = |operator: &OperatorId| match micros.decided {
+        let has_participated = |operator: &OperatorId| match micros.decided {
             Some(_) => heard.post_signatures.contains_key(operator),
             // Any message counts: an overdue duty is checked just as a new round begins, so the other
             // operators' round changes may still be in transit.
@@ -124,10 +126,10 @@ impl Context {
         missing.retain(|operator| is_other(operator) && !has_participated(operator));
         // Without a quorum of operators, more speed would not have helped. Only a slow CPU or remote signer
         // can still be the cause then, because they make this node read the other operators' messages late.
-        let is_hopeless = !reason.is_own() && missing.len() > tolerated;
-        let slow = self.slow_dependency(reason, slot, Some(&record), is_hopeless);
+        let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
+        let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
-        if reason.is_own() || slow.is_some() || (!is_hopeless && self.signer.is_slow(since_the_slot)) {
+        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.is_slow(since_the_slot)) {
             return Failure { slow, ..Failure::own(reason) };
         }
         Failure { is_own: false, missing, ..Failure::own(reason) }
@@ -140,7 +142,7 @@ impl Context {
         reason: FailureReason,
         slot: Slot,
         record: Option<&DutyRecord>,
-        is_hopeless: bool,
+        lacks_quorum: bool,
     ) -> Option<SlowParty> {
         let (now, lag) = (self.micros_since(slot), self.guards.lag());
         let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
@@ -155,7 +157,7 @@ impl Context {
                 record.waits.beacon_node.or_else(|| since(record.micros.asked))
             };
         }
-        if is_hopeless {
+        if lacks_quorum {
             waited = Waited { cpu: waited.cpu, remote_signer: waited.remote_signer, ..Waited::default() };
         }
         SlowParty::of(reason, waited, lag, self.clock.rules().network.slot_millis())

@@ -12,7 +12,7 @@ use types::RunnerRole;
 
 use crate::clock::unix_millis;
 use crate::committee::consensus::timers::Timer;
-use crate::committee::gas_limit::poll::{GasPoll, Next};
+use crate::committee::gas_limit::poll::{GasPoll, PollAction};
 use crate::committee::gas_limit::search::GasSearch;
 use crate::committee::{Committee, CommitteeEvent, RunId};
 
@@ -76,7 +76,7 @@ impl Committee {
         while let Some((action, draft)) =
             self.gas_poll(id).and_then(|poll| Some((poll.next()?, poll.draft())))
         {
-            let Next::Search(root) = action else {
+            let PollAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;
                 continue;
             };

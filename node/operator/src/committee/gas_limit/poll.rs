@@ -72,7 +72,7 @@ enum Stage {
 
 /// What the committee's task should do as a result of a gas poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Next {
+pub(crate) enum PollAction {
     /// At least f + 1 other operators sign the same root as this node's draft: sign it now.
     SignDefault,
     /// At least f + 1 other operators sign this different root: search for the gas limit behind it.
@@ -85,7 +85,7 @@ pub(crate) struct GasPoll {
     draft: Draft,
     stage: Stage,
     /// Whether the draft has a configured gas limit, which is signed without waiting.
-    is_set: bool,
+    is_configured: bool,
     thresholds: Thresholds,
     /// The roots signed by each other operator. Only committee members have an entry.
     roots: BTreeMap<OperatorId, BTreeSet<Root>>,
@@ -98,7 +98,7 @@ impl GasPoll {
         Self {
             draft,
             stage: Stage::Prepared,
-            is_set: false,
+            is_configured: false,
             thresholds: Thresholds::of_size(members.len()),
             roots: others.map(|member| (*member, BTreeSet::new())).collect(),
             searched: BTreeSet::new(),
@@ -109,7 +109,7 @@ impl GasPoll {
     /// recipient, which matters more than that setting, so the operator additionally signs those of f + 1
     /// others. Returns `None` for a registration, which can be signed only once.
     pub(crate) fn with_configured_limit(self) -> Option<Self> {
-        matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_set: true, ..self })
+        matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
 
     /// Returns the message that this node signs unless it adopts another gas limit.
@@ -146,8 +146,8 @@ impl GasPoll {
 
     /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
     pub(crate) fn begin(&mut self) -> bool {
-        self.advance(Stage::Prepared, if self.is_set { Stage::Signed } else { Stage::Waiting })
-            && !self.is_set
+        self.advance(Stage::Prepared, if self.is_configured { Stage::Signed } else { Stage::Waiting })
+            && !self.is_configured
     }
 
     /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
@@ -165,7 +165,7 @@ impl GasPoll {
     }
 
     /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
-    pub(crate) fn next(&mut self) -> Option<Next> {
+    pub(crate) fn next(&mut self) -> Option<PollAction> {
         if !matches!(self.stage, Stage::Waiting | Stage::Signed) {
             return None;
         }
@@ -176,9 +176,9 @@ impl GasPoll {
         if let Some(root) = all.find(|root| *root != ours && is_backed(root) && !self.searched.contains(root))
         {
             self.searched.insert(root);
-            return Some(Next::Search(root));
+            return Some(PollAction::Search(root));
         }
-        (is_backed(&ours) && self.stop_waiting()).then_some(Next::SignDefault)
+        (is_backed(&ours) && self.stop_waiting()).then_some(PollAction::SignDefault)
     }
 
     /// Takes the gas limit that a [`PollAction::Search`] found, and returns `true` if it is to be signed now.
@@ -226,7 +226,7 @@ mod tests {
         poll
     }
 
-    fn sign(poll: &mut GasPoll, signers: impl IntoIterator<Item = u64>, root: Root) -> Option<Next> {
+    fn sign(poll: &mut GasPoll, signers: impl IntoIterator<Item = u64>, root: Root) -> Option<PollAction> {
         signers.into_iter().for_each(|signer| poll.count(OperatorId(signer), root));
         poll.next()
     }
@@ -237,7 +237,7 @@ mod tests {
             let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
             assert!(!poll.follow(OTHER));
-            assert_eq!(sign(&mut poll, [size], root), Some(Next::Search(root)));
+            assert_eq!(sign(&mut poll, [size], root), Some(PollAction::Search(root)));
             assert_eq!(poll.next(), None);
             assert!(poll.follow(OTHER) && !poll.stop_waiting());
         }
@@ -247,7 +247,7 @@ mod tests {
     fn the_default_is_signed_as_soon_as_enough_others_sign_it() {
         let mut poll = begun(registration(), 4);
         assert_eq!(sign(&mut poll, [2], registration().root()), None);
-        assert_eq!(sign(&mut poll, [3], registration().root()), Some(Next::SignDefault));
+        assert_eq!(sign(&mut poll, [3], registration().root()), Some(PollAction::SignDefault));
         assert!(poll.next().is_none() && !poll.stop_waiting());
     }
 
@@ -257,7 +257,7 @@ mod tests {
             let mut poll = begun(draft, 7);
             assert!(poll.stop_waiting());
             let root = draft.root_with(OTHER);
-            assert_eq!(sign(&mut poll, 2..=4, root), Some(Next::Search(root)));
+            assert_eq!(sign(&mut poll, 2..=4, root), Some(PollAction::Search(root)));
             assert_eq!(poll.follow(OTHER), is_signed_anew);
             assert_eq!(sign(&mut poll, 5..=7, draft.root_with(45_000_000)), None);
         }
@@ -266,11 +266,11 @@ mod tests {
     #[test]
     fn what_was_signed_for_another_block_counts_when_we_see_that_block() {
         let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with(OTHER));
-        assert_eq!(sign(&mut poll, [2, 3], root), Some(Next::Search(root)));
+        assert_eq!(sign(&mut poll, [2, 3], root), Some(PollAction::Search(root)));
         assert!(!poll.follow(OTHER));
         poll.renew(&begun(preferences(2), 4));
         assert!(poll.next().is_none() && poll.begin());
-        assert_eq!(poll.next(), Some(Next::Search(root)));
+        assert_eq!(poll.next(), Some(PollAction::Search(root)));
         assert!(poll.follow(OTHER));
     }
 

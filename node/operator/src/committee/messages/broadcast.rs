@@ -72,8 +72,8 @@ impl Broadcaster {
             sent.extend(self.sign(all.by_ref().take(MESSAGES_PER_JOB).collect(), priority).await);
         }
         let messages: Vec<_> = sent.iter().map(|(id, _, message)| (id.slot, message)).collect();
-        for ((id, scope, message), is_out) in sent.iter().zip(self.publish(messages, can_wait).await) {
-            if is_out {
+        for ((id, scope, message), is_published) in sent.iter().zip(self.publish(messages, can_wait).await) {
+            if is_published {
                 ledger.record_message(id.slot, self.committee, message, self.context.micros_since(id.slot));
             } else {
                 self.context.note_warning(*scope, Warning::NotPublished);
@@ -136,7 +136,7 @@ impl Broadcaster {
         }
         let mut outcomes = self.context.network.publish_all(encoded, can_wait).await.into_iter();
         let committee = self.committee;
-        let mut is_out = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
+        let mut is_published = |slot: Slot| match outcomes.next().unwrap_or(Err(PublishError::Stopped)) {
             Ok(_) => true,
             // A decided message is identical whichever operator builds it, so a peer has published it first.
             Err(PublishError::Duplicate) => {
@@ -150,7 +150,7 @@ impl Broadcaster {
                 false
             }
         };
-        slots.into_iter().map(|slot| slot.is_some_and(&mut is_out)).collect()
+        slots.into_iter().map(|slot| slot.is_some_and(&mut is_published)).collect()
     }
 
     /// Returns the gossip topic and the wire encoding of an outgoing message, or logs why it has none.

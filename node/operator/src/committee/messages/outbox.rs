@@ -76,8 +76,8 @@ impl Outbox {
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
         let [prompt, _, lower_prompt, _] = &mut self.queues;
-        give_up(prompt, &self.context, is_stale);
-        give_up(lower_prompt, &self.context, is_stale);
+        drop_stale(prompt, &self.context, is_stale);
+        drop_stale(lower_prompt, &self.context, is_stale);
     }
 
     /// Drops the messages of a duty that was cancelled.
@@ -116,7 +116,7 @@ impl Outbox {
     fn next_burst(&mut self) -> Vec<Outgoing> {
         let (rules, now) = (&self.context.clock.rules().network, self.context.clock.slot());
         for queue in &mut self.queues {
-            give_up(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
+            drop_stale(queue, &self.context, |one| is_over(rules, one.id.role(), one.id.slot, now));
         }
         let next = self
             .queues
@@ -127,7 +127,7 @@ impl Outbox {
     }
 }
 
-fn give_up(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
+fn drop_stale(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
     queue.retain(|one| {
         let is_stale = is_stale(one);
         if is_stale {

@@ -43,21 +43,21 @@ struct Unfinished {
     /// When any operator's message for this exit was last sent or received.
     last: Instant,
     /// Whether another operator's message ended a silence long enough for peers to forget ours.
-    is_prompted: bool,
+    is_silence_broken: bool,
 }
 
 impl UnfinishedExits {
     /// Records that our message for an exit was sent, and keeps it for repetition.
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
-        self.waiting.insert(id, Unfinished { message, sent: now, last: now, is_prompted: false });
+        self.waiting.insert(id, Unfinished { message, sent: now, last: now, is_silence_broken: false });
     }
 
     /// Records that a message for this duty was received, and so relayed to peers.
     pub(crate) fn note_received(&mut self, id: &RunId) {
         if let Some(exit) = self.waiting.get_mut(id) {
             let now = Instant::now();
-            exit.is_prompted |= exit.last + PEER_MEMORY <= now;
+            exit.is_silence_broken |= exit.last + PEER_MEMORY <= now;
             exit.last = now;
         }
     }
@@ -75,8 +75,9 @@ impl UnfinishedExits {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
         let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
-        let (id, exit) = self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_prompted, due_at(exit)))?;
-        (exit.is_prompted || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
+        let (id, exit) =
+            self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_silence_broken, due_at(exit)))?;
+        (exit.is_silence_broken || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))
     }
 }
 
