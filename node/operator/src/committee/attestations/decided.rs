@@ -20,7 +20,7 @@ use types::beacon::AttestationData;
 use types::{Root, Slot};
 
 /// Number of slots remembered. Aggregates are requested in the slot of their attestations or soon after.
-const SLOTS: usize = 8;
+const MAX_SLOTS: usize = 8;
 
 /// The attestation data and head block that a committee decided in one slot.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -52,7 +52,7 @@ impl DecidedAttestations {
         };
         let mut by_slot = self.by_slot.lock();
         by_slot.insert(request.slot, DecidedAttestation { attestation, head, ended: None });
-        while by_slot.len() > SLOTS {
+        while by_slot.len() > MAX_SLOTS {
             by_slot.pop_first();
         }
     }
@@ -61,7 +61,7 @@ impl DecidedAttestations {
     pub(crate) fn begin(&self, slot: Slot) {
         self.in_flight.send_modify(|slots| {
             slots.insert(slot, Instant::now());
-            while slots.len() > SLOTS {
+            while slots.len() > MAX_SLOTS {
                 slots.pop_first();
             }
         });
@@ -118,7 +118,7 @@ mod tests {
         let (waited, ()) = tokio::join!(votes.wait_until_ended(Slot(1)), async { votes.end(Slot(1)) });
         assert_eq!(waited, ());
         (1..100).for_each(|slot| votes.begin(Slot(slot)));
-        assert_eq!(votes.in_flight.borrow().len(), SLOTS);
+        assert_eq!(votes.in_flight.borrow().len(), MAX_SLOTS);
     }
 
     #[tokio::test]

@@ -25,7 +25,7 @@ const MAX_BATCH_SIZE: usize = 256;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ConsensusKey {
     /// The committee's ID, or for a single validator's duty the [`validator_record_id`].
-    pub voice: CommitteeId,
+    pub record_id: CommitteeId,
     pub role: RunnerRole,
     pub slot: Slot,
 }
@@ -35,14 +35,14 @@ impl ConsensusKey {
     /// validator, because several validators of a committee may aggregate in the same slot.
     pub(crate) fn of(slot: Slot, committee: CommitteeId, id: &MessageId) -> Self {
         let role = id.role();
-        let voice = if role.is_committee_role() { committee } else { voice(committee, id) };
-        Self { voice, role, slot }
+        let record_id = if role.is_committee_role() { committee } else { validator_record_id(committee, id) };
+        Self { record_id, role, slot }
     }
 }
 
 /// Returns the ID under which one validator's consensus is recorded: a hash of the committee ID and the
 /// validator's key, stored where a committee ID would be.
-fn voice(committee: CommitteeId, id: &MessageId) -> CommitteeId {
+fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
     let digest = Sha256::new().chain_update(committee.0).chain_update(id.executor()).finalize();
     CommitteeId(digest.into())
 }
@@ -61,7 +61,7 @@ pub(crate) async fn record_starts_ahead(
     let (keys, duties): (Vec<_>, Vec<_>) = speaking
         .map(|(committee, duty)| {
             let key = ConsensusKey::of(slot, committee, &duty.id().message_id);
-            ((key.voice, key.role), duty)
+            ((key.record_id, key.role), duty)
         })
         .unzip();
     if keys.is_empty() && used_reach.is_none() {
@@ -104,7 +104,7 @@ async fn write_batches(signer: Signer, mut requests: mpsc::Receiver<Request>) {
             by_slot.entry(request.0.slot).or_default().push(request);
         }
         for (slot, requests) in by_slot {
-            let keys = requests.iter().map(|(key, _)| (key.voice, key.role)).collect();
+            let keys = requests.iter().map(|(key, _)| (key.record_id, key.role)).collect();
             let answers = signer.begin_consensus(keys, slot, None).await;
             for (place, (key, answer)) in requests.into_iter().enumerate() {
                 let begun = answers.get(place).copied();
@@ -141,15 +141,15 @@ mod tests {
     use types::{DomainType, PublicKeyBytes};
 
     #[test]
-    fn validators_speak_for_themselves_and_a_committee_with_one_voice() {
+    fn consensus_is_recorded_per_validator_and_once_for_a_committee_duty() {
         let (committee, domain) = (CommitteeId([3; 32]), DomainType([0, 0, 4, 2]));
         let of = |role, key| {
             let id = MessageId::validator(domain, role, &PublicKeyBytes([key; 48]));
-            ConsensusKey::of(Slot(9), committee, &id).voice
+            ConsensusKey::of(Slot(9), committee, &id).record_id
         };
         assert_ne!(of(RunnerRole::Aggregator, 1), of(RunnerRole::Aggregator, 2));
         assert_ne!(of(RunnerRole::Proposer, 1), committee);
         let id = MessageId::committee(domain, RunnerRole::Committee, &committee);
-        assert_eq!(ConsensusKey::of(Slot(9), committee, &id).voice, committee);
+        assert_eq!(ConsensusKey::of(Slot(9), committee, &id).record_id, committee);
     }
 }

@@ -55,12 +55,12 @@ impl Outbox {
 
     /// Queues a message by its rank and urgency. If that queue is full, its oldest message is dropped.
     pub(crate) fn push(&mut self, message: Outgoing) {
-        let [prompt, patient, lower_prompt, lower_patient] = &mut self.queues;
+        let [urgent, deferrable, lower_urgent, lower_deferrable] = &mut self.queues;
         let queue = match (message.rank == Rank::Established, message.can_wait) {
-            (true, false) => prompt,
-            (true, true) => patient,
-            (false, false) => lower_prompt,
-            (false, true) => lower_patient,
+            (true, false) => urgent,
+            (true, true) => deferrable,
+            (false, false) => lower_urgent,
+            (false, true) => lower_deferrable,
         };
         if queue.len() >= QUEUE_CAPACITY
             && let Some(oldest) = queue.pop_front()
@@ -75,9 +75,9 @@ impl Outbox {
     /// start of the slot, so the other operators have left the earlier rounds too.
     pub(crate) fn drop_rounds_before(&mut self, id: RunId, round: Round) {
         let is_stale = |one: &Outgoing| one.id == id && one.round().is_some_and(|own| own < round);
-        let [prompt, _, lower_prompt, _] = &mut self.queues;
-        drop_stale(prompt, &self.context, is_stale);
-        drop_stale(lower_prompt, &self.context, is_stale);
+        let [urgent, _, lower_urgent, _] = &mut self.queues;
+        drop_stale(urgent, &self.context, is_stale);
+        drop_stale(lower_urgent, &self.context, is_stale);
     }
 
     /// Drops the messages of a duty that was cancelled.
