@@ -41,9 +41,7 @@ impl Context {
     pub(crate) fn record_run_result(&self, run: &Run, end: End) {
         let (slot, committee) = (run.id.slot, run.scope.committee);
         if let End::Failed(reason @ (FailureReason::NoProposal | FailureReason::NotDecided)) = end
-            && !self
-                .attribute_failure(reason, slot, self.ledger.committee_duty_record(slot, committee))
-                .is_own
+            && !self.attribute_failure(reason, slot, committee).is_own
         {
             self.guards.quorums.record_no_decision(committee, slot);
         }
@@ -91,9 +89,7 @@ impl Context {
             // The registry is up to date, so the refusal means that the validator is leaving this operator.
             End::Failed(FailureReason::RegistryTooOld) if !self.freshness.age().is_too_old() => return,
             End::Submitted => None,
-            End::Failed(reason) => {
-                Some(self.attribute_failure(reason, slot, self.ledger.committee_duty_record(slot, committee)))
-            }
+            End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
         };
         self.guards.results.note(slot, committee, failure);
     }

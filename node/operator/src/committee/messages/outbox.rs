@@ -127,6 +127,7 @@ impl Outbox {
     }
 }
 
+/// Drops the queued messages that match `is_stale`, and records each drop in the ledger and the metrics.
 fn drop_stale(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl Fn(&Outgoing) -> bool) {
     queue.retain(|one| {
         let is_stale = is_stale(one);
