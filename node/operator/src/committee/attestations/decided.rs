@@ -109,7 +109,7 @@ mod tests {
     use futures::FutureExt;
 
     #[tokio::test]
-    async fn aggregators_wait_for_votes_that_are_under_way_and_for_no_others() {
+    async fn aggregators_wait_for_attestations_in_progress_and_for_no_others() {
         let votes = DecidedAttestations::default();
         assert_eq!(votes.wait_until_ended(Slot(1)).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn other_duties_give_way_to_votes_until_they_end_and_for_a_bounded_time() {
+    async fn other_duties_yield_to_attestations_until_they_end_and_for_a_bounded_time() {
         let (votes, hour) = (DecidedAttestations::default(), Duration::from_secs(3_600));
         assert_eq!(votes.yield_to_attestations(hour).now_or_never(), Some(()), "nobody votes");
         votes.begin(Slot(1));

@@ -72,7 +72,7 @@ mod tests {
     const AROUND_GLOAS: [Slot; 2] = [Slot(319), Slot(320)];
 
     #[test]
-    fn votes_and_aggregates_are_due_earlier_from_gloas_on() {
+    fn attestations_and_aggregates_are_due_earlier_from_gloas_on() {
         let rules = gloas_chain(10);
         let roles = [RunnerRole::Committee, RunnerRole::Aggregator, RunnerRole::Proposer];
         let due = AROUND_GLOAS.map(|slot| roles.map(|role| due_millis(&rules, role, slot)));

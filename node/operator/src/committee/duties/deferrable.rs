@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn votes_and_blocks_never_wait() {
+    fn attestations_and_blocks_never_wait() {
         for stage in [Stage::Pre, Stage::Post] {
             assert!(!can_wait(RunnerRole::Committee, stage) && !can_wait(RunnerRole::Proposer, stage));
         }

@@ -113,15 +113,15 @@ mod tests {
     use super::*;
     use crate::state::ranks::tests::committee;
 
-    fn while_two_vote() -> Precedence {
+    fn while_two_attest() -> Precedence {
         let precedence = Precedence::default();
         precedence.begin(Slot(5), [committee(1), committee(2)].into(), 12_000);
         precedence
     }
 
     #[tokio::test(start_paused = true)]
-    async fn lower_ranks_go_on_with_the_last_established_vote() {
-        let precedence = while_two_vote();
+    async fn lower_ranks_go_on_with_the_last_established_attestation() {
+        let precedence = while_two_attest();
         let mut waiting = Box::pin(precedence.acquire(Rank::Unproven));
         assert!(precedence.acquire(Rank::Established).now_or_never().is_some());
         for (slot, number) in [(5, 1), (4, 2), (5, 2)] {
@@ -132,8 +132,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_vote_that_hangs_holds_them_for_a_second() {
-        let (precedence, began) = (while_two_vote(), Instant::now());
+    async fn an_attestation_that_hangs_holds_them_for_a_second() {
+        let (precedence, began) = (while_two_attest(), Instant::now());
         precedence.acquire(Rank::Last).await;
         precedence.acquire(Rank::Last).await;
         assert_eq!(began.elapsed(), Duration::from_secs(1));

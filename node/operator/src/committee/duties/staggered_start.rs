@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn thousands_of_registrations_begin_in_portions_and_a_block_at_once() {
+    async fn thousands_of_registrations_begin_in_batches_and_a_block_at_once() {
         const COUNT: usize = 3_000;
         let (sender, mut events) = mpsc::channel(8);
         let mailbox = Mailbox::new(sender);

@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn it_takes_one_more_than_may_lie_and_neither_we_nor_strangers_count() {
+    fn it_takes_one_more_than_may_lie_and_neither_we_nor_non_members_count() {
         for (size, faulty) in [(4, 1), (7, 2), (10, 3), (13, 4)] {
             let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);

@@ -12,7 +12,7 @@ use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
 
 /// A block that comes close to the votes is the head for some beacon nodes, and not yet for others.
 #[tokio::test(flavor = "multi_thread")]
-async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() {
+async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     let node = beacon_node(public(50)).await;
     let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
@@ -48,7 +48,7 @@ async fn aggregates_are_of_the_decided_vote_whatever_the_own_beacon_node_sees() 
 
 /// What another committee was given before these votes were submitted cannot contain them.
 #[tokio::test(flavor = "multi_thread")]
-async fn an_answer_from_before_the_own_votes_is_not_shared() {
+async fn an_answer_from_before_our_attestations_is_not_shared() {
     let node = beacon_node(public(50)).await;
     let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();

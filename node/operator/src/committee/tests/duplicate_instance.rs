@@ -411,7 +411,7 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn one_member_alone_does_not_make_a_standby_report_a_vote() {
+async fn one_member_alone_does_not_make_a_standby_report_an_attestation() {
     let lease = Arc::<Believed>::default();
     let mut world =
         World::with_lease(chain(), &nobody(), DoppelgangerWatch::default(), Some(lease.clone())).await;

@@ -141,7 +141,7 @@ async fn a_parent_that_the_own_beacon_node_builds_on_too_is_no_fault() {
 
 /// The others have prepared it, so the second leader had to propose it again.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_block_that_pays_a_stranger_stays_the_fault_of_the_first_leader() {
+async fn a_block_that_pays_the_wrong_recipient_stays_the_fault_of_the_first_leader() {
     let mut scene = Scene::leading(2).await;
     assert!(scene.fetch(HEAD, OWNERS) && !scene.hear_proposal(1, HEAD, STRANGER));
     assert!(scene.hear(scene.leader(3), QbftMessageType::RoundChange, 2, Vec::new()));
@@ -185,7 +185,7 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_keeps_its_own_block_back_if_that_pays_a_stranger() {
+async fn a_leader_keeps_its_own_block_back_if_that_pays_the_wrong_recipient() {
     let mut scene = Scene::leading(1).await;
     assert!(!scene.fetch(HEAD, STRANGER) && scene.next_action().is_none());
     assert!(scene.hear(scene.leader(2), QbftMessageType::RoundChange, 2, Vec::new()));

@@ -30,7 +30,7 @@ impl MessageSigner for SlowKey {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_does_not_wait_for_the_signature_of_another_duty() {
+async fn an_attestation_does_not_wait_for_the_signature_of_another_duty() {
     let ((hold, gate), (asked, roles)) = (std::sync::mpsc::sync_channel(0), watch::channel(Vec::new()));
     let identity = |own, key: Arc<OperatorPrivateKey>| {
         let slow = SlowKey { key: key.into(), gate: Mutex::new(gate), asked };
@@ -194,7 +194,7 @@ async fn a_full_outbox_drops_its_oldest_and_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_messages_of_a_stranger_in_the_committee_go_last_and_few_at_a_time() {
+async fn the_messages_of_a_lower_rank_in_the_committee_go_last_and_few_at_a_time() {
     let mut world = prepared().await;
     let id = world.id();
     world.committee.runs.get_mut(&id).unwrap().duty.rank = crate::Rank::Unproven;

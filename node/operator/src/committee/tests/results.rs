@@ -19,7 +19,7 @@ async fn results(world: &mut World) -> Results {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_without_the_own_beacon_node_has_failed_here() {
+async fn an_attestation_without_our_beacon_node_has_failed_here() {
     let mut world = World::new().await;
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
@@ -38,7 +38,7 @@ async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_that_lacks_the_others_signatures_names_them() {
+async fn an_attestation_that_lacks_the_others_signatures_names_them() {
     let mut world = World::new().await;
     run(&mut world).await;
     let results = results(&mut world).await;
@@ -95,7 +95,7 @@ async fn a_share_that_a_failed_write_stopped_signs_again_when_the_disk_works() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_starved_node_whose_votes_fail_gives_up_aggregates_and_votes_on() {
+async fn a_starved_node_whose_attestations_fail_gives_up_aggregates_and_keeps_attesting() {
     let world = world_under(AHEAD).await;
     world.context.guards.set_lag(Lag { millis: 900, is_strained: true, is_starved: true });
     world.context.record_committee_duty_result(

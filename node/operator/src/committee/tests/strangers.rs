@@ -27,7 +27,7 @@ async fn among_strangers() -> Slate {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nobody_waits_for_the_dead_committees_of_strangers() {
+async fn nobody_waits_for_the_dead_committees_of_lower_ranks() {
     let mut slate = among_strangers().await;
     slate.voters.truncate(1);
     slate.decide(2, None).await;
@@ -44,7 +44,7 @@ async fn newcomers_are_served_and_verified_apart() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_riders_bad_signature_is_verified_apart_and_costs_its_committee_nothing() {
+async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_nothing() {
     let mut world = World::new().await;
     let (host, rider) = (Voter::new(&world, 0), Voter::new(&world, 1));
     let mut duty = host.assignment(&world);
@@ -189,7 +189,7 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_votes() {
+async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_attests() {
     use health::Code::{CommitteeNoQuorum, NoCommitteeWorks};
     let mut joined = Joined::new().await;
     let (context, now) = (Arc::clone(&joined.world.context), joined.world.slot);
@@ -238,7 +238,7 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
 }
 
 #[tokio::test]
-async fn a_strangers_vote_begins_when_the_established_one_is_through() {
+async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
     let joined = Joined::new().await;
     let (context, slot) = (&joined.world.context, joined.world.slot);
     let duty = |(key, index)| beacon::AttesterDuty {
@@ -273,7 +273,7 @@ async fn a_strangers_vote_begins_when_the_established_one_is_through() {
 
 /// A remote signer is slow, and a new owner has hundreds of selection proofs, registrations or exits to sign.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_newcomers_vote_does_not_queue_behind_other_duties() {
+async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let joined = Joined::new().await;
     let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
     let precedence = &world.context.precedence;

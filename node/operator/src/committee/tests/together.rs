@@ -195,7 +195,7 @@ fn place_of_bad(seen: &Seen) -> Option<usize> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_votes_of_a_slot_cost_two_commits_one_verification_and_one_request() {
+async fn the_attestations_of_a_slot_cost_two_commits_one_verification_and_one_request() {
     let slate = Slate::begun(COUNT, None, None).await;
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(COUNT).await, []);
@@ -257,7 +257,7 @@ async fn a_committee_that_had_a_bad_signature_is_verified_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_not() {
+async fn an_attestation_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_not() {
     for (is_named, requests) in [(true, 1), (false, 1 + usize::from(COUNT))] {
         let slate = Slate::begun(COUNT, None, None).await;
         let answer = move |seen: &Seen| match place_of_bad(seen) {
@@ -276,7 +276,7 @@ async fn a_vote_that_the_beacon_node_refuses_fails_alone_whether_it_is_named_or_
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_vote_at_which_the_beacon_node_stumbles_fails_alone() {
+async fn an_attestation_that_makes_the_request_fail_fails_alone() {
     let slate = Slate::begun(COUNT, None, None).await;
     let answer = |seen: &Seen| Answer::Json(place_of_bad(seen).map_or(200, |_| 500), "{}".to_owned());
     slate.node.on(PATH_ATTESTATIONS, Answer::By(Arc::new(answer)));
@@ -293,7 +293,7 @@ async fn attestations_that_met_a_syncing_node_are_submitted_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_own_signature_is_published_even_if_the_others_have_completed_the_vote() {
+async fn our_signature_is_published_even_if_the_others_have_completed_the_duty() {
     let mut slate = Slate::begun(1, None, None).await;
     let mut witness = Witness::of(&mut slate.world).await;
     let late = slate.world.context.batches.signing.reservations().expect(slate.world.slot, far());
