@@ -8,7 +8,7 @@ use super::promise::run;
 use super::*;
 use crate::committee::aggregates::WantedAggregates;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::state::duty_fetcher::tests::{VOTES, beacon_node};
+use crate::state::duty_fetcher::tests::{AGGREGATION_PATHS, beacon_node};
 
 /// A block that comes close to the votes is the head for some beacon nodes, and not yet for others.
 #[tokio::test(flavor = "multi_thread")]
@@ -17,11 +17,15 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
     run(&mut world).await;
-    let (slot, vote) = (world.slot, world.vote());
+    let (slot, vote) = (world.slot, world.beacon_vote());
     let decided = world.committee.interpreter.decided.get(slot);
     let before = node.seen("/").len();
     let questions = || -> Vec<String> {
-        let seen = node.seen("/").into_iter().skip(before).filter(|seen| VOTES.contains(&seen.path.as_str()));
+        let seen = node
+            .seen("/")
+            .into_iter()
+            .skip(before)
+            .filter(|seen| AGGREGATION_PATHS.contains(&seen.path.as_str()));
         seen.map(|seen| format!("{}?{}", seen.path, seen.query)).collect()
     };
 
@@ -52,7 +56,7 @@ async fn an_answer_from_before_our_attestations_is_not_shared() {
     let node = beacon_node(public(50)).await;
     let mut world = World::beside(&node.url, DoppelgangerWatch::default()).await;
     world.context.beacon.chain().await.unwrap();
-    let (context, slot, head) = (Arc::clone(&world.context), world.slot, world.vote().block_root);
+    let (context, slot, head) = (Arc::clone(&world.context), world.slot, world.beacon_vote().block_root);
     let given = async |subcommittee| {
         let contribution = AnyContribution::Minimal(ssz::Decode::from_ssz_bytes(&[0; 145]).unwrap());
         context

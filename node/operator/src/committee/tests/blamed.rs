@@ -138,7 +138,7 @@ async fn data_that_are_refused_because_they_came_after_an_outage_are_the_outages
         world.committee.open(begin).await;
         world.open_answer().await;
         // The share has attested in the next epoch meanwhile.
-        let vote = world.vote();
+        let vote = world.beacon_vote();
         let watermark = duty::Watermark { source: vote.target.epoch, target: vote.target.epoch.next() };
         world.committee.runs[&id].is_data_late.store(is_late, Ordering::Relaxed);
         let input =

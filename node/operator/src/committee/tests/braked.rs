@@ -64,7 +64,7 @@ async fn it_hides_no_failure_of_another_owner() {
 async fn withheld(world: &World, validator: ValidatorIndex) -> Vec<Option<Withheld>> {
     let (slot, signer) = (world.slot, &world.context.signer);
     let signers = Arc::new(HashMap::from([(VALIDATOR, share(world.own)), (NEIGHBOUR, neighbour())]));
-    let data = AttestationData::of_vote(&world.vote(), slot, CommitteeIndex(0));
+    let data = AttestationData::of_vote(&world.beacon_vote(), slot, CommitteeIndex(0));
     let objects = [SigningObject::Attestation(data), SigningObject::SyncMessage(data.beacon_block_root)];
     let both = [VALIDATOR, NEIGHBOUR].into_iter().flat_map(|validator| {
         objects.clone().map(|object| SigningTask {

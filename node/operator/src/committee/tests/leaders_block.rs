@@ -15,7 +15,7 @@ use crate::ledger::scope::Scope;
 use crate::state::recent_heads::RecentHead;
 
 const OWNERS: Address = Address::repeat_byte(1);
-const STRANGER: Address = Address::repeat_byte(0xee);
+const WRONG_RECIPIENT: Address = Address::repeat_byte(0xee);
 const HEAD: Root = Root::repeat_byte(0xb2);
 const BEFORE_HEAD: Root = Root::repeat_byte(0xb1);
 
@@ -143,14 +143,15 @@ async fn a_parent_that_the_own_beacon_node_builds_on_too_is_no_fault() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_block_that_pays_the_wrong_recipient_stays_the_fault_of_the_first_leader() {
     let mut scene = Scene::leading(2).await;
-    assert!(scene.fetch(HEAD, OWNERS) && !scene.hear_proposal(1, HEAD, STRANGER));
+    assert!(scene.fetch(HEAD, OWNERS) && !scene.hear_proposal(1, HEAD, WRONG_RECIPIENT));
     assert!(scene.hear(scene.leader(3), QbftMessageType::RoundChange, 2, Vec::new()));
     assert!(
-        matches!(scene.next_action(), Some(Input::SkipFirstRound)) && scene.hear_proposal(2, HEAD, STRANGER)
+        matches!(scene.next_action(), Some(Input::SkipFirstRound))
+            && scene.hear_proposal(2, HEAD, WRONG_RECIPIENT)
     );
-    let block = scene.decide(HEAD, STRANGER);
+    let block = scene.decide(HEAD, WRONG_RECIPIENT);
     assert_eq!(block.proposed_by, Some(scene.leader(1)));
-    assert_eq!(block.faults, [scene.fault(Flaw::FeeRecipient, true, STRANGER)]);
+    assert_eq!(block.faults, [scene.fault(Flaw::FeeRecipient, true, WRONG_RECIPIENT)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -159,14 +160,14 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
         // Others have applied the block that sets it, and this node has only read it.
         |scene| {
             let tip = registry::Tip {
-                recipients: [(Address::repeat_byte(2), STRANGER)].into(),
+                recipients: [(Address::repeat_byte(2), WRONG_RECIPIENT)].into(),
                 ..Default::default()
             };
             scene.world.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
         },
         // It was the owner's an epoch ago.
         |scene| {
-            let (context, former) = (&scene.world.context, [(Address::repeat_byte(2), STRANGER)]);
+            let (context, former) = (&scene.world.context, [(Address::repeat_byte(2), WRONG_RECIPIENT)]);
             context.guards.recipients.notice(
                 &context.directory.load(),
                 &former,
@@ -179,15 +180,15 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
     for change in changes {
         let mut scene = Scene::leading(2).await;
         change(&scene);
-        assert!(scene.hear_proposal(1, HEAD, STRANGER));
-        assert_eq!(scene.decide(HEAD, STRANGER).faults, []);
+        assert!(scene.hear_proposal(1, HEAD, WRONG_RECIPIENT));
+        assert_eq!(scene.decide(HEAD, WRONG_RECIPIENT).faults, []);
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_keeps_its_own_block_back_if_that_pays_the_wrong_recipient() {
     let mut scene = Scene::leading(1).await;
-    assert!(!scene.fetch(HEAD, STRANGER) && scene.next_action().is_none());
+    assert!(!scene.fetch(HEAD, WRONG_RECIPIENT) && scene.next_action().is_none());
     assert!(scene.hear(scene.leader(2), QbftMessageType::RoundChange, 2, Vec::new()));
     assert!(matches!(scene.next_action(), Some(Input::SkipFirstRound)));
 }

@@ -11,6 +11,7 @@ mod heard;
 mod late_block;
 mod leaders_block;
 mod leaving;
+mod lower_ranks;
 mod moved;
 mod observed;
 mod old_registry;
@@ -21,7 +22,6 @@ mod redirected;
 mod registered;
 mod reminded;
 mod results;
-mod strangers;
 mod submitted;
 mod together;
 mod unknown_fork;
@@ -148,7 +148,7 @@ struct World {
     slot: Slot,
     own: OperatorId,
     rsa: Vec<Arc<OperatorPrivateKey>>,
-    _folder: TempDir,
+    _data_dir: TempDir,
 }
 
 impl World {
@@ -210,8 +210,8 @@ impl World {
         let beacon = BeaconNodes::start(&settings, Expectations::default()).unwrap();
         let (network, events) =
             Network::start(NetworkConfig::loopback(), Arc::clone(&rules.network)).await.unwrap();
-        let folder = tempfile::tempdir().unwrap();
-        let log = DutyLog::open(folder.path()).unwrap();
+        let data_dir = tempfile::tempdir().unwrap();
+        let log = DutyLog::open(data_dir.path()).unwrap();
         let mut directory = Directory::default();
         directory.committees.insert(id(), Arc::new(listed(&rsa)));
         let directory = Arc::new(arc_swap::ArcSwap::from_pointee(directory));
@@ -226,8 +226,8 @@ impl World {
         let worker = RecombineWorker::new(pool.clone());
         // No wait ends by time: a test that expects a question brings it.
         let long = Duration::from_secs(3_600);
-        let patience = crate::batching::slot_batcher::MaxWait { per_missing: long, total: long };
-        let batch_waits = BatchWaits { signing: patience, recombining: patience, submitting: patience };
+        let max_wait = crate::batching::slot_batcher::MaxWait { per_missing: long, total: long };
+        let batch_waits = BatchWaits { signing: max_wait, recombining: max_wait, submitting: max_wait };
         let context = Arc::new(Context {
             batches: AttestationBatches::start(
                 batch_waits,
@@ -286,7 +286,7 @@ impl World {
             slot,
             own,
             rsa,
-            _folder: folder,
+            _data_dir: data_dir,
         }
     }
 
@@ -351,7 +351,7 @@ impl World {
         CommitteeEvent::Begin(vec![self.id()], Start::CLOCK)
     }
 
-    fn vote(&self) -> BeaconVote {
+    fn beacon_vote(&self) -> BeaconVote {
         let epoch = self.context.clock.rules().network.epoch_of(self.slot).get();
         let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(7) };
         BeaconVote {
@@ -361,16 +361,16 @@ impl World {
         }
     }
 
-    async fn view(&self) -> CommitteeEvent {
+    async fn attestation_data(&self) -> CommitteeEvent {
         let watermarks = self.context.signer.watermarks(vec![vec![share(self.own).share]]).await.remove(0);
-        let view = LocalAttestationData::with_all_watermarks(self.vote(), watermarks);
+        let view = LocalAttestationData::with_all_watermarks(self.beacon_vote(), watermarks);
         CommitteeEvent::Answer { id: self.id(), input: Input::AttestationData(Some(view)) }
     }
 
     /// What the three others have decided.
     fn decided(&self) -> CommitteeEvent {
         let others = members().into_iter().filter(|operator| *operator != self.own);
-        self.said(QbftMessageType::Commit, others, self.vote().as_ssz_bytes())
+        self.said(QbftMessageType::Commit, others, self.beacon_vote().as_ssz_bytes())
     }
 
     /// A prepare of one operator.
@@ -401,7 +401,7 @@ impl World {
             height: self.slot,
             round: Round(1),
             identifier: ByteList::new(id.message_id.0.to_vec()).unwrap(),
-            root: full_data_root(&self.vote().as_ssz_bytes()),
+            root: full_data_root(&self.beacon_vote().as_ssz_bytes()),
             data_round: Round(0),
             round_change_justification: List::empty(),
             prepare_justification: List::empty(),

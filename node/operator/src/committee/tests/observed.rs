@@ -50,7 +50,7 @@ async fn the_quorum_of_its_committee_clears_it() {
     assert!(run(&mut world).await[0].signature.is_err());
     assert!(!watch.is_safe(VALIDATOR));
 
-    let data = AttestationData::of_vote(&world.vote(), world.slot, CommitteeIndex(0));
+    let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
     let rules = world.context.clock.rules();
     let domain = rules.beacon.domain(BeaconDomainType::Attester, rules.network.epoch_of(world.slot));
     let root = signing::signing_root(data.tree_hash_root(), domain);

@@ -43,7 +43,7 @@ async fn an_attestation_does_not_wait_for_the_signature_of_another_duty() {
         ValidatorRegistration { fee_recipient, gas_limit: 1, timestamp: 1, pubkey: public(50) };
     let plan = |duty| Plan { registrations: vec![(duty, registration)], ..Plan::default() };
     let registering = begin_signing(&mut world, BeaconRole::ValidatorRegistration, slot, plan).await;
-    let vote = [world.assignment(), world.begin(), world.view().await];
+    let vote = [world.assignment(), world.begin(), world.attestation_data().await];
     tokio::spawn(world.committee.run(world.inbox));
 
     let is_asked = async |role| roles.borrow().contains(&role);
@@ -65,7 +65,7 @@ async fn after_the_first_round(epochs: u64) -> Vec<QbftMessageType> {
     let mut peer = Witness::of(&mut world).await;
     world.slot = world.slot.saturating_sub(epochs * world.context.clock.rules().network.slots_per_epoch());
     let view = LocalAttestationData::with_all_watermarks(
-        world.vote(),
+        world.beacon_vote(),
         vec![Watermark { source: Epoch(0), target: Epoch(0) }],
     );
     let answer = |input| CommitteeEvent::Answer { id: world.id(), input };

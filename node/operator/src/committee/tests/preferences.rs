@@ -31,8 +31,8 @@ async fn begin(world: &mut World, proposal: Slot, dependent_root: Root) -> RunId
 }
 
 /// The next answer to an effect; `None` if there is none in this time.
-async fn answer_within(world: &mut World, patience: Duration) -> Option<Input> {
-    tokio::time::timeout(patience, world.open_answer()).await.ok()
+async fn answer_within(world: &mut World, max_wait: Duration) -> Option<Input> {
+    tokio::time::timeout(max_wait, world.open_answer()).await.ok()
 }
 
 /// The root that the preferences depend on which are signed next; `None` if nothing is signed.

@@ -12,20 +12,20 @@ pub(super) async fn run(world: &mut World) -> Vec<Signed> {
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
     world.committee.open(begin).await;
-    let permitted = answer_but_a_view(world).await;
+    let permitted = answer_other_than_data(world).await;
     let sound = !world.broken.load(Ordering::SeqCst);
     assert!(matches!(permitted, Input::ConsensusPermitted(permitted) if permitted == sound));
-    let (view, decided) = (world.view().await, world.decided());
+    let (view, decided) = (world.attestation_data().await, world.decided());
     world.committee.open(view).await;
     world.committee.open(decided).await;
-    let Input::CommitteeDutySigned(signed) = answer_but_a_view(world).await else {
+    let Input::CommitteeDutySigned(signed) = answer_other_than_data(world).await else {
         panic!("the decided vote is to be signed")
     };
     signed
 }
 
 /// A beacon node's view may come at any time.
-async fn answer_but_a_view(world: &mut World) -> Input {
+async fn answer_other_than_data(world: &mut World) -> Input {
     loop {
         let answer = world.open_answer().await;
         if !matches!(answer, Input::AttestationData(_) | Input::EarlierAttestationData(_)) {

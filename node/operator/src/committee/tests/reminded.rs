@@ -50,8 +50,8 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     assert!(seen.iter().all(|one| one.body == seen[0].body));
     reminders.abort();
 
-    let folder = tempfile::tempdir().unwrap();
-    let log = DutyLog::open(folder.path()).unwrap();
+    let data_dir = tempfile::tempdir().unwrap();
+    let log = DutyLog::open(data_dir.path()).unwrap();
     log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
     let restarted = Preferences::of_records(&log.of_slot(slot).unwrap());
     assert!(restarted.take_untaken());

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use journal::{DutyRole, Outcome};
 
 use super::promise::run;
-use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
+use super::unknown_fork::{AHEAD, prepare_an_attestation, world_under};
 use super::*;
 use crate::safety::lag::Lag;
 use crate::safety::results::Results;
@@ -53,7 +53,7 @@ async fn a_round_that_has_just_begun_blames_nobody_who_spoke_in_an_earlier_one()
     world.committee.open(prepare).await;
     world.committee.open(begin).await;
     world.open_answer().await;
-    let view = world.view().await;
+    let view = world.attestation_data().await;
     world.committee.open(view).await;
     let mut dead: Vec<_> = members().into_iter().filter(|one| *one != world.own).collect();
     let (prepared, id) = (world.prepare_of(dead.remove(0)), world.id());
@@ -103,7 +103,7 @@ async fn a_starved_node_whose_attestations_fail_gives_up_aggregates_and_keeps_at
         id(),
         End::Failed(FailureReason::NotDecided),
     );
-    let (records, votes) = prepare_a_vote(&world).await;
+    let (records, votes) = prepare_an_attestation(&world).await;
     let of = |role| records.iter().find(|record| record.role == role).unwrap();
     assert_eq!((of(DutyRole::Attester).outcome, votes), (Outcome::Running, 1));
     assert!(of(DutyRole::Aggregator).beacon_answer.as_ref().unwrap().contains("overloaded"));

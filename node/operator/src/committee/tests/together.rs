@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use types::beacon::AttestationData;
 use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureType, SignatureBytes};
 
-use super::unknown_fork::{AHEAD, prepare_a_vote, world_under};
+use super::unknown_fork::{AHEAD, prepare_an_attestation, world_under};
 use super::*;
 use crate::committee::consensus::starts::record_starts_ahead;
 use crate::committee::signing::recombiner::RecombineJob;
@@ -24,7 +24,7 @@ const BAD: ValidatorIndex = ValidatorIndex(103);
 
 /// A validator with a committee of its own. All committees have the world's operators; the first has the
 /// world's name too.
-pub(super) struct Voter {
+pub(super) struct Attester {
     pub index: ValidatorIndex,
     pub committee: CommitteeId,
     run: RunId,
@@ -33,7 +33,7 @@ pub(super) struct Voter {
     pub keys: Arc<CommitteeKeys>,
 }
 
-impl Voter {
+impl Attester {
     pub(super) fn new(world: &World, number: u8) -> Self {
         let (index, key) = (ValidatorIndex(100 + u64::from(number)), 60 + number);
         let committee = if number == 0 { id() } else { CommitteeId([number; 32]) };
@@ -74,7 +74,7 @@ impl Voter {
 
     /// The partial signature of another operator; a lie is over something else than it says.
     fn part(&self, world: &World, signer: OperatorId, is_lie: bool) -> CommitteeEvent {
-        let data = AttestationData::of_vote(&world.vote(), world.slot, CommitteeIndex(0));
+        let data = AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
         let signing_root = vault::Message::Attestation(data).signing_root(world.context.clock.rules());
         let partial_signature =
             bls::sign(&self.shares[&signer], if is_lie { Root::ZERO } else { signing_root });
@@ -89,7 +89,7 @@ impl Voter {
 pub(super) struct Slate {
     pub world: World,
     node: FakeNode,
-    pub voters: Vec<Voter>,
+    pub attesters: Vec<Attester>,
     mailboxes: Vec<Mailbox>,
     /// Commits of the history before the slot.
     before: u64,
@@ -107,44 +107,49 @@ impl Slate {
         count: u8,
         unarmed: Option<ValidatorIndex>,
         apart: Option<ValidatorIndex>,
-        rank: impl Fn(&Voter) -> Rank,
+        rank: impl Fn(&Attester) -> Rank,
     ) -> Self {
         let node = beacon_node(public(50)).await;
         let world = World::beside(&node.url, DoppelgangerWatch::default()).await;
         let (context, slot) = (&world.context, world.slot);
         context.beacon.chain().await.unwrap();
-        let mut voters: Vec<_> = (0..count).map(|number| Voter::new(&world, number)).collect();
-        voters.iter_mut().filter(|voter| Some(voter.index) != unarmed).for_each(|voter| voter.arm(&world));
+        let mut attesters: Vec<_> = (0..count).map(|number| Attester::new(&world, number)).collect();
+        attesters
+            .iter_mut()
+            .filter(|attester| Some(attester.index) != unarmed)
+            .for_each(|attester| attester.arm(&world));
         let before = world.vault.history_version().generation.0;
-        let mut duties: Vec<_> =
-            voters.iter().map(|voter| Assignment { rank: rank(voter), ..voter.assignment(&world) }).collect();
-        let named = voters.iter().map(|voter| voter.committee).zip(&mut duties);
+        let mut duties: Vec<_> = attesters
+            .iter()
+            .map(|attester| Assignment { rank: rank(attester), ..attester.assignment(&world) })
+            .collect();
+        let named = attesters.iter().map(|attester| attester.committee).zip(&mut duties);
         record_starts_ahead(&context.signer, slot, Some(0), named.collect()).await;
         // However late in the slot it is, the votes wait for each other.
         let _early = [context.batches.signing.reservations(), context.batches.recombining.reservations()]
             .map(|guests| guests.reserve(slot, far()));
         let mut mailboxes = Vec::new();
-        for (voter, duty) in voters.iter().zip(duties) {
+        for (attester, duty) in attesters.iter().zip(duties) {
             let (sender, inbox) = mpsc::channel(MAILBOX_CAPACITY);
             let mailbox = Mailbox::new(sender);
-            let mut committee = Committee::new(voter.committee, Arc::clone(context), &mailbox);
-            if Some(voter.index) == apart {
-                let failed = SignatureId { validator: voter.index, root: Root::ZERO };
+            let mut committee = Committee::new(attester.committee, Arc::clone(context), &mailbox);
+            if Some(attester.index) == apart {
+                let failed = SignatureId { validator: attester.index, root: Root::ZERO };
                 let results = vec![duty::Recombined { id: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
                 committee.interpreter.note_bad_signatures(slot.saturating_sub(1), &input, &[].into());
             }
             let view = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
-                world.vote(),
+                world.beacon_vote(),
                 Vec::new(),
             )));
-            let begin = CommitteeEvent::Begin(vec![voter.run], Start::CLOCK);
-            let view = CommitteeEvent::Answer { id: voter.run, input: view };
+            let begin = CommitteeEvent::Begin(vec![attester.run], Start::CLOCK);
+            let view = CommitteeEvent::Answer { id: attester.run, input: view };
             committee.handle_all([CommitteeEvent::Prepare { slot, duties: vec![duty] }, begin, view]).await;
             tokio::spawn(committee.run(inbox));
             mailboxes.push(mailbox);
         }
-        Self { world, node, voters, mailboxes, before }
+        Self { world, node, attesters, mailboxes, before }
     }
 
     /// One committee after the other decides, and so many other operators sign; one of them lies about the
@@ -152,17 +157,19 @@ impl Slate {
     pub(super) async fn decide(&self, signers: usize, lied_of: Option<ValidatorIndex>) {
         let world = &self.world;
         let others = || members().into_iter().filter(|operator| *operator != world.own);
-        for (voter, mailbox) in self.voters.iter().zip(&self.mailboxes) {
+        for (attester, mailbox) in self.attesters.iter().zip(&self.mailboxes) {
             mailbox
                 .send(world.said_in(
-                    voter.run,
+                    attester.run,
                     QbftMessageType::Commit,
                     others(),
-                    world.vote().as_ssz_bytes(),
+                    world.beacon_vote().as_ssz_bytes(),
                 ))
                 .await;
             for (number, signer) in others().take(signers).enumerate() {
-                mailbox.send(voter.part(world, signer, number == 0 && Some(voter.index) == lied_of)).await;
+                mailbox
+                    .send(attester.part(world, signer, number == 0 && Some(attester.index) == lied_of))
+                    .await;
             }
         }
     }
@@ -206,7 +213,7 @@ async fn the_attestations_of_a_slot_cost_two_commits_one_verification_and_one_re
 async fn the_schedule_records_a_slot_and_all_its_starts_in_one_commit() {
     let world = world_under(AHEAD).await;
     let before = world.vault.history_version().generation.0;
-    prepare_a_vote(&world).await;
+    prepare_an_attestation(&world).await;
     assert_eq!(world.vault.last_slot().unwrap(), Some(world.slot));
     assert_eq!(world.vault.last_consensus_of(id(), RunnerRole::Committee).unwrap(), Some(world.slot));
     assert_eq!(world.vault.history_version().generation.0, before + 1);
@@ -216,9 +223,9 @@ async fn the_schedule_records_a_slot_and_all_its_starts_in_one_commit() {
 async fn a_start_counts_as_recorded_once_and_never_after_a_failed_write() {
     let world = World::new().await;
     let is_recorded = async |number| {
-        let voter = Voter::new(&world, number);
-        let mut duty = voter.assignment(&world);
-        record_starts_ahead(&world.context.signer, world.slot, None, vec![(voter.committee, &mut duty)])
+        let attester = Attester::new(&world, number);
+        let mut duty = attester.assignment(&world);
+        record_starts_ahead(&world.context.signer, world.slot, None, vec![(attester.committee, &mut duty)])
             .await;
         duty.is_start_recorded
     };
@@ -311,14 +318,15 @@ async fn our_signature_is_published_even_if_the_others_have_completed_the_duty()
 async fn an_operator_that_lies_in_many_committees_still_counts_where_it_does_not() {
     let (world, root) = (World::new().await, Root::repeat_byte(1));
     let parts = |number| {
-        let voter = Voter::new(&world, number);
+        let attester = Attester::new(&world, number);
         let part = |(operator, share): (&OperatorId, &SecretKey)| -> (OperatorId, SignatureBytes) {
             let is_lie = *operator == OperatorId(1) && number < COUNT - 1;
             (*operator, bls::sign(share, if is_lie { Root::ZERO } else { root }))
         };
-        let slot = SignatureId { validator: voter.index, root };
-        let tasks = vec![RecombineTask { id: slot, parts: voter.shares.iter().take(3).map(part).collect() }];
-        RecombineJob { committee: voter.committee, keys: voter.keys, tasks }
+        let slot = SignatureId { validator: attester.index, root };
+        let tasks =
+            vec![RecombineTask { id: slot, parts: attester.shares.iter().take(3).map(part).collect() }];
+        RecombineJob { committee: attester.committee, keys: attester.keys, tasks }
     };
     let mut results = world.worker.recombine((0..COUNT).map(parts).collect(), Priority::First).await.unwrap();
     assert!(results.pop().unwrap()[0].result.is_ok());

@@ -11,7 +11,7 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
-use crate::state::duty_fetcher::tests::{STRANGER, beacon_node};
+use crate::state::duty_fetcher::tests::{WRONG_RECIPIENT, beacon_node};
 
 /// The epoch of every world's chain lies between these.
 const BEGUN: u64 = 1;
@@ -20,7 +20,7 @@ pub(super) const AHEAD: u64 = 1_000_000;
 /// A world in Gloas whose validator is at work, when the beacon node has Heze from this epoch on.
 pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let node = beacon_node(STRANGER).await;
+    let node = beacon_node(WRONG_RECIPIENT).await;
     node.on(PATH_SPEC, spec_with_heze(heze));
     let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
     let context = &world.context;
@@ -53,13 +53,13 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
 
 /// The record of a vote that is due when the beacon node has Heze from this epoch on, and how many votes wait
 /// for their start.
-async fn vote_under(heze: u64) -> (journal::DutyRecord, usize) {
-    let (records, votes) = prepare_a_vote(&world_under(heze).await).await;
+async fn attestation_under(heze: u64) -> (journal::DutyRecord, usize) {
+    let (records, votes) = prepare_an_attestation(&world_under(heze).await).await;
     (records.into_iter().find(|record| record.role == journal::DutyRole::Attester).unwrap(), votes)
 }
 
 /// The records of a slot in which the validator votes, and how many votes wait for their start.
-pub(super) async fn prepare_a_vote(world: &World) -> (Vec<journal::DutyRecord>, usize) {
+pub(super) async fn prepare_an_attestation(world: &World) -> (Vec<journal::DutyRecord>, usize) {
     let (context, slot) = (&world.context, world.slot);
     let duty = AttesterDuty {
         public_key: public(50),
@@ -85,7 +85,7 @@ pub(super) async fn prepare_a_vote(world: &World) -> (Vec<journal::DutyRecord>, 
 
 #[tokio::test(flavor = "multi_thread")]
 async fn no_duty_of_an_unknown_fork_begins_and_the_books_say_why() {
-    let (record, votes) = vote_under(BEGUN).await;
+    let (record, votes) = attestation_under(BEGUN).await;
     assert_eq!((record.outcome, votes), (Outcome::Failed, 0));
     let why = record.beacon_answer.unwrap();
     assert!(why.contains("heze") && why.contains("upgrade Capstan"), "{why}");
@@ -93,7 +93,7 @@ async fn no_duty_of_an_unknown_fork_begins_and_the_books_say_why() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_go_on_until_it_begins() {
-    let (record, votes) = vote_under(AHEAD).await;
+    let (record, votes) = attestation_under(AHEAD).await;
     assert_eq!((record.outcome, record.beacon_answer, votes), (Outcome::Running, None, 1));
 }
 

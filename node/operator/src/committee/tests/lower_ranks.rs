@@ -7,7 +7,7 @@ use futures::FutureExt;
 use types::Address;
 
 use super::registered::own_validator;
-use super::together::{COUNT, Slate, Voter};
+use super::together::{Attester, COUNT, Slate};
 use super::unknown_fork::{AHEAD, schedule, world_under};
 use super::*;
 use crate::committee::messages::broadcast::Broadcaster;
@@ -18,18 +18,19 @@ use crate::schedule::ranking::{Ranking, preferred};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Rank;
-use crate::state::ranks::tests::STRANGER;
+use crate::state::ranks::tests::WRONG_RECIPIENT;
 
 /// Only the first committee is established. No wait of this world ends by time.
-async fn among_strangers() -> Slate {
-    let rank = |voter: &Voter| if voter.committee == id() { Rank::Established } else { Rank::Unproven };
+async fn among_unknown_peers() -> Slate {
+    let rank =
+        |attester: &Attester| if attester.committee == id() { Rank::Established } else { Rank::Unproven };
     Slate::ranked(COUNT, None, None, rank).await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_waits_for_the_dead_committees_of_lower_ranks() {
-    let mut slate = among_strangers().await;
-    slate.voters.truncate(1);
+    let mut slate = among_unknown_peers().await;
+    slate.attesters.truncate(1);
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(1).await.len(), usize::from(COUNT) - 1);
     assert_eq!(slate.world.context.ledger.balance().submitted, 1);
@@ -37,7 +38,7 @@ async fn nobody_waits_for_the_dead_committees_of_lower_ranks() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn newcomers_are_served_and_verified_apart() {
-    let slate = among_strangers().await;
+    let slate = among_unknown_peers().await;
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(COUNT).await, []);
     assert_eq!(*slate.world.worker.batches.lock().unwrap(), [1; COUNT as usize]);
@@ -46,18 +47,18 @@ async fn newcomers_are_served_and_verified_apart() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_nothing() {
     let mut world = World::new().await;
-    let (host, rider) = (Voter::new(&world, 0), Voter::new(&world, 1));
+    let (host, lower) = (Attester::new(&world, 0), Attester::new(&world, 1));
     let mut duty = host.assignment(&world);
-    let keys =
-        [&host, &rider].map(|voter| (voter.index, Arc::new(voter.keys.get(voter.index).unwrap().clone())));
-    (duty.keys, duty.lower_ranked) = (Arc::new(keys.into_iter().collect()), [rider.index].into());
-    let task = |voter: &Voter, signed| {
+    let keys = [&host, &lower]
+        .map(|attester| (attester.index, Arc::new(attester.keys.get(attester.index).unwrap().clone())));
+    (duty.keys, duty.lower_ranked) = (Arc::new(keys.into_iter().collect()), [lower.index].into());
+    let task = |attester: &Attester, signed| {
         let parts =
-            voter.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
-        let slot = SignatureId { validator: voter.index, root: Root::ZERO };
+            attester.shares.iter().map(|(operator, share)| (*operator, crypto::bls::sign(share, signed)));
+        let slot = SignatureId { validator: attester.index, root: Root::ZERO };
         duty::RecombineTask { id: slot, parts: parts.take(3).collect() }
     };
-    let tasks = vec![task(&host, Root::ZERO), task(&rider, Root::repeat_byte(1))];
+    let tasks = vec![task(&host, Root::ZERO), task(&lower, Root::repeat_byte(1))];
     let (mut run, interpreter) = (Run::new(id(), duty), &mut world.committee.interpreter);
     interpreter
         .carry_out(&mut run, Effect::Recombine { stage: duty::Stage::Post, tasks }, Origin::default())
@@ -95,8 +96,13 @@ impl Joined {
         let (mut directory, theirs) =
             (Directory::clone(&context.directory.load()), CommitteeId::of(&members));
         let (public_key, joined) = (public(51), Some(1));
-        let own =
-            OwnValidator { public_key, owner: STRANGER, committee: theirs, joined, ..own_validator(&world) };
+        let own = OwnValidator {
+            public_key,
+            owner: WRONG_RECIPIENT,
+            committee: theirs,
+            joined,
+            ..own_validator(&world)
+        };
         directory.own.insert(public_key, Arc::new(own));
         directory.committees.insert(theirs, Arc::new(Listed { id: theirs, members, ..listed(&world.rsa) }));
         (directory.operator, directory.has_several_owners) = (Some(world.own), true);
@@ -110,7 +116,7 @@ impl Joined {
     }
 
     /// Both have voted so many slots ago, with success or without.
-    async fn voted(&mut self, ago: u64, are_submitted: [bool; 2]) {
+    async fn attested(&mut self, ago: u64, are_submitted: [bool; 2]) {
         let (context, slot) = (&self.world.context, self.world.slot.saturating_sub(ago));
         for ((committee, key, index), is_submitted) in
             [(id(), 50, 7), (self.theirs, 51, 8)].into_iter().zip(are_submitted)
@@ -159,7 +165,8 @@ impl Joined {
             duty_cache: Arc::default(),
             ledger: Arc::clone(&context.ledger),
             journal: context.journal.clone(),
-            log: DutyLog::open(tempfile::tempdir_in(&self.world._folder).unwrap().keep().as_path()).unwrap(),
+            log: DutyLog::open(tempfile::tempdir_in(&self.world._data_dir).unwrap().keep().as_path())
+                .unwrap(),
             guards: Arc::clone(&context.guards),
             freshness: context.freshness.clone(),
             verdicts: Default::default(),
@@ -176,15 +183,15 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
     let (context, slot) = (Arc::clone(&joined.world.context), joined.world.slot);
     let subnets = || preferred(&context, &context.directory.load(), slot);
     let ours = SubnetId::of(context.clock.rules().network.fork_at(slot), &members());
-    joined.voted(9, [true, false]).await;
-    joined.voted(8, [true, true]).await;
+    joined.attested(9, [true, false]).await;
+    joined.attested(8, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Unproven, [ours].into()));
-    joined.voted(7, [true, true]).await;
+    joined.attested(7, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Established, [].into()));
-    joined.serve_last.send_replace([STRANGER].into());
-    joined.voted(6, [true, true]).await;
+    joined.serve_last.send_replace([WRONG_RECIPIENT].into());
+    joined.attested(6, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Last, [ours].into()));
-    let cost = joined.overview().costs()[&STRANGER];
+    let cost = joined.overview().costs()[&WRONG_RECIPIENT];
     assert_eq!((cost.duties, cost.failed_votes), (4, 1));
 }
 
@@ -196,13 +203,13 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
     let theirs = |ago| context.guards.quorums.record_duty(joined.theirs, now.saturating_sub(ago));
     [20, 19].into_iter().for_each(theirs);
     assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
-    joined.voted(11, [true, false]).await;
+    joined.attested(11, [true, false]).await;
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
-    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
+    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [WRONG_RECIPIENT]);
     context.record_committee_duty_result(now, joined.theirs, End::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.at(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {
-        joined.voted(ago, [false, false]).await;
+        joined.attested(ago, [false, false]).await;
     }
     assert_eq!(joined.judged(0), [CommitteeNoQuorum, CommitteeNoQuorum, NoCommitteeWorks]);
 }
@@ -211,7 +218,7 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
 async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subnet() {
     let mut joined = Joined::new().await;
     for ago in [15, 14, 13] {
-        joined.voted(ago, [false, false]).await;
+        joined.attested(ago, [false, false]).await;
     }
     let (context, now) = (&joined.world.context, joined.world.slot);
     let fork = context.clock.rules().network.fork_at(now);
@@ -227,8 +234,8 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
 async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
     for is_working in [true, false] {
         let mut joined = Joined::new().await;
-        joined.voted(3, [is_working, false]).await;
-        let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
+        joined.attested(3, [is_working, false]).await;
+        let (world, mut duty) = (&joined.world, Attester::new(&joined.world, 1).assignment(&joined.world));
         duty.rank = Rank::Unproven;
         world
             .context
@@ -275,7 +282,7 @@ async fn a_lower_ranked_duty_begins_when_the_established_one_is_through() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     let joined = Joined::new().await;
-    let (world, mut duty) = (&joined.world, Voter::new(&joined.world, 1).assignment(&joined.world));
+    let (world, mut duty) = (&joined.world, Attester::new(&joined.world, 1).assignment(&joined.world));
     let precedence = &world.context.precedence;
     let _signing = [precedence.acquire(Rank::Unproven).await, precedence.acquire(Rank::Unproven).await];
     duty.rank = Rank::Unproven;
@@ -294,10 +301,11 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
 async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_works() {
     for rank in [Rank::Established, Rank::Unproven] {
         let mut joined = Joined::new().await;
-        joined.voted(3, [true, false]).await;
+        joined.attested(3, [true, false]).await;
         let (world, unarmed) = (&mut joined.world, ValidatorIndex(100));
-        let mut run = Run::new(id(), Assignment { rank, ..Voter::new(world, 0).assignment(world) });
-        let data = types::beacon::AttestationData::of_vote(&world.vote(), world.slot, CommitteeIndex(0));
+        let mut run = Run::new(id(), Assignment { rank, ..Attester::new(world, 0).assignment(world) });
+        let data =
+            types::beacon::AttestationData::of_vote(&world.beacon_vote(), world.slot, CommitteeIndex(0));
         let object = duty::SigningObject::Attestation(data);
         let tasks = vec![duty::SigningTask { public_key: public(60), validator: unarmed, object }];
         let request = duty::SignRequest { slot: world.slot, tasks };
@@ -332,7 +340,7 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
                 "{cleared:?}"
             );
         }
-        joined.voted(8, [true, true]).await;
-        joined.voted(7, [true, true]).await;
+        joined.attested(8, [true, true]).await;
+        joined.attested(7, [true, true]).await;
     }
 }
