@@ -19,6 +19,7 @@ use crate::committee::{Context, Interpreter, RunId};
 
 /// Batches the submissions of all committees. Each holds only attestations, or only sync committee messages.
 pub(crate) type SubmissionBatcher = SlotBatcher<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
+/// One committee's objects in a submission batch, and the channel for the result.
 type SubmitRequest = PendingRequest<Arc<[SignedObject]>, Result<Refused, BeaconError>>;
 
 impl Interpreter {

@@ -52,8 +52,9 @@ impl Context {
         }
     }
 
-    /// Returns `true` if a failed committee duty of this rank indicates a problem of this node. For lower
-    /// ranks that holds only if no duty has succeeded in the last two epochs.
+    /// Returns `true` if a failed committee duty of this rank indicates a problem of this node. A lower
+    /// rank's failure does not if the node serves several owners and completed a committee duty in the last
+    /// two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
         rank == Rank::Established || !self.ranks.now().has_worked_after(lately)

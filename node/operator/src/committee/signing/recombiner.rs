@@ -132,6 +132,7 @@ fn has_failure(results: &[Recombined]) -> bool {
 struct CoefficientCaches(Mutex<Vec<CoefficientCache>>);
 
 impl CoefficientCaches {
+    /// Maximum number of caches kept in the pool.
     const CAPACITY: usize = 8;
 
     /// Borrows a cache from the pool, or creates an empty one.

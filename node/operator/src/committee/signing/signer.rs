@@ -145,7 +145,7 @@ impl Signer {
         self.vault.open_floors(Certainty::OpenTime)
     }
 
-    /// Returns how many shares keep a strict source watermark until a beacon node reports the justified
+    /// Returns how many shares use a provisional source floor until a beacon node reports the justified
     /// epoch.
     pub(crate) fn shares_awaiting_source(&self) -> usize {
         self.vault.open_floors(Certainty::OpenSource)

@@ -1,4 +1,4 @@
-//! Aggregates are of the votes that the committee decided.
+//! Aggregates are of the attestations that the committee decided.
 
 use test_support::until;
 use types::TreeHash;
@@ -10,7 +10,7 @@ use crate::committee::aggregates::WantedAggregates;
 use crate::committee::attestations::decided::DecidedAttestations;
 use crate::state::duty_fetcher::tests::{AGGREGATION_PATHS, beacon_node};
 
-/// A block that comes close to the votes is the head for some beacon nodes, and not yet for others.
+/// A block that comes close to the attestations is the head for some beacon nodes, and not yet for others.
 #[tokio::test(flavor = "multi_thread")]
 async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     let node = beacon_node(public(50)).await;
@@ -37,8 +37,8 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     }
     let data = AttestationData::of_vote(&vote, slot, CommitteeIndex(0));
     let mut asked = questions();
-    // Only then the node is asked for its own view: the committee may have decided on a head that nobody else
-    // knows.
+    // Only then the node is asked for its attestation data: the committee may have decided on a head that
+    // nobody else knows.
     assert!(asked.remove(2).contains("attestation_data"));
     asked.sort();
     assert!(
@@ -50,7 +50,7 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     assert_eq!(DecidedAttestations::default().get(slot), None);
 }
 
-/// What another committee was given before these votes were submitted cannot contain them.
+/// What another committee was given before these attestations were submitted cannot contain them.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_from_before_our_attestations_is_not_shared() {
     let node = beacon_node(public(50)).await;

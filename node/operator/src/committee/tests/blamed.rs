@@ -16,7 +16,7 @@ use crate::safety::results::Results;
 /// More than a party may take in slots of three seconds.
 const TOO_LONG: Duration = Duration::from_millis(300);
 
-/// The results after the vote of the world has failed in this way, and one more that tells nothing.
+/// The results after the committee duty of the world has failed in this way, and one more that tells nothing.
 fn results(world: &World, reason: FailureReason) -> Results {
     let (context, next) = (&world.context, world.slot.next());
     context.record_committee_duty_result(world.slot, id(), End::Failed(reason));
@@ -28,7 +28,7 @@ fn slow(world: &World, reason: FailureReason) -> Option<Party> {
     results(world, reason).slow.map(|slow| slow.party)
 }
 
-/// A vote that has not begun, of which so many other operators were heard.
+/// A committee duty that has not begun, of which so many other operators were heard.
 async fn heard(others: usize) -> World {
     let mut world = World::new().await;
     let prepare = world.assignment();

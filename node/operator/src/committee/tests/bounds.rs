@@ -119,7 +119,7 @@ async fn reason_at_the_end(world: World) -> Option<String> {
     context.ledger.of_slot(slot).unwrap().remove(0).reason
 }
 
-/// What a duty of another role does must not end the vote, and each ends in its time.
+/// What a duty of another role does must not end the committee duty, and each ends in its time.
 #[tokio::test(flavor = "multi_thread")]
 async fn duties_are_given_up_when_they_are_worth_nothing() {
     let mut world = World::new().await;
@@ -133,7 +133,7 @@ async fn duties_are_given_up_when_they_are_worth_nothing() {
     assert_eq!((world.context.ledger.balance().running, world.committee.runs.len()), (0, 0));
 }
 
-/// A defect in a machine costs the committee its running duties, not the books their balance.
+/// A defect in a runner costs the committee its running duties, not the ledger its balance.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_duties_of_a_task_that_failed_are_ended() {
     let world = World::new().await;

@@ -256,7 +256,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     assert_ne!(own.ssv_message, theirs.ssv_message, "no echo");
 }
 
-/// A newcomer beside a node that knows it under a stranger's name alone, and the slots it searches.
+/// A newcomer beside a node that knows it under an unknown peer ID alone, and the slots it searches.
 async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
     let other = neighbour(world).await;
     let (context, intake) = (Arc::clone(&world.context), intake(world));
@@ -296,7 +296,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     assert_eq!(world.vault.last_consensus().unwrap(), None);
 }
 
-/// It was at work, and left its peers to search as a stranger.
+/// It was at work, and left its peers to search under an unknown peer ID.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     let mut world = World::new().await;
@@ -356,7 +356,7 @@ async fn a_newcomer_ends_at_an_answer() {
     searching.abort();
 }
 
-/// The lease of a machine that has not heard of a takeover. It remembers what it is told.
+/// The lease of an instance that has not heard of a takeover. It remembers what it is told.
 #[derive(Default)]
 struct Believed {
     duplicate_instance: std::sync::OnceLock<()>,

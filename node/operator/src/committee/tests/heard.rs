@@ -1,4 +1,4 @@
-//! What the ledger hears of a duty: the own messages and those of the others, late ones included.
+//! What the ledger records of a duty: our messages and those of the others, late ones included.
 
 use journal::{DutyRecord, Outcome};
 
@@ -28,7 +28,7 @@ async fn every_operators_words_and_the_own_ones_have_their_time() {
     assert!(record.micros.scheduled.is_some() && record.micros.decided.is_some());
 }
 
-/// What nobody was told is not said, however well the own machine counts it.
+/// What nobody was told is not said, however well our runner counts it.
 #[tokio::test(flavor = "multi_thread")]
 async fn own_words_that_reach_nobody_are_not_noted_and_the_record_warns() {
     let mut world = World::new().await;

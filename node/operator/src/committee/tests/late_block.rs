@@ -36,7 +36,7 @@ async fn a_decision_during_the_delay_leaves_the_beacon_node_alone() {
     let domain = world.context.clock.rules().network.domain_at(slot);
     let Committee { interpreter, runs, .. } = &mut world.committee;
     let run = runs.get_mut(&id).unwrap();
-    // This makes the vote a proposal: the interpreter reads the role from the message id.
+    // This makes the committee duty a proposal: the interpreter reads the role from the message id.
     run.id.message_id = MessageId::validator(domain, RunnerRole::Proposer, &public(50));
     interpreter
         .carry_out(run, Effect::Fetch(Fetch::Block { slot, randao_reveal: RANDAO }), Origin::default())

@@ -96,7 +96,7 @@ impl Scene {
         self.hear(self.leader(round), QbftMessageType::Proposal, round, self.value(parent, paid))
     }
 
-    /// Whether the own block is passed on to consensus.
+    /// Whether our block is passed on to consensus.
     fn fetch(&mut self, parent: Root, paid: Address) -> bool {
         let fetched = Fetched::Block(Box::new(self.block(parent, paid)));
         self.watch.filter_input(Input::Fetched(Some(fetched)), &self.votes).is_some()

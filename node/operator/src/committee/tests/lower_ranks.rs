@@ -76,12 +76,12 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
     assert!(run.reservations.recombining.is_some(), "it still shares its verification");
 }
 
-/// The operators of the stranger's committee.
+/// The operators of the lower-ranked committee.
 fn theirs(world: &World) -> Vec<OperatorId> {
     vec![world.own, OperatorId(11), OperatorId(12), OperatorId(13)]
 }
 
-/// The world's validator, and since a moment ago a stranger's, number 51, in a committee on another subnet.
+/// The world's validator, and since a moment ago a new owner's, number 51, in a committee on another subnet.
 struct Joined {
     world: World,
     ranking: Ranking,
@@ -115,7 +115,7 @@ impl Joined {
         Self { world, ranking, serve_last, theirs }
     }
 
-    /// Both have voted so many slots ago, with success or without.
+    /// Both have attested so many slots ago, with success or without.
     async fn attested(&mut self, ago: u64, are_submitted: [bool; 2]) {
         let (context, slot) = (&self.world.context, self.world.slot.saturating_sub(ago));
         for ((committee, key, index), is_submitted) in
@@ -296,7 +296,7 @@ async fn a_newcomers_attestation_does_not_queue_behind_other_duties() {
     assert_eq!(sent.ok().map(|sent| sent.len()), Some(1));
 }
 
-/// A stranger's operators can decide on what this node does not sign.
+/// A lower-ranked committee's operators can decide on what this node does not sign.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_works() {
     for rank in [Rank::Established, Rank::Unproven] {

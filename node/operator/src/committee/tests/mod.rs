@@ -131,12 +131,12 @@ fn share(operator: OperatorId) -> vault::Signer {
     vault::Signer { validator: public(50), share: public(u8::try_from(operator.get()).unwrap()) }
 }
 
-/// One operator of four and its committee's task; the task's letters come to the test.
+/// One operator of four and its committee's task; the task's events come to the test.
 struct World {
     context: Arc<Context>,
     vault: Arc<Vault>,
     worker: RecombineWorker,
-    /// Breaks the disk of the signing history.
+    /// Breaks the disk of the slashing protection database.
     broken: Arc<AtomicBool>,
     /// Says how far the contract is read.
     registry: watch::Sender<registry::RegistryStatus>,
@@ -320,7 +320,7 @@ impl World {
         CommitteeEvent::Prepare { slot: self.slot, duties }
     }
 
-    /// The vote of one validator in this slot, scheduled.
+    /// The committee duty of one validator in this slot, scheduled.
     fn assignment_of(&self, setup: Setup, validator: ValidatorIndex, signer: vault::Signer) -> Assignment {
         let duty = ValidatorDuty {
             role: BeaconRole::Attester,
@@ -341,7 +341,7 @@ impl World {
         Assignment::new(machine, keys, Arc::new(HashMap::from([(validator, signer)])))
     }
 
-    /// The name of the vote of this slot.
+    /// The name of the committee duty of this slot.
     fn id(&self) -> RunId {
         let domain = self.context.clock.rules().network.domain_at(self.slot);
         RunId { slot: self.slot, message_id: MessageId::committee(domain, RunnerRole::Committee, &id()) }
@@ -378,7 +378,7 @@ impl World {
         self.said(QbftMessageType::Prepare, [operator], Vec::new())
     }
 
-    /// A word of these operators about the vote, in round 1.
+    /// A QBFT message of these operators about the committee duty, in round 1.
     fn said(
         &self,
         msg_type: QbftMessageType,
@@ -388,7 +388,7 @@ impl World {
         self.said_in(self.id(), msg_type, signers, full_data)
     }
 
-    /// The same in any vote of this slot.
+    /// The same in any committee duty of this slot.
     fn said_in(
         &self,
         id: RunId,
@@ -436,7 +436,7 @@ impl World {
         self.committee.open(CommitteeEvent::Tick { slot: self.slot.saturating_add(epoch).next() }).await;
     }
 
-    /// Opens the letters that come until one is the answer to an effect, and gives back what it says.
+    /// Handles the events that come until one is the answer to an effect, and gives back what it says.
     async fn open_answer(&mut self) -> Input {
         loop {
             let letter = self.inbox.recv().await.unwrap();
@@ -479,7 +479,7 @@ fn topic() -> Topic {
     Topic { fork: SsvFork::Alan, subnet: SubnetId::of(SsvFork::Alan, &members()) }
 }
 
-/// Another node that hears everything the committee publishes.
+/// Another node that receives everything the committee publishes.
 struct Witness {
     handle: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,

@@ -18,7 +18,7 @@ pub(super) fn watching() -> DoppelgangerWatch {
 }
 
 /// Runs a duty in which this node withholds its signature: it takes part in consensus and signs nothing, and
-/// the books say why.
+/// the ledger says why.
 pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &str, warning: &str) {
     let mut witness = Witness::of(&mut world).await;
     let signed = run(&mut world).await;

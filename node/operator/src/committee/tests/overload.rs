@@ -1,4 +1,5 @@
-//! Under overload, votes and blocks do not wait for other duties, and no work goes into what is too late.
+//! Under overload, attestations and blocks do not wait for other duties, and no work goes into what is too
+//! late.
 
 use duty::Watermark;
 use futures::FutureExt;
@@ -12,7 +13,8 @@ use crate::committee::messages::outbox::QUEUE_CAPACITY;
 use crate::safety::identity::{MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::Plan;
 
-/// Signs the messages of votes at once, and any other when the test has let go of the other end of `gate`.
+/// Signs the messages of attestations at once, and any other when the test has let go of the other end of
+/// `gate`.
 struct SlowKey {
     key: OperatorKey,
     gate: Mutex<std::sync::mpsc::Receiver<()>>,

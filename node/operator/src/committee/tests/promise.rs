@@ -7,7 +7,7 @@ use duty::Signed;
 
 use super::*;
 
-/// Runs the duty of a slot that the others decide, up to the own partial signature or its refusal.
+/// Runs the duty of a slot that the others decide, up to our partial signature or its refusal.
 pub(super) async fn run(world: &mut World) -> Vec<Signed> {
     let (prepare, begin) = (world.assignment(), world.begin());
     world.committee.open(prepare).await;
@@ -24,7 +24,7 @@ pub(super) async fn run(world: &mut World) -> Vec<Signed> {
     signed
 }
 
-/// A beacon node's view may come at any time.
+/// A beacon node's attestation data may come at any time.
 async fn answer_other_than_data(world: &mut World) -> Input {
     loop {
         let answer = world.open_answer().await;
@@ -58,7 +58,7 @@ async fn on_a_failed_disk_the_node_publishes_nothing_signs_nothing_and_stops_the
     assert!(witness.before_sentinels(&world).await.is_empty(), "a word without a record");
     assert_eq!((world.context.signer.stopped_shares().len(), world.context.signer.ready_shares()), (1, 0));
 
-    // The duty ends in the vault, and is on the books.
+    // The duty ends in the vault, and is on the ledger.
     let slot = world.slot;
     world.give_up().await;
     let record = world.context.ledger.of_slot(slot).unwrap().remove(0);

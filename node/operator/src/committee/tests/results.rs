@@ -10,7 +10,7 @@ use super::*;
 use crate::safety::lag::Lag;
 use crate::safety::results::Results;
 
-/// The results once the next slot's vote is due.
+/// The results once the next slot's committee duty is due.
 async fn results(world: &mut World) -> Results {
     let next = world.slot.next();
     world.committee.open(CommitteeEvent::Tick { slot: next }).await;

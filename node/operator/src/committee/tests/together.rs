@@ -1,5 +1,5 @@
-//! Committees that vote in one slot share commits, verifications and requests, and a bad one costs the others
-//! nothing.
+//! Committees that attest in one slot share commits, verifications and requests, and a bad one costs the
+//! others nothing.
 
 use crypto::{bls, shamir};
 use duty::RecombineTask;
@@ -91,13 +91,13 @@ pub(super) struct Slate {
     node: FakeNode,
     pub attesters: Vec<Attester>,
     mailboxes: Vec<Mailbox>,
-    /// Commits of the history before the slot.
+    /// Commits of the slashing protection database before the slot.
     before: u64,
 }
 
 impl Slate {
-    /// Committees whose votes have begun. The share of `unarmed` cannot sign, and `apart` has had a bad
-    /// signature before.
+    /// Committees whose attestations have begun. The share of `unarmed` cannot sign, and `apart` has had a
+    /// bad signature before.
     async fn begun(count: u8, unarmed: Option<ValidatorIndex>, apart: Option<ValidatorIndex>) -> Self {
         Self::ranked(count, unarmed, apart, |_| Rank::Established).await
     }
@@ -125,7 +125,7 @@ impl Slate {
             .collect();
         let named = attesters.iter().map(|attester| attester.committee).zip(&mut duties);
         record_starts_ahead(&context.signer, slot, Some(0), named.collect()).await;
-        // However late in the slot it is, the votes wait for each other.
+        // However late in the slot it is, the attestations wait for each other.
         let _early = [context.batches.signing.reservations(), context.batches.recombining.reservations()]
             .map(|guests| guests.reserve(slot, far()));
         let mut mailboxes = Vec::new();
@@ -184,7 +184,7 @@ impl Slate {
         outcomes.filter(|(_, outcome)| *outcome != Outcome::Submitted).collect()
     }
 
-    /// Commits of the history, verified batches and requests.
+    /// Commits of the slashing protection database, verified batches and requests.
     fn work(&self) -> (u64, usize, usize) {
         let commits = self.world.vault.history_version().generation.0 - self.before;
         (commits, self.world.worker.batches.lock().unwrap().len(), self.node.seen(PATH_ATTESTATIONS).len())
@@ -195,7 +195,7 @@ fn far() -> Instant {
     Instant::now() + Duration::from_secs(3_600)
 }
 
-/// The place of the bad validator's vote in a request.
+/// The index of the bad validator's attestation in a request.
 fn place_of_bad(seen: &Seen) -> Option<usize> {
     let body = String::from_utf8_lossy(&seen.body);
     body.split(r#""attester_index":"#).skip(1).position(|rest| rest.starts_with(&format!("\"{BAD}\"")))

@@ -1,4 +1,4 @@
-//! A fork of the beacon chain that this program does not know: no duty of it begins, and the books say why.
+//! A fork of the beacon chain that this program does not know: no duty of it begins, and the ledger says why.
 
 use beacon::{AttesterDuties, AttesterDuty, ProposerDuties, ProposerDuty, Validator, ValidatorStatus};
 use journal::Outcome;
@@ -51,14 +51,14 @@ pub(super) fn schedule(world: &World, duty_cache: DutyCache) -> Schedule {
     }
 }
 
-/// The record of a vote that is due when the beacon node has Heze from this epoch on, and how many votes wait
-/// for their start.
+/// The record of a committee duty that is due when the beacon node has Heze from this epoch on, and how many
+/// committee duties wait for their start.
 async fn attestation_under(heze: u64) -> (journal::DutyRecord, usize) {
     let (records, votes) = prepare_an_attestation(&world_under(heze).await).await;
     (records.into_iter().find(|record| record.role == journal::DutyRole::Attester).unwrap(), votes)
 }
 
-/// The records of a slot in which the validator votes, and how many votes wait for their start.
+/// The records of a slot in which the validator attests, and how many committee duties wait for their start.
 pub(super) async fn prepare_an_attestation(world: &World) -> (Vec<journal::DutyRecord>, usize) {
     let (context, slot) = (&world.context, world.slot);
     let duty = AttesterDuty {

@@ -19,7 +19,7 @@ struct Scene {
     own_block: OwnBlock,
     held: Option<Objection>,
     is_overdue: bool,
-    /// When the proposal came, or the own block.
+    /// When the proposal came, or our block.
     since: u64,
     hop: u64,
 }
