@@ -8,7 +8,7 @@ use common::text;
 use crypto::rsa::OperatorPublicKey;
 use health::Reason;
 use journal::Outcome;
-use operator::Armory;
+use operator::ShareArmer;
 use standby::{Etcd, Group, Machine, Member, StandbyError, Tls};
 use types::{NetworkRules, Slot};
 use url::Url;

@@ -8,7 +8,7 @@ use execution::IsBusy;
 use futures::FutureExt;
 use journal::DutyLog;
 use network::{Network, NetworkConfig, NetworkEvent, NetworkHandle};
-use operator::{Armory, ChainWitness, Justified, OperatorKey, SlotClock};
+use operator::{JustifiedEpoch, OperatorKey, ShareArmer, SlotClock, TimeEvidence};
 use registry::{Armer, Follower, Nobody, Registry, RegistryConfig, ShareOpener, Timing};
 use rustls::ServerConfig;
 use signer::RemoteSigner;
@@ -78,7 +78,7 @@ pub(super) struct Keys {
 pub(super) struct Signing {
     key: OperatorKey,
     vault: Arc<Vault>,
-    armory: Arc<Armory>,
+    armer: Arc<ShareArmer>,
 }
 
 /// The journal of duties, and the export of its records as traces.
@@ -152,15 +152,15 @@ impl<'a> Wiring<'a> {
         &self,
         vault: Option<(OperatorKey, Arc<Vault>)>,
     ) -> anyhow::Result<Option<Signing>> {
-        let justified = Justified::default();
+        let justified = JustifiedEpoch::default();
         justified.refresh(&self.node.beacon).await;
         let Some((key, vault)) = vault else { return Ok(None) };
         takeover::prepare(&vault).await?;
         let beacon = self.node.beacon.clone();
-        let witness = move || ChainWitness::of(&beacon.status());
-        let armory = Armory::new(Arc::clone(&vault), self.clock.clone(), justified, witness)
+        let witness = move || TimeEvidence::of(&beacon.status());
+        let armer = ShareArmer::new(Arc::clone(&vault), self.clock.clone(), justified, witness)
             .with_registry_max_age(self.setup.safety().registry_max_age);
-        Ok(Some(Signing { key, vault, armory: Arc::new(armory) }))
+        Ok(Some(Signing { key, vault, armer: Arc::new(armer) }))
     }
 
     /// Opens the registry's database. The contract is not read until the follower runs.
@@ -175,8 +175,8 @@ impl<'a> Wiring<'a> {
             (None, Some(key)) => key,
             (None, None) => Arc::new(Nobody),
         };
-        let armory: Arc<dyn Armer> = match signing {
-            Some(signing) => Arc::<Armory>::clone(&signing.armory),
+        let armer: Arc<dyn Armer> = match signing {
+            Some(signing) => Arc::<ShareArmer>::clone(&signing.armer),
             None => Arc::new(Nobody),
         };
         let config = RegistryConfig {
@@ -186,8 +186,7 @@ impl<'a> Wiring<'a> {
             operator_key_text: key_text(public_key.as_ref()),
             timing: Timing::of(rules),
         };
-        let (registry, follower) =
-            spawn_blocking(move || Registry::open(config, decryptor, armory)).await??;
+        let (registry, follower) = spawn_blocking(move || Registry::open(config, decryptor, armer)).await??;
         // With slots of 12 s, until a second after attestations are due.
         let busy = Duration::from_millis(rules.slot_millis()).saturating_mul(5) / 12;
         let follower = follower
@@ -297,9 +296,9 @@ impl<'a> Wiring<'a> {
         self.tasks.start_cancellable("accounting", futures::future::join(stakes, funds).map(|_| Ok(())));
     }
 
-    /// Keeps the armory's justified epoch up to date. The task ends the node if the slashing protection database fails.
+    /// Keeps the armer's justified epoch up to date. The task ends the node if the slashing protection database fails.
     pub(super) fn start_armory(&mut self, signing: &Signing) {
-        let follow = Arc::clone(&signing.armory).follow(self.node.beacon.clone());
+        let follow = Arc::clone(&signing.armer).follow(self.node.beacon.clone());
         // As text, for exit code 1: the next start verifies the file, and tells whether a person must choose.
         let follow = follow.map(|error| Err(anyhow::anyhow!("{error}")));
         self.tasks.start_cancellable("slashing protection database", follow);
@@ -337,9 +336,9 @@ impl<'a> Wiring<'a> {
 
     /// Starts the conductor, and then the election of the standby group if there is one.
     pub(super) fn start_operator(self, signing: Signing, registry: Registry, p2p: P2p, log: DutyLog) {
-        let Signing { key, vault, armory } = signing;
+        let Signing { key, vault, armer } = signing;
         let election = self.node.standby.clone().map(|member| {
-            let candidate = Arc::new(Candidate { node: Arc::clone(self.node), armory: Arc::clone(&armory) });
+            let candidate = Arc::new(Candidate { node: Arc::clone(self.node), armer: Arc::clone(&armer) });
             let peer_id = p2p.network.peer_id().to_string();
             Election::new(member, Arc::clone(&vault), candidate, self.clock.clone(), peer_id)
         });
@@ -348,7 +347,7 @@ impl<'a> Wiring<'a> {
             key,
             beacon: self.node.beacon.clone(),
             vault,
-            armory,
+            armer,
             network: p2p.network,
             events: p2p.events,
             stranger: p2p.stranger,
