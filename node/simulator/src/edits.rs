@@ -750,7 +750,7 @@ pub const DEFECTS: &[Defect] = &[
         name: "next-proposers-kept",
         rule: "blocks",
         file: "operator/src/state/duty_cache.rs",
-        sound: "pages.proposers.invalidate(next, &[current])",
+        sound: "cached.proposers.invalidate(next, &[current])",
         broken: "false",
         is_masked: false,
     },
