@@ -32,6 +32,16 @@ impl SlotClock {
         &self.rules
     }
 
+    /// Returns the slot length in milliseconds.
+    pub(crate) fn slot_millis(&self) -> u64 {
+        self.rules.network.slot_millis()
+    }
+
+    /// Returns the epoch that contains `slot`.
+    pub(crate) fn epoch_of(&self, slot: Slot) -> Epoch {
+        self.rules.network.epoch_of(slot)
+    }
+
     /// Returns the current slot, or `None` before genesis.
     #[must_use]
     pub fn now(&self) -> Option<Slot> {

@@ -274,7 +274,7 @@ fn start_context(
     clock: &Arc<SlotClock>,
 ) -> Result<(Arc<Context>, Vec<DutyRecord>), StartError> {
     let Parts { identity, pool, beacon, vault, log, safety, .. } = parts;
-    let slot_millis = clock.rules().network.slot_millis();
+    let slot_millis = clock.slot_millis();
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
@@ -390,7 +390,7 @@ impl Overview {
 
     /// Returns the task that measures how long work waits for the processor.
     pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
-        let slot_millis = self.clock.rules().network.slot_millis();
+        let slot_millis = self.clock.slot_millis();
         lag::measure(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }
 }

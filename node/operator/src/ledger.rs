@@ -23,9 +23,10 @@ mod written_off;
 mod wrong_blocks;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use arc_swap::ArcSwap;
+use common::sync::Mutex;
 use duty::{End, FailureReason};
 use journal::{DutyLog, DutyRecord, DutyRole, Figures, LogError, Outcome, RoundSpan};
 use serde::Serialize;
@@ -123,7 +124,7 @@ impl Ledger {
         while last > now && log.of_slot(last).is_ok_and(|records| records.is_empty()) {
             last = last.saturating_sub(1);
         }
-        self.lock().complete_from = Some(last.next());
+        self.inner.lock().complete_from = Some(last.next());
     }
 
     /// Creates records for a committee's duties. Skips roles that are not recorded, and duties that already
@@ -131,7 +132,7 @@ impl Ledger {
     pub fn schedule(&self, epoch: Epoch, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let members = self.directory.load().committee(committee).map(|found| found.members.clone());
         let (members, now) = (members.unwrap_or_default(), unix_micros());
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let slots: BTreeSet<_> = duties.iter().map(|duty| duty.slot).collect();
         let standing = slots.iter().filter_map(|slot| inner.slots.get(slot)).flatten();
         let name = |record: &DutyRecord| (record.slot, record.validator_index, record.role);
@@ -153,7 +154,7 @@ impl Ledger {
 
     /// Applies `change` to every record in `scope`. Outcomes must be set through [`Self::end`] instead.
     pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
         entries.map(|entry| &mut entry.record).filter(|record| scope.covers(record)).for_each(change);
     }
@@ -165,7 +166,7 @@ impl Ledger {
         (validator, role): (ValidatorIndex, BeaconRole),
         change: impl FnOnce(&mut DutyRecord),
     ) {
-        if let Some(entry) = self.lock().find(slot, validator, role) {
+        if let Some(entry) = self.inner.lock().find(slot, validator, role) {
             change(&mut entry.record);
         }
     }
@@ -179,7 +180,7 @@ impl Ledger {
         micros: u64,
     ) {
         let key = message_times::key(slot, &message.ssv_message.msg_id);
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.times_of(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
             inner.unwritten.insert((slot, committee));
         }
@@ -187,19 +188,19 @@ impl Ledger {
 
     /// Records that this node entered a QBFT round of the duty with this message id.
     pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
-        if let Some(noted) = self.lock().times_of(message_times::key(slot, id)) {
+        if let Some(noted) = self.inner.lock().times_of(message_times::key(slot, id)) {
             noted.times.enter(round, span);
         }
     }
 
     /// Sets the outcome of one validator's duty, unless the duty has already ended.
     pub fn end(&self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: impl Into<End>) {
-        self.lock().end(slot, validator, role, end.into());
+        self.inner.lock().end(slot, validator, role, end.into());
     }
 
     /// Fails all running duties of a committee, and returns their slots.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running
         };
@@ -215,7 +216,7 @@ impl Ledger {
     /// Returns the records of `slot`, if it is still in memory.
     #[must_use]
     pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         let entries = inner.slots.get(&slot)?;
         Some(entries.iter().map(|entry| self.with_leaders(inner.full_record(entry))).collect())
     }
@@ -231,7 +232,7 @@ impl Ledger {
         log: &DutyLog,
     ) -> Result<Vec<DutyRecord>, LogError> {
         let mut records = self.of_slot(slot).unwrap_or_default();
-        if !records.is_empty() && self.lock().complete_from.is_some_and(|first| slot >= first) {
+        if !records.is_empty() && self.inner.lock().complete_from.is_some_and(|first| slot >= first) {
             return Ok(records);
         }
         let name = |record: &DutyRecord| (record.validator_index, record.role);
@@ -244,7 +245,7 @@ impl Ledger {
     /// Returns a committee's records of `slot` for the journal, and clears their unwritten flag.
     #[must_use]
     pub fn of_committee(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.unwritten.remove(&(slot, committee));
         let entries = inner.slots.get(&slot).into_iter().flatten();
         let ours = entries.filter(|entry| entry.record.committee_id == committee);
@@ -254,13 +255,13 @@ impl Ledger {
     /// Returns the slots up to `up_to`, with their committees, whose records have changed since the last
     /// write.
     pub(crate) fn unwritten(&self, up_to: Slot) -> Vec<(Slot, CommitteeId)> {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         inner.unwritten.iter().take_while(|(slot, _)| *slot <= up_to).copied().collect()
     }
 
     /// Returns `true` if an attestation of `slot` has not been seen in a block yet.
     pub(crate) fn has_unincluded_attestation(&self, slot: Slot) -> bool {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         let records = inner.slots.get(&slot).into_iter().flatten().map(|entry| &entry.record);
         records.into_iter().any(|record| record.role == DutyRole::Attester && record.included.is_none())
     }
@@ -272,7 +273,7 @@ impl Ledger {
         slot: Slot,
         mut change: impl FnMut(&mut LedgerEntry, &mut Figures) -> bool,
     ) {
-        let inner = &mut *self.lock();
+        let inner = &mut *self.inner.lock();
         for entry in inner.slots.get_mut(&slot).into_iter().flatten() {
             if change(entry, &mut inner.figures) {
                 inner.unwritten.insert((slot, entry.record.committee_id));
@@ -282,7 +283,7 @@ impl Ledger {
 
     /// Returns any one attestation or sync committee record of a committee's duty in `slot`.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         let is_committee_duty = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee
                 && matches!(entry.record.role, DutyRole::Attester | DutyRole::SyncCommittee)
@@ -293,7 +294,7 @@ impl Ledger {
     /// Records the duties of `slot` that were skipped because their shares may not sign yet. They get no duty
     /// record, because they have not failed.
     pub(crate) fn note_waiting(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
-        let waiting = &mut self.lock().waiting;
+        let waiting = &mut self.inner.lock().waiting;
         waiting.retain(|known, _| (slot.saturating_sub(Self::SLOTS)..slot).contains(known));
         if !duties.is_empty() {
             waiting.insert(slot, duties);
@@ -303,24 +304,24 @@ impl Ledger {
     /// Returns the duties of a recent slot that were skipped because their shares could not sign yet.
     #[must_use]
     pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
-        self.lock().waiting.get(&slot).cloned().unwrap_or_default()
+        self.inner.lock().waiting.get(&slot).cloned().unwrap_or_default()
     }
 
     /// Returns the number of this operator's block proposals that failed since the node started.
     pub(crate) fn failed_proposals(&self) -> u64 {
-        self.lock().failed_proposals
+        self.inner.lock().failed_proposals
     }
 
     /// Returns the totals of duties since the node started.
     #[must_use]
     pub fn balance(&self) -> Balance {
-        self.lock().balance
+        self.inner.lock().balance
     }
 
     /// Returns the outcome and latency metrics of duties since the node started.
     #[must_use]
     pub fn figures(&self) -> Figures {
-        self.lock().figures.clone()
+        self.inner.lock().figures.clone()
     }
 
     /// Fills in the QBFT leader of each round of the record.
@@ -332,11 +333,6 @@ impl Ledger {
             }
         }
         record
-    }
-
-    fn lock(&self) -> MutexGuard<'_, LedgerState> {
-        // Ignore poisoning: every change is complete before the lock is released.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

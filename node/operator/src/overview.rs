@@ -198,7 +198,7 @@ impl Overview {
             committee_ahead: self.committee_ahead(&directory, slot),
             history_failure: signer.and_then(|signer| signer.failure()),
             failed_proposals: self.ledger.failed_proposals(),
-            slot_millis: self.clock.rules().network.slot_millis(),
+            slot_millis: self.clock.slot_millis(),
         }
     }
 
@@ -268,10 +268,8 @@ impl Overview {
     /// unknown.
     #[must_use]
     pub fn proposes(&self, slot: Slot) -> Option<bool> {
-        let (directory, epoch) = (self.directory.load(), self.clock.rules().network.epoch_of(slot));
-        let is_own = |duty: &beacon::ProposerDuty| {
-            directory.own_validators().any(|own| !own.liquidated && own.public_key == duty.public_key)
-        };
+        let (directory, epoch) = (self.directory.load(), self.clock.epoch_of(slot));
+        let is_own = |duty: &beacon::ProposerDuty| directory.is_running(&duty.public_key);
         self.duty_cache
             .has_proposers(epoch)
             .then(|| self.duty_cache.proposers(epoch, slot).iter().any(is_own))
@@ -280,7 +278,7 @@ impl Overview {
     /// Returns the proposer of `slot`, ours or not, or `None` if the epoch's proposers are unknown.
     #[must_use]
     pub fn proposer(&self, slot: Slot) -> Option<types::ValidatorIndex> {
-        let epoch = self.clock.rules().network.epoch_of(slot);
+        let epoch = self.clock.epoch_of(slot);
         let duty = self.duty_cache.proposers(epoch, slot).pop();
         duty.filter(|_| self.duty_cache.has_proposers(epoch)).map(|duty| duty.validator_index)
     }

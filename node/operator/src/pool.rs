@@ -7,9 +7,10 @@
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, oneshot};
 use types::RunnerRole;
@@ -78,11 +79,6 @@ impl std::fmt::Debug for JobQueues {
     }
 }
 
-// Ignore poisoning: the lock is only held for queue operations that cannot panic halfway.
-fn lock(waiting: &Mutex<JobQueues>) -> MutexGuard<'_, JobQueues> {
-    waiting.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// A fixed set of threads that run jobs by priority, then in arrival order.
 ///
 /// They are the blocking threads of a dedicated Tokio runtime, and sleep when idle. A work-stealing pool
@@ -110,11 +106,11 @@ impl Threads {
     /// Queues a job; the caller limits their number. A panic is caught and logged, so that a peer's message
     /// cannot crash the node.
     pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
-        lock(&self.waiting).0[priority as usize].push_back(Box::new(work));
+        self.waiting.lock().0[priority as usize].push_back(Box::new(work));
         // Spawn one runtime task per job. It picks the most urgent job only once it has a thread.
         let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
-            let mut jobs = lock(&waiting);
+            let mut jobs = waiting.lock();
             let Some(work) = jobs.0.iter_mut().find_map(VecDeque::pop_front) else { return };
             drop(jobs);
             if catch_unwind(AssertUnwindSafe(work)).is_err() {

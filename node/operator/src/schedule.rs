@@ -84,6 +84,9 @@ const SEARCHING: &str = "the duplicate instance check had not passed yet";
 /// The reason recorded for aggregates and contributions that are skipped under load.
 const OVERLOADED: &str = "the machine was overloaded, and attestations and blocks have priority";
 
+/// The outcome of every duty that the schedule skips.
+const NEVER_STARTED: duty::End = duty::End::Failed(FailureReason::NeverStarted);
+
 /// Signs that a duplicate instance may have started since the last search.
 #[derive(Debug, Default)]
 struct DuplicateRisk {
@@ -201,20 +204,15 @@ impl Schedule {
             return;
         }
         for twelfths in LAST_SLOT_POLLS_TWELFTHS {
-            clock
-                .sleep_until_slot_offset(
-                    slot,
-                    (clock.rules().network.slot_millis() / 12).saturating_mul(twelfths),
-                )
-                .await;
+            clock.sleep_until_slot_offset(slot, (clock.slot_millis() / 12).saturating_mul(twelfths)).await;
             if clock.slot() != slot || self.is_ahead_of_chain(slot) {
                 return;
             }
             let snapshot = self.snapshot();
             let plans = self.plan_preferences(slot, &snapshot);
             if !plans.is_empty() {
-                let share_watermarks = self.share_watermarks(slot, &snapshot).await;
-                self.dispatch(slot, plans, (&snapshot, &share_watermarks)).await;
+                let watermarks = self.share_watermarks(slot, &snapshot).await;
+                self.dispatch(slot, plans, (&snapshot, &watermarks)).await;
             }
         }
     }
@@ -227,7 +225,7 @@ impl Schedule {
     /// failed.
     async fn first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
-        let Some(searcher) = &self.newcomer else { return (start.next(), DuplicateRisk::default()) };
+        let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
         let (mut search, mut slots) = (searcher.search().await, 0_u64);
         loop {
             let (slot, found) = search.search_next_slot().await;
@@ -235,13 +233,8 @@ impl Schedule {
             self.context.identity.duplicate_detector().set_search_overdue(is_in_vain);
             if found != SearchOutcome::Inconclusive {
                 search.end();
-                return (
-                    slot.next(),
-                    DuplicateRisk {
-                        has_not_asked: found == SearchOutcome::NoCommittee,
-                        slots_without_peers: 0,
-                    },
-                );
+                let has_not_asked = found == SearchOutcome::NoCommittee;
+                return (slot.next(), DuplicateRisk { has_not_asked, slots_without_peers: 0 });
             }
             slots = slots.saturating_add(1);
             if slots > MAX_MESH_WAIT_SLOTS {
@@ -259,17 +252,13 @@ impl Schedule {
             return;
         }
         let snapshot = self.snapshot();
-        let share_watermarks = self.share_watermarks(slot, &snapshot).await;
-        for (committee, plan) in self.plan(slot, &snapshot, &share_watermarks) {
+        let watermarks = self.share_watermarks(slot, &snapshot).await;
+        for (committee, plan) in self.plan(slot, &snapshot, &watermarks) {
             self.fail_duties(slot, committee, &plan.duties().cloned().collect::<Vec<_>>(), why);
             // A named reason already shows in the node's status, so only unexplained misses count as failures
             // there.
             if why.is_none() && !plan.committee_duties.is_empty() {
-                self.context.record_committee_duty_result(
-                    slot,
-                    committee,
-                    duty::End::Failed(FailureReason::NeverStarted),
-                );
+                self.context.record_committee_duty_result(slot, committee, NEVER_STARTED);
             }
         }
     }
@@ -283,8 +272,7 @@ impl Schedule {
                 let name = (duty.validator_index, duty.role);
                 ledger.update_record(slot, name, |record| record.note_answer(why));
             }
-            let end = duty::End::Failed(FailureReason::NeverStarted);
-            ledger.end(slot, duty.validator_index, duty.role, end);
+            ledger.end(slot, duty.validator_index, duty.role, NEVER_STARTED);
         }
         self.context.journal.write(slot, committee);
     }
@@ -315,8 +303,8 @@ impl Schedule {
             return Vec::new();
         }
         let snapshot = self.snapshot();
-        let share_watermarks = self.share_watermarks(slot, &snapshot).await;
-        let mut plans = self.plan(slot, &snapshot, &share_watermarks);
+        let watermarks = self.share_watermarks(slot, &snapshot).await;
+        let mut plans = self.plan(slot, &snapshot, &watermarks);
         self.shed_load(slot, &mut plans);
         let changes = self.plan_recipient_changes(slot, &snapshot);
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
@@ -324,7 +312,7 @@ impl Schedule {
         }
         exits::end_finished(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
-        self.dispatch(slot, plans, (&snapshot, &share_watermarks)).await
+        self.dispatch(slot, plans, (&snapshot, &watermarks)).await
     }
 
     /// Returns `true` if our clock has reached `slot`, but the beacon chain has not.
@@ -341,10 +329,10 @@ impl Schedule {
         &self,
         slot: Slot,
         plans: BTreeMap<CommitteeId, Plan>,
-        (snapshot, share_watermarks): (&Snapshot, &ShareWatermarks),
+        (snapshot, watermarks): (&Snapshot, &ShareWatermarks),
     ) -> Vec<PreparedCommitteeDuty> {
         let mut prepared = Vec::new();
-        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, share_watermarks));
+        let assign = |(id, plan)| (id, self.assign(slot, (id, &plan), snapshot, watermarks));
         let mut assigned: Vec<_> = plans.into_iter().map(assign).collect();
         self.apply_ranks(&mut assigned, &snapshot.directory);
         self.persist_slot_start(slot, &mut assigned).await;
@@ -365,8 +353,7 @@ impl Schedule {
             let mailbox = self.routes.mailbox(id, &self.context);
             mailbox.send(CommitteeEvent::Prepare { slot, duties }).await;
             if !begin.is_empty() {
-                staggered_start::begin(&mailbox, begin, self.context.clock.rules().network.slot_millis())
-                    .await;
+                staggered_start::begin(&mailbox, begin, self.context.clock.slot_millis()).await;
             }
             prepared.extend(waits.map(|(id, rank)| PreparedCommitteeDuty { mailbox, id, rank }));
         }
@@ -466,7 +453,7 @@ impl Schedule {
         slot: Slot,
         (id, plan): (CommitteeId, &Plan),
         snapshot: &Snapshot,
-        share_watermarks: &ShareWatermarks,
+        watermarks: &ShareWatermarks,
     ) -> SlotAssignments {
         let Some(committee) = snapshot.directory.committee(id) else { return SlotAssignments::default() };
         let factory = RunnerFactory {
@@ -474,7 +461,7 @@ impl Schedule {
             own: self.context.identity.id,
             committee,
             slot,
-            highest_block: &|share| share_watermarks.highest_block(share),
+            highest_block: &|share| watermarks.highest_block(share),
         };
         factory.assign(plan)
     }
@@ -508,7 +495,7 @@ impl Schedule {
 
     /// Starts the committee duties on the slot's head event, or when attestations are due, whichever comes
     /// first.
-    async fn begin(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
+    async fn begin_committee_duties(&mut self, slot: Slot, prepared: Vec<PreparedCommitteeDuty>) {
         let clock = &self.context.clock;
         let due = deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot);
         let mut clock_says = std::pin::pin!(clock.try_sleep_until(clock.start_of(slot).saturating_add(due)));
@@ -553,7 +540,7 @@ impl Schedule {
     }
 
     fn epoch_of(&self, slot: Slot) -> Epoch {
-        self.context.clock.rules().network.epoch_of(slot)
+        self.context.clock.epoch_of(slot)
     }
 
     fn snapshot(&self) -> Snapshot {
@@ -572,11 +559,11 @@ impl Schedule {
         &self,
         slot: Slot,
         snapshot: &Snapshot,
-        share_watermarks: &ShareWatermarks,
+        watermarks: &ShareWatermarks,
     ) -> BTreeMap<CommitteeId, Plan> {
         let known = PlanInputs {
-            may_attest: &|share, epoch| share_watermarks.may_attest(share, epoch),
-            may_propose: &|share, slot| share_watermarks.highest_block(share) < slot,
+            may_attest: &|share, epoch| watermarks.may_attest(share, epoch),
+            may_propose: &|share, slot| watermarks.highest_block(share) < slot,
             ..self.plan_inputs(snapshot)
         };
         self.context.ledger.note_waiting(slot, plan::waiting(&known, slot));

@@ -225,7 +225,7 @@ impl Search<'_> {
         }
         let mut is_out = false;
         for (from, to, round) in QUESTION_WINDOWS_TWELFTHS {
-            let twelfth = searcher.context.clock.rules().network.slot_millis() / TWELFTHS_PER_SLOT;
+            let twelfth = searcher.context.clock.slot_millis() / TWELFTHS_PER_SLOT;
             let delay = rand::random_range(0..=to.saturating_sub(from).saturating_mul(twelfth));
             if !self.listen_until_twelfth(slot, from, delay).await {
                 return false;
@@ -294,7 +294,7 @@ impl Search<'_> {
     /// back.
     async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
         let clock = &self.searcher.context.clock;
-        let since = clock.rules().network.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
+        let since = clock.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
         self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
     }
 

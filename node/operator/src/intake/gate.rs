@@ -9,8 +9,9 @@
 //!
 //! **Bound**: [`BOUNDS`] for each lane of our duties, [`RELAY_BOUNDS`] for each relay lane.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
@@ -91,7 +92,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::Later) => &self.relayed_later,
         };
         let turn = about.map(|about| QueueKey::of(about, is_own));
-        let dropped = lane.backlog().queue.push(&peer.to_vec(), &turn, data.len(), message);
+        let dropped = lane.backlog.lock().queue.push(&peer.to_vec(), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
         }
@@ -139,7 +140,7 @@ struct Backlog<T> {
 impl<P: MessageHandler> Lane<P> {
     /// Starts a job if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
-        let mut backlog = self.backlog();
+        let mut backlog = self.backlog.lock();
         if backlog.queue.is_empty() || backlog.jobs >= self.threads.count() {
             return;
         }
@@ -151,7 +152,7 @@ impl<P: MessageHandler> Lane<P> {
 
     /// Handles the next message of the queue. Returns `false` if the queue is empty.
     fn handle_next(&self) -> bool {
-        let Some(message) = self.backlog().queue.pop() else { return false };
+        let Some(message) = self.backlog.lock().queue.pop() else { return false };
         self.handler.handle(message);
         true
     }
@@ -161,10 +162,6 @@ impl<P: MessageHandler> Lane<P> {
         for lane in &self.urgent_lanes {
             lane.handle_next();
         }
-    }
-
-    fn backlog(&self) -> MutexGuard<'_, Backlog<P::Message>> {
-        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -185,7 +182,7 @@ impl<P: MessageHandler> Job<P> {
                 // Yield, because a thread with a message for our duties may be waiting for this core.
                 // Lowering our thread priority instead would let a busy host suspend us while we hold a lock.
                 // With a backlog, throughput matters more, so do not yield.
-                let keeps_up = lane.backlog().queue.is_short();
+                let keeps_up = lane.backlog.lock().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
                     lane.help_urgent_lanes();
@@ -204,7 +201,7 @@ impl<P: MessageHandler> Job<P> {
 impl<P: MessageHandler> Drop for Job<P> {
     fn drop(&mut self) {
         let is_empty = {
-            let mut backlog = self.0.backlog();
+            let mut backlog = self.0.backlog.lock();
             backlog.jobs = backlog.jobs.saturating_sub(1);
             backlog.queue.is_empty()
         };

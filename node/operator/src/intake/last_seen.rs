@@ -4,8 +4,9 @@
 //! **Bound**: the operators of each registered committee. Removed committees are pruned by the next snapshot.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
 /// Maximum age of a message that still shows its signer to be online. Validation itself accepts most messages
@@ -35,7 +36,7 @@ impl LastSeen {
         {
             return;
         }
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         let heard = all.entry(committee).or_default();
         for signer in signers {
             match heard.iter_mut().find(|(operator, _)| operator == signer) {
@@ -48,13 +49,9 @@ impl LastSeen {
 
     /// Prunes the committees that no longer exist, and returns a copy of the rest.
     pub(crate) fn snapshot(&self, exists: impl Fn(CommitteeId) -> bool) -> LastSeenSlots {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|committee, _| exists(*committee));
         all.clone()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, LastSeenSlots> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

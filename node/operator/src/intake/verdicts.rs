@@ -3,9 +3,10 @@
 //! **Bound**: roles and rules are finite sets, and only messages of registered operators are accepted.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use common::sync::Mutex;
 use network::{IDONTWANT_FROM, InboundMessage, NetworkHandle, PeerId, Urgency, Verdict};
 use types::timings::Timings;
 use types::{OperatorId, PartialSignatureType, RunnerRole, Slot};
@@ -67,7 +68,7 @@ impl Verdicts {
     fn count_accepted(&self, candidate: &Candidate, now: Slot, took: Duration) {
         let about = (candidate.message.ssv_message.msg_id.role(), candidate.slot());
         self.1.record(candidate.committee, &candidate.message.operator_ids, about, now);
-        let mut counts = self.lock();
+        let mut counts = self.0.lock();
         counts.took.observe(took);
         increment(&mut counts.accepted, candidate.message.ssv_message.msg_id.role());
         // Use the message's slot, because a replayed old message does not show that its signer is online now.
@@ -80,7 +81,7 @@ impl Verdicts {
 
     /// Counts a message that a validation rule ignored or rejected.
     fn count_refused(&self, refusal: Refusal, verdict: Verdict, took: Duration) {
-        let counts = &mut *self.lock();
+        let counts = &mut *self.0.lock();
         counts.took.observe(took);
         let is_rejected = matches!(verdict, Verdict::Reject(_));
         increment(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
@@ -91,22 +92,18 @@ impl Verdicts {
     }
 
     pub(crate) fn counts(&self) -> GossipCounts {
-        self.lock().clone()
+        self.0.lock().clone()
     }
 
     /// Returns the sum of ignored and rejected messages for each rule.
     pub(crate) fn refusals(&self) -> Vec<(&'static str, u64)> {
-        let counts = self.lock();
+        let counts = self.0.lock();
         let mut all = counts.ignored.clone();
         for (rule, rejected) in &counts.rejected {
             let sum = all.entry(rule).or_default();
             *sum = sum.saturating_add(*rejected);
         }
         all.into_iter().collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, GossipCounts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -164,7 +164,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             let next = self.clock.start_of(self.clock.next_slot());
             tokio::select! {
                 changed = heads.changed() => {
-                    tokio::time::sleep(Duration::from_millis(self.clock.rules().network.slot_millis() / HEAD_DELAY_SLOT_DIVISOR)).await;
+                    tokio::time::sleep(Duration::from_millis(self.clock.slot_millis() / HEAD_DELAY_SLOT_DIVISOR)).await;
                     let newest = *heads.borrow_and_update();
                     match (changed, newest) {
                         (Ok(()), Some(head)) => self.on_head(head.slot, head.block).await,

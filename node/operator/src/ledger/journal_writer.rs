@@ -12,10 +12,11 @@
 //! allows.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use common::sync::Mutex;
 use journal::{DutyLog, DutyRecord, LogError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
@@ -62,7 +63,7 @@ struct PendingWrites {
 
 impl PendingWrites {
     fn add(&self, key: (Slot, CommitteeId)) {
-        let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut keys = self.keys.lock();
         if keys.len() < MAX_QUEUED_WRITES || keys.contains(&key) {
             keys.insert(key);
         } else {
@@ -75,7 +76,7 @@ impl PendingWrites {
     }
 
     fn take(&self) -> Vec<(Slot, CommitteeId)> {
-        std::mem::take(&mut *self.keys.lock().unwrap_or_else(PoisonError::into_inner)).into_iter().collect()
+        std::mem::take(&mut *self.keys.lock()).into_iter().collect()
     }
 }
 
@@ -145,7 +146,7 @@ impl JournalWriter {
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return PAUSE };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
-    Duration::from_millis(millis_until_write(into_slot, clock.rules().network.slot_millis()))
+    Duration::from_millis(millis_until_write(into_slot, clock.slot_millis()))
 }
 
 fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {

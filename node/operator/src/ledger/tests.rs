@@ -128,7 +128,8 @@ fn a_duty_without_an_end_keeps_no_other_slot() {
     let kept: Vec<_> = (0..=600).filter(|slot| ledger.of_slot(Slot(*slot)).is_some()).collect();
     let recent = 600 - Ledger::SLOTS..=600;
     assert_eq!(kept, std::iter::once(1).chain(recent.clone()).collect::<Vec<_>>());
-    let message_times: Vec<_> = ledger.lock().message_times.keys().map(|(slot, _)| slot.get()).collect();
+    let message_times: Vec<_> =
+        ledger.inner.lock().message_times.keys().map(|(slot, _)| slot.get()).collect();
     assert_eq!(message_times, recent.collect::<Vec<_>>(), "what was heard leaves with its slot");
 }
 

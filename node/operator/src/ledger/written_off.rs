@@ -38,7 +38,7 @@ impl Ledger {
     /// Sets the committees whose failed duties are currently expected, each with whether the operator has
     /// acknowledged it as dead.
     pub(crate) fn write_off(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
-        let WrittenOff(all) = &mut self.lock().written_off;
+        let WrittenOff(all) = &mut self.inner.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);
         all.extend(committees.map(|(id, is_acknowledged)| (id, WriteOff { until: None, is_acknowledged })));
     }
@@ -68,7 +68,7 @@ mod tests {
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
             assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
             ledger.write_off(std::iter::empty(), Slot(21 + Ledger::SLOTS));
-            assert!(ledger.lock().written_off.0.is_empty());
+            assert!(ledger.inner.lock().written_off.0.is_empty());
         }
     }
 }

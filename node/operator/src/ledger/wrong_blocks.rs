@@ -11,7 +11,7 @@ use crate::ledger::scope::Scope;
 impl Ledger {
     /// Records a fault in a proposed block, once per leader and kind of flaw.
     pub(crate) fn note_wrong_block(&self, scope: Scope, fault: BlockFault) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
         let Some(entry) = entries.find(|entry| scope.covers(&entry.record)) else { return };
         let (validator, faults) =
@@ -33,6 +33,6 @@ impl Ledger {
 
     /// Returns the number of faulty blocks since the node started, by leader and flaw.
     pub(crate) fn wrong_blocks(&self) -> Vec<((OperatorId, Flaw), u64)> {
-        self.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
+        self.inner.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
     }
 }

@@ -12,9 +12,10 @@ mod tally;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use beacon::BeaconNodes;
+use common::sync::Mutex;
 use duty::FailureReason;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -27,7 +28,7 @@ use self::checks::Watermarks;
 use self::collector::{Decision, DecisionCollector};
 use self::requests::{AggregateRequest, OwnBeaconVote};
 pub use self::tally::{Answers, Cause, Outcome, Question, Tally};
-use self::tally::{DutyFailure, DutyResult};
+use self::tally::{DutyResult, Failure};
 use crate::committee::attestations::data::AttestationDataCache;
 use crate::committee::blocks::settings::Proposals;
 use crate::overview::Overview;
@@ -69,13 +70,13 @@ impl DryRun {
 
     /// Sets the slots whose duties are simulated. The first must be at least two slots in the future.
     pub fn judge(&self, slots: Range<Slot>) {
-        *lock(&self.slots) = slots;
+        *self.slots.lock() = slots;
     }
 
     /// Returns the results collected so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        Tally { dropped: lock(&self.collector).dropped(), ..lock(&self.tally).clone() }
+        Tally { dropped: self.collector.lock().dropped(), ..self.tally.lock().clone() }
     }
 
     /// Processes an accepted message of one of the operator's committees, received `micros` into its slot.
@@ -83,7 +84,7 @@ impl DryRun {
         if let Some(committee) = directory.committee(candidate.committee) {
             let quorum = Thresholds::of_size(committee.members.len()).quorum_len();
             let Candidate { message, content, committee, .. } = candidate;
-            lock(&self.collector).on_message((message, content), (*committee, quorum), micros / 1_000);
+            self.collector.lock().on_message((message, content), (*committee, quorum), micros / 1_000);
         }
     }
 }
@@ -126,9 +127,9 @@ impl DryRunTask {
         let (clock, mut running, mut last) = (&self.node.clock, FuturesUnordered::new(), None);
         loop {
             let next = clock.next_slot();
-            let is_wanted = Some(next) > last && lock(&self.run.slots).contains(&next);
+            let is_wanted = Some(next) > last && self.run.slots.lock().contains(&next);
             // Start collecting a slot early, because the other operators' clocks may be ahead of ours.
-            let decisions = is_wanted.then(|| lock(&self.run.collector).open(next));
+            let decisions = is_wanted.then(|| self.run.collector.lock().open(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
                 tokio::select! {
@@ -141,7 +142,7 @@ impl DryRunTask {
                 running.push(Box::pin(self.run_slot(next, decisions)));
                 last = Some(next);
             } else {
-                lock(&self.run.collector).close(next);
+                self.run.collector.lock().close(next);
             }
         }
     }
@@ -159,17 +160,17 @@ impl DryRunTask {
             self.request_block(&state),
             self.check_payload_attestations(&state),
         );
-        let heard = lock(&self.run.collector).close(slot);
+        let heard = self.run.collector.lock().close(slot);
         self.end_undecided(&state, &decided);
         self.compare_attesters(&state, &heard.attesters);
         self.compare_signing_roots(&state, &heard.signing_roots);
-        let mut tally = lock(&self.run.tally);
+        let mut tally = self.run.tally.lock();
         tally.slots = tally.slots.saturating_add(1);
     }
 
     fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
-        lock(&self.watermarks).retain(|key, _| directory.own(key).is_some());
+        self.watermarks.lock().retain(|key, _| directory.own(key).is_some());
         let known = PlanInputs {
             rules: node.clock.rules(),
             directory: &directory,
@@ -227,11 +228,11 @@ impl DryRunTask {
                 let Some(role) = DutyRole::of(duty.role) else { continue };
                 let why = if done.contains(&(duty.validator_index, role)) {
                     let detail = "the duty is on chain, but the committee's decision did not reach this node";
-                    DutyFailure::new(Outcome::Missed, "decision_not_heard", detail)
+                    Failure::new(Outcome::Missed, "decision_not_heard", detail)
                 } else {
                     let detail =
                         "no decision was received, and the duty is not in the blocks of the next two slots";
-                    DutyFailure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
+                    Failure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
                 self.end(state.slot, Some(duty.validator_index), role, Err(why));
             }
@@ -243,21 +244,17 @@ impl DryRunTask {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in attesters.difference(&planned) {
-            self.end(state.slot, Some(*validator), DutyRole::Attester, Err(DutyFailure::not_scheduled()));
+            self.end(state.slot, Some(*validator), DutyRole::Attester, Err(Failure::not_scheduled()));
         }
-        let mut tally = lock(&self.run.tally);
+        let mut tally = self.run.tally.lock();
         tally.voters = tally.voters.saturating_add(planned.len());
         tally.voters_signed = tally.voters_signed.saturating_add(attesters.intersection(&planned).count());
     }
 
     /// Records the simulated outcome of one duty.
     fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
-        lock(&self.run.tally).end(slot, validator, role, ending);
+        self.run.tally.lock().end(slot, validator, role, ending);
     }
-}
-
-fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -4,9 +4,10 @@
 //! **Bound**: the duties of an epoch and a few slots, each with its committee's operators.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use beacon::BeaconNodes;
+use common::sync::Mutex;
 use journal::{DutyRole, StartCause};
 use types::{
     BeaconRole, ChainRules, CommitteeId, Epoch, OperatorId, PartialSignatureType, PublicKeyBytes, RunnerRole,
@@ -86,7 +87,7 @@ impl PendingDuties {
         let is_block = candidate.message.ssv_message.msg_id.role() == RunnerRole::Proposer;
         let roles: &[_] =
             if is_block { &[DutyRole::Proposer] } else { &[DutyRole::Attester, DutyRole::SyncCommittee] };
-        let mut duties = self.lock();
+        let mut duties = self.duties.lock();
         for signature in &bundle.messages {
             for role in roles {
                 let duty = duties.get_mut(&(bundle.slot, signature.validator_index, *role));
@@ -120,7 +121,7 @@ impl PendingDuties {
                 plan.proposals.into_iter().filter(|duty| is_past_waiting_period(duty.public_key, epoch));
             let duties: Vec<_> = plan.committee_duties.into_iter().chain(blocks).collect();
             node.ledger.schedule(epoch, committee, &duties);
-            self.lock().extend(duties.iter().filter_map(|duty| {
+            self.duties.lock().extend(duties.iter().filter_map(|duty| {
                 let key = (slot, duty.validator_index, DutyRole::of(duty.role)?);
                 Some((key, PendingDuty { committee, role: duty.role, signers: BTreeSet::new() }))
             }));
@@ -132,10 +133,11 @@ impl PendingDuties {
         let Overview { ledger, journal, clock, .. } = &*self.node;
         let slots_per_epoch = clock.rules().network.slots_per_epoch();
         let slots: BTreeSet<_> =
-            self.lock().keys().map(|(slot, ..)| *slot).filter(|slot| *slot < now).collect();
+            self.duties.lock().keys().map(|(slot, ..)| *slot).filter(|slot| *slot < now).collect();
         for mut record in slots.into_iter().flat_map(|slot| ledger.of_slot(slot).unwrap_or_default()) {
             let key @ (slot, validator, _) = (record.slot, record.validator_index, record.role);
-            let Some((role, signers)) = self.lock().get(&key).map(|duty| (duty.role, duty.signers.len()))
+            let Some((role, signers)) =
+                self.duties.lock().get(&key).map(|duty| (duty.role, duty.signers.len()))
             else {
                 continue;
             };
@@ -155,13 +157,9 @@ impl PendingDuties {
             });
             ledger.end(slot, validator, role, end);
             journal.write(slot, record.committee_id);
-            self.lock().remove(&key);
+            self.duties.lock().remove(&key);
         }
         // Forget old duties that the ledger evicted before they ended.
-        self.lock().retain(|(slot, ..), _| slot.saturating_add(slots_per_epoch) >= now);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Duties> {
-        self.duties.lock().unwrap_or_else(PoisonError::into_inner)
+        self.duties.lock().retain(|(slot, ..), _| slot.saturating_add(slots_per_epoch) >= now);
     }
 }

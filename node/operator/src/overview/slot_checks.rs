@@ -78,7 +78,7 @@ impl Overview {
         let attests = |key| {
             self.statuses.get(key).map_or_else(|| !self.statuses.is_absent(key), |one| one.attests_in(epoch))
         };
-        let attesting = directory.own_validators().filter(|own| !own.liquidated && attests(&own.public_key));
+        let attesting = directory.running_validators().filter(|own| attests(&own.public_key));
         let shares: Vec<_> = attesting.map(|own| own.share).collect();
         let (mut source, count) = (context.attestation_data.source_epoch_in(epoch), shares.len());
         let mut holds =
@@ -97,7 +97,7 @@ impl Overview {
 
     /// Fetches the current source epoch with one short attempt, since the other checks are waiting.
     async fn fetch_source_epoch(&self, context: &Context) -> Option<Epoch> {
-        let max_wait = Duration::from_millis(self.clock.rules().network.slot_millis() / 12);
+        let max_wait = Duration::from_millis(self.clock.slot_millis() / 12);
         let question = context.beacon.attestation_data(self.clock.slot(), CommitteeIndex(0), None);
         Some(tokio::time::timeout(max_wait, question).await.ok()?.ok()?.data.source.epoch)
     }

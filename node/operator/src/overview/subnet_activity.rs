@@ -78,8 +78,7 @@ impl Overview {
     /// Returns `true` if our clock is so wrong that timely messages fail validation.
     pub(super) fn is_clock_out_of_sync(&self, directory: &Directory, now: Slot) -> bool {
         let offset = self.guards.clock().ahead_millis.unwrap_or(0).unsigned_abs();
-        offset > self.clock.rules().network.slot_millis() / 3
-            || self.committee_ahead(directory, now).is_some()
+        offset > self.clock.slot_millis() / 3 || self.committee_ahead(directory, now).is_some()
     }
 }
 

@@ -24,8 +24,7 @@ impl Overview {
     #[must_use]
     pub fn upcoming(&self) -> Upcoming {
         let directory = self.directory.load();
-        let committee_of =
-            |key: &PublicKeyBytes| directory.own(key).filter(|own| !own.liquidated).map(|own| own.committee);
+        let committee_of = |key: &PublicKeyBytes| directory.running(key).map(|own| own.committee);
         upcoming(&self.duty_cache, &self.clock.rules().network, self.clock.slot(), committee_of)
     }
 }

@@ -60,8 +60,7 @@ impl HeadEvents {
                         }
                         news
                     });
-                    let stale =
-                        self.duty_cache.invalidate(self.clock.rules().network.epoch_of(head.slot), &head);
+                    let stale = self.duty_cache.invalidate(self.clock.epoch_of(head.slot), &head);
                     if !stale.is_empty() {
                         tracing::info!(epochs = ?stale, "duties changed after a reorg; refetching");
                         self.wake_fetcher.notify_one();

@@ -69,7 +69,7 @@ impl Schedule {
     /// holds it in time.
     async fn wait_for_lease(&self, own: &OwnSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
-        let (start, slot_millis) = (clock.start_of(slot), clock.rules().network.slot_millis());
+        let (start, slot_millis) = (clock.start_of(slot), clock.slot_millis());
         while !own.lease.is_held() {
             if !(start..start.saturating_add(slot_millis / 3)).contains(&unix_millis()) {
                 return false;

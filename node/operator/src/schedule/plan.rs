@@ -222,7 +222,7 @@ impl PlanInputs<'_> {
         key: &PublicKeyBytes,
         active: impl FnOnce(&Validator) -> bool,
     ) -> Option<&Arc<OwnValidator>> {
-        let own = self.directory.own(key).filter(|own| !own.liquidated)?;
+        let own = self.directory.running(key)?;
         self.statuses.get(key).filter(|validator| active(validator))?;
         Some(own)
     }

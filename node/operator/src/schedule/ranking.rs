@@ -86,9 +86,8 @@ pub(crate) fn preferred(context: &Context, directory: &Directory, now: Slot) -> 
     let (network, order, statuses) =
         (&context.clock.rules().network, context.ranks.now(), context.statuses.all());
     let (fork, epoch) = (network.fork_at(now), network.epoch_of(now));
-    let attesting = directory.own_validators().filter(|own| {
-        !own.liquidated
-            && order.of_cluster((own.committee, own.owner)) == Rank::Established
+    let attesting = directory.running_validators().filter(|own| {
+        order.of_cluster((own.committee, own.owner)) == Rank::Established
             && statuses.get(&own.public_key).is_some_and(|known| known.attests_in(epoch))
     });
     let committees: BTreeSet<_> = attesting.map(|own| own.committee).collect();

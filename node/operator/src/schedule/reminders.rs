@@ -30,7 +30,7 @@ impl Reminders {
         let (clock, uninformed) = (&self.context.clock, self.context.beacon.uninformed());
         let (mut known, mut reminded) = (*uninformed.borrow(), None);
         loop {
-            let (now, twelfth) = (unix_millis(), clock.rules().network.slot_millis() / 12);
+            let (now, twelfth) = (unix_millis(), clock.slot_millis() / 12);
             let looks =
                 |slot| LOOKS.map(|part| clock.start_of(slot).saturating_add(twelfth.saturating_mul(part)));
             let slot = clock.slot();
@@ -52,9 +52,9 @@ impl Reminders {
     /// `of_all`. Runs in the background, so that a hanging beacon node does not delay the next check.
     fn remind(&self, now: Slot, of_all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
-        let (directory, epoch) = (context.directory.load(), context.clock.rules().network.epoch_of(slot));
+        let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
         let recipient = |duty: beacon::ProposerDuty| {
-            let own = directory.own(&duty.public_key).filter(|own| !own.liquidated)?;
+            let own = directory.running(&duty.public_key)?;
             Some((duty.validator_index, own.fee_recipient))
         };
         let recipients: Vec<_> =

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use beacon::{Validator, ValidatorStatus};
+use common::sync::Mutex;
 use registry::ShareFault;
 use types::{CommitteeId, Epoch, PublicKeyBytes, ValidatorIndex};
 
@@ -291,7 +291,7 @@ impl Conditions {
     /// Stores the current conditions, and logs what has changed since the last update. `is_removed` means
     /// that this operator was removed from the contract.
     pub(crate) fn update(&self, now: Vec<Assigned>, is_removed: bool) {
-        let mut seen = self.seen();
+        let mut seen = self.0.lock();
         // Fast path: both lists are ordered by key, and in most slots nothing has changed.
         if seen.last.values().eq(&now) {
             return;
@@ -326,17 +326,12 @@ impl Conditions {
 
     /// Returns how many times a validator has entered `condition` since the node started.
     pub(crate) fn entered(&self, condition: Condition) -> u64 {
-        self.seen().entered.get(&condition).copied().unwrap_or(0)
+        self.0.lock().entered.get(&condition).copied().unwrap_or(0)
     }
 
     /// Returns the validators that were removed since the node started.
     pub(crate) fn removed(&self) -> Vec<Assigned> {
-        self.seen().removed.iter().copied().collect()
-    }
-
-    // Ignore poisoning: the lock is only held for map operations that cannot panic halfway.
-    fn seen(&self) -> MutexGuard<'_, ConditionHistory> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().removed.iter().copied().collect()
     }
 }
 

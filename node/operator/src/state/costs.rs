@@ -4,9 +4,10 @@
 //! that had work in it.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::MutexGuard;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use types::{Address, CommitteeId, MessageId, Slot};
 
 use crate::state::directory::Directory;
@@ -116,7 +117,7 @@ impl Costs {
 
     /// Locks the buckets, and drops those that have expired or lie in the future because our clock was ahead.
     fn recent_buckets(&self, now: Slot) -> MutexGuard<'_, Buckets> {
-        let mut buckets = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut buckets = self.0.lock();
         buckets
             .retain(|span, _| (now.get() / BUCKET_SLOTS).checked_sub(*span).is_some_and(|age| age < BUCKETS));
         buckets

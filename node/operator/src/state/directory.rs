@@ -92,9 +92,19 @@ impl Directory {
         self.own.get(key)
     }
 
+    /// Returns the validator with this key, if it is ours and its cluster is not liquidated.
+    pub(crate) fn running(&self, key: &PublicKeyBytes) -> Option<&Arc<OwnValidator>> {
+        self.own(key).filter(|own| !own.liquidated)
+    }
+
     /// Returns `true` if the validator is ours and its cluster is not liquidated.
     pub(crate) fn is_running(&self, key: &PublicKeyBytes) -> bool {
-        self.own(key).is_some_and(|own| !own.liquidated)
+        self.running(key).is_some()
+    }
+
+    /// Iterates over our validators whose clusters are not liquidated.
+    pub(crate) fn running_validators(&self) -> impl Iterator<Item = &Arc<OwnValidator>> {
+        self.own.values().filter(|own| !own.liquidated)
     }
 
     /// Iterates over the validators of which we hold a share.

@@ -21,6 +21,9 @@ pub(crate) const KEPT_EPOCHS: u64 = 3;
 /// The number of sync committee periods whose duties are cached.
 const KEPT_PERIODS: usize = 2;
 
+/// A set of validator indices.
+pub(crate) type IndexSet = BTreeSet<ValidatorIndex>;
+
 /// Whether cached duties must have been fetched for exactly the wanted validators, or a superset will do.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Coverage {
@@ -36,7 +39,7 @@ impl Coverage {
         if directory.has_several_owners { Self::AtLeast } else { Self::Exactly }
     }
 
-    fn is_satisfied(self, has: &BTreeSet<ValidatorIndex>, wanted: &BTreeSet<ValidatorIndex>) -> bool {
+    fn is_satisfied(self, has: &IndexSet, wanted: &IndexSet) -> bool {
         match self {
             Self::Exactly => has == wanted,
             Self::AtLeast => has.is_superset(wanted),
@@ -50,7 +53,7 @@ struct EpochEntry<T> {
     dependent_root: Root,
     is_stale: bool,
     /// The validators for which the duties were fetched. Empty for proposers, which cover the whole chain.
-    asked: BTreeSet<ValidatorIndex>,
+    asked: IndexSet,
     duties: T,
 }
 
@@ -60,7 +63,7 @@ struct EpochEntry<T> {
 struct EpochCache<T>(BTreeMap<Epoch, EpochEntry<T>>);
 
 impl<T> EpochCache<T> {
-    fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: BTreeSet<ValidatorIndex>, duties: T) {
+    fn put(&mut self, epoch: Epoch, dependent_root: Root, asked: IndexSet, duties: T) {
         self.0.insert(epoch, EpochEntry { dependent_root, is_stale: false, asked, duties });
         while u64::try_from(self.0.len()).unwrap_or(u64::MAX) > KEPT_EPOCHS {
             drop_farthest(&mut self.0, |other| other.get().abs_diff(epoch.get()));
@@ -95,7 +98,7 @@ fn drop_farthest<K: Ord, T>(cached: &mut BTreeMap<K, T>, distance: impl Fn(&K) -
 
 #[derive(Debug, Default)]
 struct SyncPeriodEntry {
-    asked: BTreeSet<ValidatorIndex>,
+    asked: IndexSet,
     duties: Vec<SyncDuty>,
 }
 
@@ -111,7 +114,7 @@ struct CachedDuties {
     /// The sync committee duties of our validators, by period.
     periods: BTreeMap<u64, SyncPeriodEntry>,
     /// The sync committee members among all validators on our subnets, by period.
-    seated: BTreeMap<u64, BTreeSet<ValidatorIndex>>,
+    seated: BTreeMap<u64, IndexSet>,
 }
 
 /// The duties fetched from the beacon nodes, by epoch and sync committee period.
@@ -120,12 +123,7 @@ pub(crate) struct DutyCache(RwLock<CachedDuties>);
 
 impl DutyCache {
     /// Returns `true` if fresh attester duties of `epoch` are cached for these validators.
-    pub(crate) fn has_attesters(
-        &self,
-        epoch: Epoch,
-        asked: &BTreeSet<ValidatorIndex>,
-        coverage: Coverage,
-    ) -> bool {
+    pub(crate) fn has_attesters(&self, epoch: Epoch, asked: &IndexSet, coverage: Coverage) -> bool {
         self.read().attesters.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
@@ -135,12 +133,7 @@ impl DutyCache {
     }
 
     /// Returns `true` if the sync committee duties of `period` are cached for these validators.
-    pub(crate) fn has_sync_duties(
-        &self,
-        period: u64,
-        asked: &BTreeSet<ValidatorIndex>,
-        coverage: Coverage,
-    ) -> bool {
+    pub(crate) fn has_sync_duties(&self, period: u64, asked: &IndexSet, coverage: Coverage) -> bool {
         self.read().periods.get(&period).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
@@ -180,12 +173,7 @@ impl DutyCache {
     }
 
     /// Stores the attester duties of `epoch`.
-    pub(crate) fn put_attesters(
-        &self,
-        epoch: Epoch,
-        asked: BTreeSet<ValidatorIndex>,
-        duties: AttesterDuties,
-    ) {
+    pub(crate) fn put_attesters(&self, epoch: Epoch, asked: IndexSet, duties: AttesterDuties) {
         let mut by_slot = HashMap::<_, Vec<_>>::new();
         for duty in duties.duties {
             by_slot.entry(duty.slot).or_default().push(duty);
@@ -235,17 +223,12 @@ impl DutyCache {
     }
 
     /// Returns `true` if fresh payload attestation (PTC) duties of `epoch` are cached for these validators.
-    pub(crate) fn has_ptc_duties(
-        &self,
-        epoch: Epoch,
-        asked: &BTreeSet<ValidatorIndex>,
-        coverage: Coverage,
-    ) -> bool {
+    pub(crate) fn has_ptc_duties(&self, epoch: Epoch, asked: &IndexSet, coverage: Coverage) -> bool {
         self.read().payloads.fresh(epoch).is_some_and(|page| coverage.is_satisfied(&page.asked, asked))
     }
 
     /// Stores the payload attestation (PTC) duties of `epoch`.
-    pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>, duties: PtcDuties) {
+    pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: IndexSet, duties: PtcDuties) {
         let PtcDuties { dependent_root, duties, .. } = duties;
         self.write().payloads.put(epoch, dependent_root, asked, duties);
     }
@@ -259,7 +242,7 @@ impl DutyCache {
 
     /// Returns `true` if each of these validators has an attester duty in `epoch`, as every active validator
     /// must.
-    pub(crate) fn has_attester_duty_for_each(&self, epoch: Epoch, active: &BTreeSet<ValidatorIndex>) -> bool {
+    pub(crate) fn has_attester_duty_for_each(&self, epoch: Epoch, active: &IndexSet) -> bool {
         let cached = self.read();
         let duties = cached.attesters.duties(epoch).into_iter().flat_map(HashMap::values).flatten();
         active.is_subset(&duties.map(|duty| duty.validator_index).collect())
@@ -271,12 +254,7 @@ impl DutyCache {
     }
 
     /// Stores our validators' sync committee duties of `period`.
-    pub(crate) fn put_sync_duties(
-        &self,
-        period: u64,
-        asked: BTreeSet<ValidatorIndex>,
-        duties: Vec<SyncDuty>,
-    ) {
+    pub(crate) fn put_sync_duties(&self, period: u64, asked: IndexSet, duties: Vec<SyncDuty>) {
         self.add_sync_members(period, &duties);
         let mut cached = self.write();
         cached.periods.insert(period, SyncPeriodEntry { asked, duties });

@@ -7,7 +7,6 @@
 
 mod statuses;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +17,7 @@ use types::{Address, Epoch, NetworkRules, ValidatorIndex};
 
 use crate::clock::SlotClock;
 use crate::state::directory::{Directory, OwnValidator};
-use crate::state::duty_cache::{Coverage, DutyCache};
+use crate::state::duty_cache::{Coverage, DutyCache, IndexSet};
 use crate::state::registry_view::DirectoryView;
 use crate::state::sync_membership::PERIOD_AHEAD_EPOCHS;
 use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
@@ -54,13 +53,8 @@ struct Wakeups {
     statuses: Notify,
     foreign: Notify,
     seats: Notify,
-    attesters: Notify,
-    proposers: Notify,
-    sync_committees: Notify,
-    payload_attesters: Notify,
-    preferences: Notify,
-    recipients: Notify,
-    subscriptions: Notify,
+    /// Indexed by [`RequestKind`].
+    requests: [Notify; RequestKind::Subscriptions as usize + 1],
 }
 
 /// The kinds of beacon node request that prepare for duties.
@@ -81,22 +75,11 @@ enum RequestKind {
 impl Wakeups {
     /// Returns the wake-up signal for this kind of request.
     const fn of(&self, page: RequestKind) -> &Notify {
-        match page {
-            RequestKind::Attesters => &self.attesters,
-            RequestKind::Proposers => &self.proposers,
-            RequestKind::SyncCommittees => &self.sync_committees,
-            RequestKind::PayloadVotes => &self.payload_attesters,
-            RequestKind::Preferences => &self.preferences,
-            RequestKind::Recipients => &self.recipients,
-            RequestKind::Subscriptions => &self.subscriptions,
-        }
+        &self.requests[page as usize]
     }
 
     fn wake_requests(&self) {
-        let own = [&self.attesters, &self.proposers, &self.sync_committees, &self.payload_attesters];
-        for page in own.into_iter().chain([&self.preferences, &self.recipients, &self.subscriptions]) {
-            page.notify_one();
-        }
+        self.requests.iter().for_each(Notify::notify_one);
     }
 }
 
@@ -150,7 +133,7 @@ impl DutyFetcher {
     /// because a retry in the next slot would be too late for a proposal in that slot.
     async fn wait(&self, round: &Notify, has_failed: bool) -> bool {
         if has_failed {
-            let half = Duration::from_millis(self.clock.rules().network.slot_millis() / 2);
+            let half = Duration::from_millis(self.clock.slot_millis() / 2);
             return tokio::time::timeout(half, round.notified()).await.is_ok();
         }
         round.notified().await;
@@ -183,7 +166,7 @@ impl DutyFetcher {
                     has_failed = true;
                 }
                 Ok(()) if matches!(page, RequestKind::Attesters | RequestKind::SyncCommittees) => {
-                    due.subscriptions.notify_one();
+                    due.of(RequestKind::Subscriptions).notify_one();
                 }
                 Ok(()) | Err(_) => {}
             }
@@ -395,7 +378,7 @@ impl DutyFetcher {
     }
 
     /// Returns our validators that are eligible for the sync committee of `epoch`.
-    fn sync_committee_candidates(&self, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
+    fn sync_committee_candidates(&self, epoch: Epoch) -> IndexSet {
         let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
         self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
     }
@@ -409,7 +392,7 @@ impl DutyFetcher {
         self.fetch_period(epoch, asked).await
     }
 
-    async fn fetch_period(&self, epoch: Epoch, asked: BTreeSet<ValidatorIndex>) -> Result<(), BeaconError> {
+    async fn fetch_period(&self, epoch: Epoch, asked: IndexSet) -> Result<(), BeaconError> {
         let indices: Vec<_> = asked.iter().copied().collect();
         let duties = self.beacon.sync_duties(epoch, &indices).await?;
         self.duty_cache.put_sync_duties(
@@ -446,12 +429,11 @@ const fn committee_subscription(duty: &AttesterDuty) -> CommitteeSubscription {
 
 /// Returns the fee recipient of each of our active validators, ordered by validator index.
 fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(ValidatorIndex, Address)> {
-    let running = directory.own_validators().filter(|own| !own.liquidated);
     let recipient = |own: &Arc<OwnValidator>| {
         let validator = known.get(&own.public_key).filter(|validator| validator.attests_in(epoch))?;
         Some((validator.index, own.fee_recipient))
     };
-    let mut recipients: Vec<_> = running.filter_map(recipient).collect();
+    let mut recipients: Vec<_> = directory.running_validators().filter_map(recipient).collect();
     recipients.sort_unstable();
     recipients
 }

@@ -20,9 +20,10 @@
 //! beyond which the oldest is dropped.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use common::sync::Mutex;
 use registry::ExitRequest;
 use tokio::sync::Semaphore;
 use tokio::sync::broadcast::{self, error::RecvError};
@@ -118,7 +119,7 @@ impl Exits {
 
     pub(crate) async fn on_request(self: &Arc<Self>, request: ExitRequest) {
         let exit = pending(&self.clock, &request);
-        self.requests().announce(exit);
+        self.requests.lock().announce(exit);
         if request.own {
             self.load_pending(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
         }
@@ -132,7 +133,7 @@ impl Exits {
     ) {
         let exits = Arc::clone(self);
         match tokio::task::spawn_blocking(move || read(&exits.vault)).await {
-            Ok(Ok(held)) => self.requests().pending.extend(held),
+            Ok(Ok(held)) => self.requests.lock().pending.extend(held),
             Ok(Err(error)) => {
                 tracing::error!(%error, "cannot read pending exits; retrying at the next start");
             }
@@ -143,7 +144,7 @@ impl Exits {
 
     /// Returns our requests that are due and have not been started in this run, and records them as started.
     pub(crate) fn due(&self, now: Slot) -> Vec<PendingExit> {
-        let mut requests = self.requests();
+        let mut requests = self.requests.lock();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
         let fresh: Vec<_> = due.filter(|exit| !requests.begun.contains_key(exit)).copied().collect();
         requests.begun.extend(fresh.iter().map(|exit| (*exit, None)));
@@ -153,7 +154,7 @@ impl Exits {
 
     /// Records the duty that was planned for a due request.
     pub(crate) fn begun(&self, exit: PendingExit, duty: ExitDuty) {
-        if let Some(noted) = self.requests().begun.get_mut(&exit) {
+        if let Some(noted) = self.requests.lock().begun.get_mut(&exit) {
             *noted = Some(duty);
         }
     }
@@ -161,17 +162,17 @@ impl Exits {
     /// Makes a request due again, after its duty could not be planned because the chain does not know the
     /// validator yet.
     pub(crate) fn not_begun(&self, exit: PendingExit) {
-        self.requests().begun.remove(&exit);
+        self.requests.lock().begun.remove(&exit);
     }
 
     /// Returns the exit requests of our validators that are not done yet.
     pub(crate) fn pending(&self) -> Vec<PendingExit> {
-        self.requests().pending.iter().copied().collect()
+        self.requests.lock().pending.iter().copied().collect()
     }
 
     /// Returns the pending exit request for which this duty was started.
     pub(crate) fn request_of(&self, slot: Slot, validator: ValidatorIndex) -> Option<PendingExit> {
-        let requests = self.requests();
+        let requests = self.requests.lock();
         let mut begun = requests.begun.iter();
         let found = begun
             .find(|(exit, duty)| exit.slot == slot && duty.is_some_and(|duty| duty.validator == validator));
@@ -179,12 +180,12 @@ impl Exits {
     }
 
     pub(crate) fn is_pending(&self, exit: PendingExit) -> bool {
-        self.requests().pending.contains(&exit)
+        self.requests.lock().pending.contains(&exit)
     }
 
     /// Returns `true` if a partial signature may be resent now, and if so, restarts the interval.
     pub(crate) fn claim_repetition(&self) -> bool {
-        let (mut requests, now) = (self.requests(), Instant::now());
+        let (mut requests, now) = (self.requests.lock(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
         if is_time {
             requests.last_repetition = Some(now);
@@ -220,7 +221,7 @@ impl Exits {
 
     /// Removes a request from memory, and returns its duty if one was started.
     pub(crate) fn forget(&self, exit: PendingExit) -> Option<ExitDuty> {
-        let mut requests = self.requests();
+        let mut requests = self.requests.lock();
         requests.pending.remove(&exit);
         requests.begun.remove(&exit).flatten()
     }
@@ -228,9 +229,9 @@ impl Exits {
     /// Deletes requests from the slashing protection database, in one batch with all that arrive while an
     /// earlier deletion is running.
     pub(crate) async fn erase(self: &Arc<Self>, done: Vec<PendingExit>) {
-        self.requests().to_erase.extend(done);
+        self.requests.lock().to_erase.extend(done);
         let _turn = self.erasing.acquire().await;
-        let batch = std::mem::take(&mut self.requests().to_erase);
+        let batch = std::mem::take(&mut self.requests.lock().to_erase);
         if batch.is_empty() {
             return;
         }
@@ -242,15 +243,11 @@ impl Exits {
 
     /// Returns how many times the validator's exit was requested for this duty slot.
     pub(crate) fn announced(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
-        let requests = self.requests();
+        let requests = self.requests.lock();
         // The announcement of our own exit may have been lost in a burst, or evicted by other validators'
         // exits.
         let is_pending = requests.pending.contains(&PendingExit { slot, validator: *validator });
         requests.announced.get(&(slot, *validator)).copied().unwrap_or(u64::from(is_pending))
-    }
-
-    fn requests(&self) -> MutexGuard<'_, Requests> {
-        self.requests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -53,8 +53,7 @@ impl OwnStatusRefresh {
             (Some(asked), Some(_)) if *asked == now.epoch => false,
             (Some(asked), Some(known)) => asked.next() != now.epoch || !is_settled(known) || has_turn(key),
         };
-        let running = directory.own_validators().filter(|own| !own.liquidated);
-        running.map(|own| own.public_key).filter(is_due).collect()
+        directory.running_validators().map(|own| own.public_key).filter(is_due).collect()
     }
 
     /// Records that the status of these validators was fetched in `epoch`.

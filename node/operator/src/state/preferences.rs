@@ -5,8 +5,8 @@
 //! **Bound**: the proposals of two epochs, each with the few versions that peers accept.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use journal::DutyRecord;
 use types::Slot;
 use types::beacon::gloas::preferences::SignedProposerPreferences;
@@ -31,7 +31,7 @@ impl Preferences {
     /// Stores preferences, and returns `true` if they are new. Other versions for the same proposal are kept,
     /// because after a reorg only the beacon nodes know which one is valid.
     pub(crate) fn hold(&self, preferences: SignedProposerPreferences) -> bool {
-        let mut held = self.lock();
+        let mut held = self.held.lock();
         let is_new = held.iter().all(|known| known.message != preferences.message);
         if is_new {
             held.push(preferences);
@@ -41,7 +41,7 @@ impl Preferences {
 
     /// Drops the preferences for earlier slots, and returns those for `slot` and later.
     pub(crate) fn from(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
-        let mut held = self.lock();
+        let mut held = self.held.lock();
         held.retain(|one| one.message.proposal_slot >= slot);
         held.clone()
     }
@@ -54,9 +54,5 @@ impl Preferences {
     /// Returns `true` if the preferences were flagged by [`Self::note_untaken`], and clears the flag.
     pub(crate) fn take_untaken(&self) -> bool {
         self.are_untaken.swap(false, Ordering::Relaxed)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<SignedProposerPreferences>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

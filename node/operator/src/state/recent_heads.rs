@@ -7,8 +7,8 @@
 //! **Bound**: [`MAX_HEADS`] heads; the oldest is dropped first.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use types::{Root, Slot};
 
 /// The number of heads kept: two epochs on the public networks.
@@ -46,7 +46,7 @@ impl RecentHeads {
     /// Adds a head, replacing those of the same and later slots. A known or much older head is ignored, since
     /// it comes from a beacon node that is catching up.
     pub(crate) fn note(&self, head: RecentHead) {
-        let mut heads = self.lock();
+        let mut heads = self.0.lock();
         if heads
             .iter()
             .any(|known| known.root == head.root || known.slot > head.slot.saturating_add(MAX_REORG_SLOTS))
@@ -63,7 +63,7 @@ impl RecentHeads {
     /// Handles a reorg to `root` by dropping the heads after it. No new head event is sent for a block that
     /// was the head before.
     pub(crate) fn return_to(&self, root: Root) {
-        let mut heads = self.lock();
+        let mut heads = self.0.lock();
         if let Some(place) = heads.iter().position(|head| head.root == root) {
             heads.truncate(place.saturating_add(1));
         }
@@ -71,12 +71,12 @@ impl RecentHeads {
 
     /// Returns `true` if a head block of `slot` was seen.
     pub(crate) fn has_block_of(&self, slot: Slot) -> bool {
-        self.lock().iter().any(|head| head.slot == slot)
+        self.0.lock().iter().any(|head| head.slot == slot)
     }
 
     /// Checks the parent of a block proposed for `slot` against our recent heads.
     pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> Parent {
-        let heads = self.lock();
+        let heads = self.0.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
         // Besides the head, a proposer may only build on the parent of a late head.
         let has_two = newest_first().nth(1).is_some();
@@ -87,10 +87,6 @@ impl RecentHeads {
             }
             Some(_) | None => Parent::Plausible,
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<RecentHead>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -138,6 +134,6 @@ mod tests {
         far_behind.return_to(Root::repeat_byte(18));
         assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
         let many: Vec<_> = (0..200).map(|number| (number, true)).collect();
-        assert_eq!(heads(&many).lock().len(), MAX_HEADS);
+        assert_eq!(heads(&many).0.lock().len(), MAX_HEADS);
     }
 }

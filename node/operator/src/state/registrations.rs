@@ -6,8 +6,8 @@
 //! event ([`crate::schedule::fee_recipient_changes`]).
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use common::sync::Mutex;
 use types::beacon::{SignedValidatorRegistration, ValidatorRegistration};
 use types::{PublicKeyBytes, Slot};
 
@@ -21,7 +21,7 @@ impl Registrations {
     /// Stores a registration, unless a newer one of the same validator is stored.
     pub(crate) fn hold(&self, registration: SignedValidatorRegistration) {
         let key = registration.message.pubkey;
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         let newer = held.get(&key).is_none_or(|old| old.message.timestamp <= registration.message.timestamp);
         if newer {
             held.insert(key, registration);
@@ -36,7 +36,7 @@ impl Registrations {
         slots_per_epoch: u64,
         wanted: impl Fn(&ValidatorRegistration) -> bool,
     ) -> Vec<SignedValidatorRegistration> {
-        let mut held = self.lock();
+        let mut held = self.0.lock();
         held.retain(|_, held| wanted(&held.message));
         let turn = slot.get().checked_rem(slots_per_epoch);
         held.iter()
@@ -44,18 +44,12 @@ impl Registrations {
             .map(|(_, held)| *held)
             .collect()
     }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, SignedValidatorRegistration>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 /// Returns `true` if the registration is for a non-liquidated validator of ours and names its current fee
 /// recipient.
 pub(crate) fn is_current(directory: &Directory, registration: &ValidatorRegistration) -> bool {
-    directory
-        .own(&registration.pubkey)
-        .is_some_and(|own| !own.liquidated && own.fee_recipient == registration.fee_recipient)
+    directory.running(&registration.pubkey).is_some_and(|own| own.fee_recipient == registration.fee_recipient)
 }
 
 /// Maps a key to a slot offset within the epoch. Keys are effectively random, so this spreads the load

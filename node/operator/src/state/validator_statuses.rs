@@ -76,7 +76,7 @@ impl ValidatorStatuses {
             Some(validator) => is_outdated && validator.activation_epoch == Epoch::FAR_FUTURE,
             None => is_outdated || !absent.contains_key(key),
         };
-        directory.own_validators().filter(|own| !own.liquidated && is_unknown(&own.public_key)).count()
+        directory.running_validators().filter(|own| is_unknown(&own.public_key)).count()
     }
 
     /// Returns a snapshot of all known statuses.
@@ -155,10 +155,8 @@ impl ValidatorStatuses {
         takes_part: impl Fn(&Validator) -> bool,
     ) -> BTreeSet<ValidatorIndex> {
         let known = self.all();
-        let own = directory.own_validators().filter(|own| !own.liquidated);
-        let active =
-            own.filter_map(|own| known.get(&own.public_key)).filter(|validator| takes_part(validator));
-        active.map(|validator| validator.index).collect()
+        let own = directory.running_validators().filter_map(|own| known.get(&own.public_key));
+        own.filter(|validator| takes_part(validator)).map(|validator| validator.index).collect()
     }
 
     /// Returns our validators that must have an attester duty in `epoch`. The exit epoch is checked

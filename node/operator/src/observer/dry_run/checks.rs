@@ -17,8 +17,8 @@ use types::{
 };
 
 use super::collector::{Decision, SigningRoots};
-use super::tally::{DutyFailure, DutyResult, Outcome};
-use super::{DryRunTask, SlotState, lock};
+use super::tally::{DutyResult, Failure, Outcome};
+use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::signing::signer::{MAX_VERIFICATION_POLLS, VERIFICATION_POLLS_PER_SLOT};
 use crate::observer::pending::is_past_waiting_period;
@@ -48,7 +48,7 @@ impl DryRunTask {
         let Some(duty_role) = role_of(role).and_then(DutyRole::of) else { return };
         let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
-            return self.end(state.slot, None, duty_role, Err(DutyFailure::not_scheduled()));
+            return self.end(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
         let tasks = match self.tasks_of(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
@@ -87,12 +87,12 @@ impl DryRunTask {
                 if is_slashable {
                     self.check_slashable_guards(state, &key)?;
                     view.watermarks
-                        .extend(lock(&self.watermarks).get(&key).and_then(|watermarks| watermarks.vote));
+                        .extend(self.watermarks.lock().get(&key).and_then(|watermarks| watermarks.vote));
                 }
                 check_value(&view, &decision.value)?;
                 if let Some(vote) = decided.filter(|_| is_slashable) {
                     let watermark = Watermark { source: vote.source.epoch, target: vote.target.epoch };
-                    lock(&self.watermarks).entry(key).or_default().vote = Some(watermark);
+                    self.watermarks.lock().entry(key).or_default().vote = Some(watermark);
                 }
                 own.in_time.clone()?;
                 self.check_in_time(slot, decision)
@@ -107,15 +107,12 @@ impl DryRunTask {
         state: &SlotState,
         (plan, runner_plan): (&Plan, &RunnerPlan),
         decision: &Decision,
-    ) -> Result<Vec<(ShareTask, BeaconRole)>, DutyFailure> {
+    ) -> Result<Vec<(ShareTask, BeaconRole)>, Failure> {
         self.check_slot_guards(state.slot)?;
         let factory = RunnerFactory {
             rules: self.node.clock.rules(),
             own: self.run.operator,
-            committee: state
-                .directory
-                .committee(decision.committee)
-                .ok_or_else(DutyFailure::not_scheduled)?,
+            committee: state.directory.committee(decision.committee).ok_or_else(Failure::not_scheduled)?,
             slot: state.slot,
             highest_block: &|_| Slot(0),
         };
@@ -124,23 +121,23 @@ impl DryRunTask {
             Some((duty.validator_index, Arc::clone(&plan.own.get(&duty.validator_index)?.keys)))
         });
         let watermarks =
-            lock(&self.watermarks).get(&decision.id.validator_key()).copied().unwrap_or_default();
+            self.watermarks.lock().get(&decision.id.validator_key()).copied().unwrap_or_default();
         let setup =
             factory.runner_setup(runner_plan.role(), state.slot, Arc::new(keys.collect()), watermarks.block);
         let checked = setup.value_check(runner_plan).check(&decision.value);
-        checked.map_err(|refusal| DutyFailure::value_refused(refusal.reason))?;
+        checked.map_err(|refusal| Failure::value_refused(refusal.reason))?;
         setup
             .tasks_of(runner_plan, &decision.value)
-            .map_err(|refusal| DutyFailure::value_refused(refusal.to_string()))
+            .map_err(|refusal| Failure::value_refused(refusal.to_string()))
     }
 
     fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
-            return Err(DutyFailure::guard(FailureReason::HeadUnverified));
+            return Err(Failure::guard(FailureReason::HeadUnverified));
         }
         if role == DutyRole::Proposer {
             self.check_slashable_guards(state, &task.public_key)?;
-            lock(&self.watermarks).entry(task.public_key).or_default().block = Some(state.slot);
+            self.watermarks.lock().entry(task.public_key).or_default().block = Some(state.slot);
         }
         Ok(())
     }
@@ -150,11 +147,11 @@ impl DryRunTask {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
         if let Some(fork) = forks.iter().find(|fork| fork.forbids(rules.network.epoch_of(slot))) {
-            return Err(DutyFailure::new(Outcome::Refused, "unknown_fork", fork.to_string()));
+            return Err(Failure::new(Outcome::Refused, "unknown_fork", fork.to_string()));
         }
         if !SigningHorizon::at(rules, unix_millis(), &TimeEvidence::of(&self.beacon.status())).includes(slot)
         {
-            return Err(DutyFailure::new(
+            return Err(Failure::new(
                 Outcome::Refused,
                 "clock_ahead",
                 "this machine's clock is ahead of the chain",
@@ -168,10 +165,10 @@ impl DryRunTask {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
             let detail = "the validator was registered or reactivated in this or the previous epoch, and may have had other operators";
-            return Err(DutyFailure::new(Outcome::Excused, "waiting_period", detail));
+            return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
         if !self.node.freshness.covers_validator(state.slot, validator) {
-            return Err(DutyFailure::guard(FailureReason::RegistryTooOld));
+            return Err(Failure::guard(FailureReason::RegistryTooOld));
         }
         Ok(())
     }
@@ -179,16 +176,14 @@ impl DryRunTask {
     /// Waits until an attestation's head and target blocks are no longer optimistic, with the real signer's
     /// timeout.
     async fn wait_until_verified(&self, blocks: [Root; 2]) -> DutyResult {
-        let pause = Duration::from_millis(
-            self.node.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT,
-        );
+        let pause = Duration::from_millis(self.node.clock.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
             if !blocks.iter().any(|block| self.beacon.is_unverified(*block)) {
                 return Ok(());
             }
             tokio::time::sleep(pause).await;
         }
-        Err(DutyFailure::guard(FailureReason::HeadUnverified))
+        Err(Failure::guard(FailureReason::HeadUnverified))
     }
 
     /// Returns when a QBFT round ends, in milliseconds into the slot. A proposal's rounds are timed from a
@@ -208,7 +203,7 @@ impl DryRunTask {
         }
         let detail =
             format!("the decision of round {round} came {millis} ms into the slot; it was due by {end} ms");
-        Err(DutyFailure::new(Outcome::Late, "decision_late", detail))
+        Err(Failure::new(Outcome::Late, "decision_late", detail))
     }
 
     /// Compares our validator registrations and proposer preferences with those that the operator's real node
@@ -245,7 +240,7 @@ impl DryRunTask {
 }
 
 fn check_value(view: &LocalAttestationData, value: &[u8]) -> DutyResult {
-    BeaconVoteCheck::new(view).check(value).map_err(|refusal| DutyFailure::value_refused(refusal.reason))
+    BeaconVoteCheck::new(view).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
 /// Fails if the real node signs another message. A different gas limit alone is fine if ours is not
@@ -258,7 +253,7 @@ fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> 
         {
             Ok(())
         }
-        Some(difference) => Err(DutyFailure::new(
+        Some(difference) => Err(Failure::new(
             Outcome::Refused,
             "signs_another",
             format!("the running node signs {difference}"),

@@ -18,8 +18,8 @@ use types::beacon::AttestationData;
 use types::preset::ByPreset::{Mainnet, Minimal};
 use types::{BeaconRole, CommitteeIndex, Root, Round, RunnerRole, Slot, TreeHash};
 
-use super::tally::{DutyFailure, DutyResult, Outcome, Question};
-use super::{DryRunTask, SlotState, lock};
+use super::tally::{DutyResult, Failure, Outcome, Question};
+use super::{DryRunTask, SlotState};
 use crate::clock::unix_millis;
 use crate::committee::duties::deadlines;
 use crate::schedule::plan::Plan;
@@ -35,7 +35,7 @@ const GRACE_SLOT_DIVISOR: u64 = 2;
 pub(super) struct OwnBeaconVote {
     /// If the request failed, the data of an earlier slot of the epoch, which a real non-leader also falls
     /// back to.
-    pub view: Result<LocalAttestationData, DutyFailure>,
+    pub view: Result<LocalAttestationData, Failure>,
     /// Whether the response arrived before the first QBFT round ended.
     pub in_time: DutyResult,
 }
@@ -55,15 +55,15 @@ impl DryRunTask {
 
     async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
-        let (start, length) = (clock.start_of(slot), clock.rules().network.slot_millis());
+        let (start, length) = (clock.start_of(slot), clock.slot_millis());
         let due = start.saturating_add(deadlines::due_millis(clock.rules(), RunnerRole::Committee, slot));
         let head_source = tokio::select! {
             biased;
             head = wait_for_head(&mut heads, slot) => head.head_source.filter(|_| head.slot == slot),
             _ = clock.try_sleep_until(due) => None,
         };
-        let (said, began) = (std::sync::Mutex::new(None), Instant::now());
-        let note = |failure: &str| *lock(&said) = Some(failure.to_owned());
+        let (said, began) = (common::sync::Mutex::new(None), Instant::now());
+        let note = |failure: &str| *said.lock() = Some(failure.to_owned());
         let left = start
             .saturating_add(length)
             .saturating_add(length / GRACE_SLOT_DIVISOR)
@@ -73,9 +73,9 @@ impl DryRunTask {
                 .await;
         let (vote, millis) = (vote.ok().flatten(), unix_millis().saturating_sub(start));
         let failure =
-            lock(&said).take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
+            said.lock().take().unwrap_or_else(|| "no beacon node answered within the slot".to_owned());
         let answer = vote.map(|_| began.elapsed()).ok_or(failure.as_str());
-        lock(&self.run.tally).record_response(Question::AttestationData, answer);
+        self.run.tally.lock().record_response(Question::AttestationData, answer);
 
         let (end, lack) =
             (self.round_end_ms(slot, RunnerRole::Committee, Round::FIRST), FailureReason::NoAttestationData);
@@ -84,9 +84,9 @@ impl DryRunTask {
             Some(_) => {
                 let detail =
                     format!("the attestation data came {millis} ms into the slot; round 1 ends at {end} ms");
-                Err(DutyFailure::new(Outcome::Late, "beacon_node_slow", detail))
+                Err(Failure::new(Outcome::Late, "beacon_node_slow", detail))
             }
-            None => Err(DutyFailure::new(Outcome::Late, lack.name(), failure.as_str())),
+            None => Err(Failure::new(Outcome::Late, lack.name(), failure.as_str())),
         };
         let view = vote.or_else(|| self.attestation_data.earlier_beacon_vote(slot)).map(|vote| {
             let head = vote.beacon.block_root;
@@ -94,7 +94,7 @@ impl DryRunTask {
             LocalAttestationData { slot_block, ..LocalAttestationData::new(vote, Vec::new()) }
         });
         OwnBeaconVote {
-            view: view.ok_or_else(|| DutyFailure::new(Outcome::Missed, lack.name(), failure)),
+            view: view.ok_or_else(|| Failure::new(Outcome::Missed, lack.name(), failure)),
             in_time,
         }
     }
@@ -111,7 +111,7 @@ impl DryRunTask {
         let fork = clock.rules().forks_at(slot).beacon;
         let wanted: Vec<_> = tasks.iter().filter_map(|(task, _)| aggregate_request(task, plan)).collect();
         for asked in wanted {
-            if clock.slot() != slot || !lock(&state.asked).insert(asked) {
+            if clock.slot() != slot || !state.asked.lock().insert(asked) {
                 continue;
             }
             match asked {
@@ -140,10 +140,10 @@ impl DryRunTask {
         let ending = match self.timed_request(Question::Payload, ask).await {
             Ok(Some(_)) if clock.slot() == slot => self.check_slot_guards(slot),
             Ok(Some(_)) => {
-                Err(DutyFailure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
+                Err(Failure::new(Outcome::Late, "beacon_node_slow", "the answer came after the slot"))
             }
-            Ok(None) => Err(DutyFailure::new(Outcome::Excused, "no_block", "the slot has no block")),
-            Err(failure) => Err(DutyFailure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
+            Ok(None) => Err(Failure::new(Outcome::Excused, "no_block", "the slot has no block")),
+            Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
             self.end(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
@@ -151,7 +151,7 @@ impl DryRunTask {
     }
 
     pub(super) async fn request_block(&self, state: &SlotState) {
-        let so_far = lock(&self.run.tally).questions.get(&Question::Block).cloned().unwrap_or_default();
+        let so_far = self.run.tally.lock().questions.get(&Question::Block).cloned().unwrap_or_default();
         let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
         if is_wanted && self.is_far_from_proposals(state) {
             let request = BlockRequest::unsigned(state.slot);
@@ -163,8 +163,7 @@ impl DryRunTask {
     /// validator. Other operators count too, because they may share our beacon node.
     pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
-            let proposers =
-                self.node.duty_cache.proposers(self.node.clock.rules().network.epoch_of(slot), slot);
+            let proposers = self.node.duty_cache.proposers(self.node.clock.epoch_of(slot), slot);
             !proposers.is_empty()
                 && proposers.iter().all(|duty| !directory.validators.contains_key(&duty.public_key))
         })
@@ -177,7 +176,9 @@ impl DryRunTask {
     ) -> Result<T, String> {
         let began = Instant::now();
         let answer = asking.await.map_err(|error| error.to_string());
-        lock(&self.run.tally)
+        self.run
+            .tally
+            .lock()
             .record_response(question, answer.as_ref().map(|_| began.elapsed()).map_err(String::as_str));
         answer
     }

@@ -121,15 +121,15 @@ pub struct Tally {
 
 /// The reason why a simulated duty would not have been performed in time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct DutyFailure {
+pub(super) struct Failure {
     pub outcome: Outcome,
     pub reason: &'static str,
     pub detail: String,
 }
 
-pub(super) type DutyResult = Result<(), DutyFailure>;
+pub(super) type DutyResult = Result<(), Failure>;
 
-impl DutyFailure {
+impl Failure {
     pub(super) fn new(outcome: Outcome, reason: &'static str, detail: impl Into<String>) -> Self {
         Self { outcome, reason, detail: detail.into() }
     }
@@ -170,7 +170,7 @@ impl Tally {
         let outcome = ending.as_ref().err().map_or(Outcome::Done, |why| why.outcome);
         let count = self.duties.entry((role, outcome)).or_default();
         *count = count.saturating_add(1);
-        if let Err(DutyFailure { reason, detail, .. }) = ending {
+        if let Err(Failure { reason, detail, .. }) = ending {
             let first =
                 || Cause { count: 0, slot, validator, detail: printable(&detail, " ", MAX_DETAIL_CHARS) };
             let cause = self.causes.entry((role, outcome, reason)).or_insert_with(first);

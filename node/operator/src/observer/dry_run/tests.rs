@@ -211,7 +211,7 @@ impl World {
 
     /// What has ended since the last look.
     fn endings(&self) -> Vec<String> {
-        let tally = std::mem::take(&mut *lock(&self.judge.run.tally));
+        let tally = std::mem::take(&mut *self.judge.run.tally.lock());
         let done = tally.duties.keys().filter(|(_, outcome)| *outcome == Outcome::Done);
         let others = tally
             .causes

@@ -114,10 +114,10 @@ fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
     let unasked = of_own_validators(&directory(), &ValidatorStatuses::default(), &HashSet::new());
     assert_eq!(unasked[0].cause, Cause::NotAsked);
     conditions.update(unasked.clone(), false);
-    assert_eq!(conditions.seen().last.len(), 2, "the liquidated one and the share that does not decrypt");
+    assert_eq!(conditions.0.lock().last.len(), 2, "the liquidated one and the share that does not decrypt");
     conditions.update(of_own_validators(&directory(), &nobody_deposited(), &HashSet::new()), false);
     conditions.update(unasked, false);
-    assert_eq!(conditions.seen().last.len(), 7);
+    assert_eq!(conditions.0.lock().last.len(), 7);
     assert!(conditions.removed().is_empty());
 }
 
@@ -127,7 +127,7 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
     let look = |chain: &[Validator]| {
         statuses.add(chain);
         let now = of_own_validators(&directory(), &statuses, &HashSet::new());
-        let news: Vec<_> = conditions.seen().newly_slashed(&now).iter().map(|one| one.public_key).collect();
+        let news: Vec<_> = conditions.0.lock().newly_slashed(&now).iter().map(|one| one.public_key).collect();
         conditions.update(now, false);
         news
     };
