@@ -37,6 +37,16 @@ impl SlotClock {
         self.rules.network.slot_millis()
     }
 
+    /// Returns the number of slots in an epoch.
+    pub(crate) fn slots_per_epoch(&self) -> u64 {
+        self.rules.network.slots_per_epoch()
+    }
+
+    /// Returns the sync committee period that contains `epoch`.
+    pub(crate) fn sync_period_of(&self, epoch: Epoch) -> u64 {
+        self.rules.network.sync_period_of(epoch)
+    }
+
     /// Returns the epoch that contains `slot`.
     pub(crate) fn epoch_of(&self, slot: Slot) -> Epoch {
         self.rules.network.epoch_of(slot)

@@ -68,7 +68,7 @@ impl Intake {
 
     /// Returns a copy with its own record of seen messages, for gossip that arrives over a second connection.
     pub(crate) fn with_fresh_seen_state(&self) -> Self {
-        let slots_per_epoch = self.context.clock.rules().network.slots_per_epoch();
+        let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
             context: Arc::clone(&self.context),
             duty_cache: Arc::clone(&self.duty_cache),

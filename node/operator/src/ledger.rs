@@ -119,7 +119,7 @@ impl Ledger {
     pub(crate) fn resume_after(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // Proposer preferences are recorded up to two epochs ahead.
-        let (now, ahead) = (clock.slot(), clock.rules().network.slots_per_epoch().saturating_mul(2));
+        let (now, ahead) = (clock.slot(), clock.slots_per_epoch().saturating_mul(2));
         let mut last = now.saturating_add(ahead);
         while last > now && log.of_slot(last).is_ok_and(|records| records.is_empty()) {
             last = last.saturating_sub(1);

@@ -183,7 +183,7 @@ impl Overview {
             clock: guards.clock(),
             disagreements: guards.disagreements.all(),
             strange_blocks: guards.wrong_recipient_blocks(),
-            results: guards.results.at(slot, self.clock.rules().network.slots_per_epoch()),
+            results: guards.results.at(slot, self.clock.slots_per_epoch()),
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
             open_sources: signer.map_or(0, |signer| signer.shares_awaiting_source()),

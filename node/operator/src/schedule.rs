@@ -146,7 +146,7 @@ impl Schedule {
         let clock = Arc::clone(&self.context.clock);
         let (mut first, mut risk) = self.first_slot().await;
         let mut next = first;
-        let kept = clock.rules().network.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
+        let kept = clock.slots_per_epoch().saturating_mul(duty_cache::KEPT_EPOCHS);
         loop {
             let (mut missed, slot) = match next_step(next, clock.now(), kept) {
                 NextStep::Run { missed, slot } => (missed, slot),

@@ -5,16 +5,11 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 /// A set of supervised tasks, which are aborted when it is dropped.
+#[derive(Default)]
 pub(crate) struct Tasks {
     running: Vec<AbortOnDropHandle<()>>,
     stop: CancellationToken,
     ended: watch::Sender<Option<&'static str>>,
-}
-
-impl Default for Tasks {
-    fn default() -> Self {
-        Self { running: Vec::new(), stop: CancellationToken::new(), ended: watch::Sender::new(None) }
-    }
 }
 
 impl Tasks {

@@ -182,10 +182,6 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    fn slots_per_epoch(&self) -> u64 {
-        self.clock.rules().network.slots_per_epoch()
-    }
-
     /// Checks a new head block, and any blocks between it and the last known block.
     async fn on_head(&mut self, slot: Slot, root: Root) {
         if self.window.contains(root) {
@@ -247,7 +243,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                 block,
                 window: &self.window,
                 committees: self.committees_of(slot),
-                slots_per_epoch: self.slots_per_epoch(),
+                slots_per_epoch: self.clock.slots_per_epoch(),
             };
             let micros = self.clock.micros_into(slot, seen);
             self.ledger.visit_slot(slot, |entry, _| {
@@ -263,7 +259,7 @@ impl<B: BlockSource> InclusionTracker<B> {
 
     /// Returns the slots whose duties a block at slot `block` can include: the last two epochs.
     fn includable_slots(&self, block: Slot) -> RangeInclusive<u64> {
-        let first = block.saturating_sub(self.slots_per_epoch().saturating_mul(2));
+        let first = block.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         first.get()..=block.get()
     }
 
@@ -294,7 +290,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         // The new branch may have shuffled the beacon committees differently.
         self.committees.clear();
         let Some(tip) = self.window.tip() else { return };
-        let first = from.saturating_sub(self.slots_per_epoch().saturating_mul(2));
+        let first = from.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
             self.ledger.visit_slot(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
         }
@@ -303,12 +299,12 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Flags lost proposals and finalizes records that are an epoch old. Returns the slots and committees to
     /// write to the journal.
     fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
-        let due = now.saturating_sub(self.slots_per_epoch().saturating_add(SETTLE_SLOTS));
+        let due = now.saturating_sub(self.clock.slots_per_epoch().saturating_add(SETTLE_SLOTS));
         // If our clock was ahead, it has finalized slots whose duties are still to come, so reopen them.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
-            let (window, slots_per_epoch) = (&self.window, self.slots_per_epoch());
+            let (window, slots_per_epoch) = (&self.window, self.clock.slots_per_epoch());
             self.ledger.visit_slot(slot, |entry, figures| {
                 let is_changed =
                     inclusion::finalize_record(&mut entry.record, window, slots_per_epoch, figures);

@@ -9,11 +9,12 @@
 
 use std::collections::BTreeMap;
 
-use journal::{DutyRecord, DutyRole, Heard, MAX_OPERATORS, RoundHeard, RoundSpan, Times};
+use journal::{DutyRecord, Heard, MAX_OPERATORS, RoundHeard, RoundSpan, Times};
 use types::{
-    DomainType, MessageId, MsgType, PartialSignatureType, QbftMessageType, Round, RunnerRole,
-    SignedSsvMessage, Slot,
+    DomainType, MessageId, MsgType, PartialSignatureType, QbftMessageType, Round, SignedSsvMessage, Slot,
 };
+
+use super::scope::runner_roles;
 
 /// Maximum number of QBFT rounds recorded per runner. No role has more.
 const MAX_ROUNDS: usize = 16;
@@ -26,26 +27,17 @@ pub(crate) fn key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
-/// Returns the keys of the runners that a record may belong to. Aggregation has two, because it runs per
-/// validator or per committee depending on the SSV fork.
+/// Returns the keys of the runners that a record may belong to.
 pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);
-    let alone = |role| Some(MessageId::validator(domain, role, &validator));
-    let together = |role| Some(MessageId::committee(domain, role, &committee));
-    let ids = match record.role {
-        DutyRole::Attester | DutyRole::SyncCommittee => [together(RunnerRole::Committee), None],
-        DutyRole::Aggregator => [alone(RunnerRole::Aggregator), together(RunnerRole::AggregatorCommittee)],
-        DutyRole::SyncCommitteeContribution => {
-            [alone(RunnerRole::SyncCommitteeContribution), together(RunnerRole::AggregatorCommittee)]
+    runner_roles(record.role).iter().map(move |&role| {
+        if role.is_committee_role() {
+            (slot, MessageId::committee(domain, role, &committee))
+        } else {
+            (slot, MessageId::validator(domain, role, &validator))
         }
-        DutyRole::Proposer => [alone(RunnerRole::Proposer), None],
-        DutyRole::ValidatorRegistration => [alone(RunnerRole::ValidatorRegistration), None],
-        DutyRole::VoluntaryExit => [alone(RunnerRole::VoluntaryExit), None],
-        DutyRole::PayloadAttester => [alone(RunnerRole::PayloadAttester), None],
-        DutyRole::ProposerPreferences => [alone(RunnerRole::ProposerPreferences), None],
-    };
-    ids.into_iter().flatten().map(move |id| (slot, id))
+    })
 }
 
 /// The arrival times of one runner's messages, by QBFT round and operator.
@@ -192,8 +184,8 @@ mod tests {
     use super::*;
     use types::{
         BeaconRole, ByteList, CommitteeId, CommitteeIndex, Encode, Epoch, List, OperatorId,
-        PartialSignatureMessage, PartialSignatureMessages, PublicKeyBytes, QbftMessage, Root, SignatureBytes,
-        SsvMessage, ValidatorDuty, ValidatorIndex,
+        PartialSignatureMessage, PartialSignatureMessages, PublicKeyBytes, QbftMessage, Root, RunnerRole,
+        SignatureBytes, SsvMessage, ValidatorDuty, ValidatorIndex,
     };
 
     const COMMITTEE: CommitteeId = CommitteeId([3; 32]);

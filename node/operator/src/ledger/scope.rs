@@ -17,24 +17,24 @@ impl Scope {
     /// Returns `true` if the record belongs to this runner.
     pub(crate) fn covers(&self, record: &DutyRecord) -> bool {
         record.committee_id == self.committee
-            && self.includes_role(record.role)
+            && runner_roles(record.role).contains(&self.role)
             && self.validator.is_none_or(|validator| validator == record.validator_index)
     }
+}
 
-    const fn includes_role(&self, role: DutyRole) -> bool {
-        match self.role {
-            RunnerRole::Committee => matches!(role, DutyRole::Attester | DutyRole::SyncCommittee),
-            RunnerRole::AggregatorCommittee => {
-                matches!(role, DutyRole::Aggregator | DutyRole::SyncCommitteeContribution)
-            }
-            RunnerRole::Aggregator => matches!(role, DutyRole::Aggregator),
-            RunnerRole::Proposer => matches!(role, DutyRole::Proposer),
-            RunnerRole::SyncCommitteeContribution => matches!(role, DutyRole::SyncCommitteeContribution),
-            RunnerRole::ValidatorRegistration => matches!(role, DutyRole::ValidatorRegistration),
-            RunnerRole::VoluntaryExit => matches!(role, DutyRole::VoluntaryExit),
-            RunnerRole::PayloadAttester => matches!(role, DutyRole::PayloadAttester),
-            RunnerRole::ProposerPreferences => matches!(role, DutyRole::ProposerPreferences),
-            RunnerRole::Other(_) => false,
+/// Returns the roles of the runners that can perform a duty. Aggregation has two, because it runs per validator
+/// or per committee depending on the SSV fork.
+pub(super) const fn runner_roles(role: DutyRole) -> &'static [RunnerRole] {
+    match role {
+        DutyRole::Attester | DutyRole::SyncCommittee => &[RunnerRole::Committee],
+        DutyRole::Aggregator => &[RunnerRole::Aggregator, RunnerRole::AggregatorCommittee],
+        DutyRole::SyncCommitteeContribution => {
+            &[RunnerRole::SyncCommitteeContribution, RunnerRole::AggregatorCommittee]
         }
+        DutyRole::Proposer => &[RunnerRole::Proposer],
+        DutyRole::ValidatorRegistration => &[RunnerRole::ValidatorRegistration],
+        DutyRole::VoluntaryExit => &[RunnerRole::VoluntaryExit],
+        DutyRole::PayloadAttester => &[RunnerRole::PayloadAttester],
+        DutyRole::ProposerPreferences => &[RunnerRole::ProposerPreferences],
     }
 }

@@ -131,7 +131,7 @@ impl PendingDuties {
     /// Ends the duties whose outcome is known in slot `now`.
     fn end_finished(&self, now: Slot) {
         let Overview { ledger, journal, clock, .. } = &*self.node;
-        let slots_per_epoch = clock.rules().network.slots_per_epoch();
+        let slots_per_epoch = clock.slots_per_epoch();
         let slots: BTreeSet<_> =
             self.duties.lock().keys().map(|(slot, ..)| *slot).filter(|slot| *slot < now).collect();
         for mut record in slots.into_iter().flat_map(|slot| ledger.of_slot(slot).unwrap_or_default()) {

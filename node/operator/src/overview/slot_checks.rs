@@ -63,8 +63,7 @@ impl Overview {
         } else if !self.duty_cache.has_proposers(epoch) {
             Some("proposer")
         } else {
-            (!self.duty_cache.knows_sync_period(self.clock.rules().network.sync_period_of(epoch)))
-                .then_some("sync committee")
+            (!self.duty_cache.knows_sync_period(self.clock.sync_period_of(epoch))).then_some("sync committee")
         }
     }
 
@@ -85,8 +84,7 @@ impl Overview {
             source.is_none() && context.attestation_data.source_epoch_in(epoch.saturating_sub(1)).is_some();
         // After a start without duties, or a long gap between them, no attestation has revealed the source
         // epoch.
-        let is_overdue =
-            checks_run >= self.clock.rules().network.slots_per_epoch() && source.is_none() && !holds;
+        let is_overdue = checks_run >= self.clock.slots_per_epoch() && source.is_none() && !holds;
         if is_overdue && count > 0 && context.identity.own_slots().is_none() {
             source = self.fetch_source_epoch(context).await;
             holds = source.is_none();

@@ -124,7 +124,7 @@ pub(crate) fn plan_preferences(
     let mut plans = Plans::default();
     for (dependent_root, duty) in proposals {
         let epoch = known.epoch_of(duty.slot);
-        let Some(own) = known.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+        let Some(own) = known.own_attester(&duty.public_key, epoch) else {
             continue;
         };
         let preferences = ProposerPreferences {
@@ -134,8 +134,12 @@ pub(crate) fn plan_preferences(
             fee_recipient: own.fee_recipient,
             target_gas_limit: known.proposals.gas_limit_at(&known.rules.network, epoch),
         };
-        let entry =
-            duty_without_committee(BeaconRole::ProposerPreferences, own, duty.validator_index, duty.slot);
+        let entry = ValidatorDuty::without_committee(
+            BeaconRole::ProposerPreferences,
+            own.public_key,
+            duty.validator_index,
+            duty.slot,
+        );
         let plan = plans.for_validator(own, duty.validator_index);
         plan.preferences.push((entry, preferences));
         plan.auth_data = known.proposals.auth_data();
@@ -159,7 +163,7 @@ pub(crate) fn signing_shares(
 /// Returns the attestations and proposals of `slot` that are skipped because their shares may not sign yet.
 pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
-    let share = |key: &PublicKeyBytes| Some(known.active_own_validator(key, |v| v.attests_in(epoch))?.share);
+    let share = |key: &PublicKeyBytes| Some(known.own_attester(key, epoch)?.share);
     let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
     let attestations = attestations
         .filter(|duty| share(&duty.public_key).is_some_and(|share| !(known.may_attest)(share, epoch)));
@@ -178,7 +182,12 @@ pub(crate) fn plan_exits(
     let plan = |exit: &PendingExit| {
         let own = known.directory.own(&exit.validator)?;
         let validator = known.statuses.get(&exit.validator)?;
-        let duty = duty_without_committee(BeaconRole::VoluntaryExit, own, validator.index, exit.slot);
+        let duty = ValidatorDuty::without_committee(
+            BeaconRole::VoluntaryExit,
+            own.public_key,
+            validator.index,
+            exit.slot,
+        );
         let epoch = known.rules.network.epoch_of(exit.slot);
         let message = VoluntaryExit { epoch, validator_index: validator.index };
         let own_validators = HashMap::from([(validator.index, Arc::clone(own))]);
@@ -227,13 +236,18 @@ impl PlanInputs<'_> {
         Some(own)
     }
 
+    /// Returns our validator with this key, if its cluster is not liquidated and it attests in `epoch`.
+    fn own_attester(&self, key: &PublicKeyBytes, epoch: Epoch) -> Option<&Arc<OwnValidator>> {
+        self.active_own_validator(key, |validator| validator.attests_in(epoch))
+    }
+
     /// Plans the slot's attestations, and makes every attester an aggregation candidate. Aggregates are not
     /// slashable, so a share takes part even if it alone must skip the epoch. Otherwise, as QBFT leader, it
     /// would omit the validator from its committee's aggregates.
     fn attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
-            let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+            let Some(own) = self.own_attester(&duty.public_key, epoch) else {
                 continue;
             };
             let may_attest = (self.may_attest)(own.share, epoch);
@@ -284,7 +298,7 @@ impl PlanInputs<'_> {
     fn payload_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
-            if let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) {
+            if let Some(own) = self.own_attester(&duty.public_key, epoch) {
                 plans.for_validator(own, duty.validator_index).payload_attestations.push((&duty).into());
             }
         }
@@ -293,7 +307,7 @@ impl PlanInputs<'_> {
     fn proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
-            let Some(own) = self.active_own_validator(&duty.public_key, |v| v.attests_in(epoch)) else {
+            let Some(own) = self.own_attester(&duty.public_key, epoch) else {
                 continue;
             };
             // A watermark beyond any waiting period is a fault, so plan the proposal and let it fail visibly.
@@ -356,21 +370,12 @@ impl PlanInputs<'_> {
             timestamp: self.rules.slot_start_millis(epoch_start) / 1_000,
             pubkey: own.public_key,
         };
-        let duty = duty_without_committee(BeaconRole::ValidatorRegistration, own, index, slot);
+        let duty =
+            ValidatorDuty::without_committee(BeaconRole::ValidatorRegistration, own.public_key, index, slot);
         let plan = plans.for_validator(own, index);
         plan.registrations.push((duty, registration));
         plan.follows_gas_limit = self.proposals.gas_limit.is_none();
     }
-}
-
-/// Returns a duty that has no beacon committee assignment.
-fn duty_without_committee(
-    role: BeaconRole,
-    own: &OwnValidator,
-    validator_index: ValidatorIndex,
-    slot: Slot,
-) -> ValidatorDuty {
-    ValidatorDuty::without_committee(role, own.public_key, validator_index, slot)
 }
 
 #[cfg(test)]

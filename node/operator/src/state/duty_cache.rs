@@ -157,10 +157,8 @@ impl DutyCache {
         }
         // The next epoch's proposers may name as dependent root whichever block was the head at the request.
         // They really depend on `current`, so watch that for changes.
-        let is_reorg = cached
-            .decisive
-            .replace((epoch, current))
-            .is_some_and(|(of, root)| of == epoch && root != current);
+        let before = cached.decisive.replace((epoch, current));
+        let is_reorg = before.is_some_and(|(of, root)| of == epoch && root != current);
         if (is_reorg || stale.contains(&next)) && cached.proposers.invalidate(next, &[current]) {
             stale.insert(next);
         }
@@ -183,8 +181,7 @@ impl DutyCache {
 
     /// Stores the proposer duties of `epoch`.
     pub(crate) fn put_proposers(&self, epoch: Epoch, duties: ProposerDuties) {
-        let ProposerDuties { dependent_root, duties, .. } = duties;
-        self.write().proposers.put(epoch, dependent_root, BTreeSet::new(), duties);
+        self.write().proposers.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
     /// Returns `true` if fresh proposer duties for the proposer preferences of `epoch` are cached.
@@ -207,8 +204,7 @@ impl DutyCache {
 
     /// Stores the proposer duties from which proposer preferences are built.
     pub(crate) fn put_preferences(&self, epoch: Epoch, duties: ProposerDuties) {
-        let ProposerDuties { dependent_root, duties, .. } = duties;
-        self.write().preferences.put(epoch, dependent_root, BTreeSet::new(), duties);
+        self.write().preferences.put(epoch, duties.dependent_root, BTreeSet::new(), duties.duties);
     }
 
     /// Returns the proposals after `slot`, each with the dependent root that its preferences must name.
@@ -229,8 +225,7 @@ impl DutyCache {
 
     /// Stores the payload attestation (PTC) duties of `epoch`.
     pub(crate) fn put_ptc_duties(&self, epoch: Epoch, asked: IndexSet, duties: PtcDuties) {
-        let PtcDuties { dependent_root, duties, .. } = duties;
-        self.write().payloads.put(epoch, dependent_root, asked, duties);
+        self.write().payloads.put(epoch, duties.dependent_root, asked, duties.duties);
     }
 
     /// Returns the payload attestation (PTC) duties of `slot`.

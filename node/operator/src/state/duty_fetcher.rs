@@ -207,11 +207,8 @@ impl DutyFetcher {
     ) -> Result<(), BeaconError> {
         let uninformed = *self.beacon.uninformed().borrow();
         let epochs = [epoch, epoch.saturating_add(1)];
-        let now = (
-            epoch,
-            uninformed,
-            epochs.into_iter().flat_map(|epoch| self.duty_cache.epoch_attesters(epoch)).collect(),
-        );
+        let duties = epochs.into_iter().flat_map(|epoch| self.duty_cache.epoch_attesters(epoch));
+        let now = (epoch, uninformed, duties.collect());
         if sent.as_ref() != Some(&now) {
             let slot = self.clock.slot();
             let coming = now.2.iter().filter(|duty| duty.slot >= slot);
@@ -267,10 +264,9 @@ impl DutyFetcher {
     async fn attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_attesters(epoch).await?;
         if self.is_in_second_half(epoch) {
-            self.fetch_attesters(epoch.saturating_add(1)).await
-        } else {
-            Ok(())
+            self.fetch_attesters(epoch.saturating_add(1)).await?;
         }
+        Ok(())
     }
 
     /// Fetches the proposer duties of `epoch` and, in its second half, of the next epoch.
@@ -316,8 +312,7 @@ impl DutyFetcher {
         if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
             return Ok(());
         }
-        let indices: Vec<_> = asked.iter().copied().collect();
-        let duties = self.beacon.ptc_duties(epoch, &indices).await?;
+        let duties = self.beacon.ptc_duties(epoch, &Vec::from_iter(asked.clone())).await?;
         self.duty_cache.put_ptc_duties(epoch, asked, duties);
         Ok(())
     }
@@ -371,8 +366,7 @@ impl DutyFetcher {
         if is_known {
             tracing::warn!(%epoch, "the beacon node returned no attester duty for an active validator; retrying");
         }
-        let indices: Vec<_> = asked.iter().copied().collect();
-        let duties = self.beacon.attester_duties(epoch, &indices).await?;
+        let duties = self.beacon.attester_duties(epoch, &Vec::from_iter(asked.clone())).await?;
         self.duty_cache.put_attesters(epoch, asked, duties);
         Ok(())
     }
@@ -384,8 +378,7 @@ impl DutyFetcher {
     }
 
     async fn fetch_period_if_missing(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let (period, asked) =
-            (self.clock.rules().network.sync_period_of(epoch), self.sync_committee_candidates(epoch));
+        let (period, asked) = (self.clock.sync_period_of(epoch), self.sync_committee_candidates(epoch));
         if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.coverage()) {
             return Ok(());
         }
@@ -393,13 +386,8 @@ impl DutyFetcher {
     }
 
     async fn fetch_period(&self, epoch: Epoch, asked: IndexSet) -> Result<(), BeaconError> {
-        let indices: Vec<_> = asked.iter().copied().collect();
-        let duties = self.beacon.sync_duties(epoch, &indices).await?;
-        self.duty_cache.put_sync_duties(
-            self.clock.rules().network.sync_period_of(epoch),
-            asked,
-            duties.duties,
-        );
+        let duties = self.beacon.sync_duties(epoch, &Vec::from_iter(asked.clone())).await?;
+        self.duty_cache.put_sync_duties(self.clock.sync_period_of(epoch), asked, duties.duties);
         Ok(())
     }
 }

@@ -152,7 +152,7 @@ impl DutyFetcher {
     /// Fetches the full sync committee, and adds any members that earlier responses omitted, including ours.
     /// This is needed because each validator is requested only once per period.
     async fn verify_sync_members(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let period = self.clock.rules().network.sync_period_of(epoch);
+        let period = self.clock.sync_period_of(epoch);
         let members = self.beacon.sync_committee(epoch).await?;
         let mut missing: BTreeSet<_> = members.into_iter().collect();
         let own = self.sync_committee_candidates(epoch);
