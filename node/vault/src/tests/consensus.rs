@@ -3,7 +3,7 @@
 use types::{CommitteeId, RunnerRole, Slot};
 
 use super::open;
-use crate::Consensus;
+use crate::ConsensusStart;
 
 const ONE: (CommitteeId, RunnerRole) = (CommitteeId([1; 32]), RunnerRole::Committee);
 const TWO: (CommitteeId, RunnerRole) = (CommitteeId([2; 32]), RunnerRole::Committee);

@@ -14,7 +14,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use super::{LATE, armed, attestation};
 use crate::HistoryError;
-use crate::history::{Tables, Vote};
+use crate::history::{AttestationRecord, Tables};
 use crate::interchange::{self, ImportError, Interchange};
 use crate::rules::Safe;
 
