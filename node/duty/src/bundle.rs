@@ -22,13 +22,26 @@ pub(crate) fn decode(message: &SignedSsvMessage) -> Result<(OperatorId, PartialS
     Ok((*signer, bundle))
 }
 
-/// Refuses a bundle of partial signatures whose slot is before or after `slot`.
-pub(crate) fn check_slot(bundle: &PartialSignatureMessages, slot: Slot) -> Result<(), RefusalCode> {
+/// Checks that a bundle of partial signatures is for `slot` and from an operator of the committee. In a
+/// single-validator duty, all its signatures must be for `validator`.
+pub(crate) fn validate(
+    bundle: &PartialSignatureMessages,
+    signer: OperatorId,
+    committee: &Committee,
+    slot: Slot,
+    validator: Option<ValidatorIndex>,
+) -> Result<(), Refusal> {
     if bundle.slot < slot {
-        return Err(RefusalCode::PartialSigMessageInvalidSlot);
+        return Err(RefusalCode::PartialSigMessageInvalidSlot.into());
     }
     if bundle.slot > slot {
-        return Err(RefusalCode::PartialSigMessageFutureSlot);
+        return Err(RefusalCode::PartialSigMessageFutureSlot.into());
+    }
+    if !committee.contains(signer) {
+        return Err(Refusal::ForeignSigner);
+    }
+    if validator.is_some_and(|index| bundle.messages.iter().any(|entry| entry.validator_index != index)) {
+        return Err(RefusalCode::UnknownValidatorIndex.into());
     }
     Ok(())
 }
@@ -45,20 +58,6 @@ pub(crate) const fn new_entry(
         signer,
         validator_index: id.validator,
     }
-}
-
-/// Refuses a bundle of partial signatures whose signer is not an operator of the committee.
-pub(crate) fn check_signer(committee: &Committee, signer: OperatorId) -> Result<(), Refusal> {
-    if committee.contains(signer) { Ok(()) } else { Err(Refusal::ForeignSigner) }
-}
-
-/// Refuses a bundle that holds a partial signature for any other validator than `validator`.
-pub(crate) fn check_validator(
-    bundle: &PartialSignatureMessages,
-    validator: ValidatorIndex,
-) -> Result<(), RefusalCode> {
-    let is_ours = bundle.messages.iter().all(|entry| entry.validator_index == validator);
-    if is_ours { Ok(()) } else { Err(RefusalCode::UnknownValidatorIndex) }
 }
 
 /// Encodes our partial signatures as an SSV message that still needs the operator's RSA signature.

@@ -72,26 +72,20 @@ impl Container {
     /// search is greedy from each starting message, and the first set wins a tie.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
-        self.longest_matching(round, |message| message.root() == root)
+        self.longest_where(round, |message| message.root() == root)
     }
 
     /// Returns the set of messages with the same signed bytes as `like` that has the most signers and no
     /// signer twice.
     #[must_use]
     pub fn same_content(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
-        self.longest_matching(like.round(), |message| {
-            message.signed().ssv_message == like.signed().ssv_message
-        })
+        self.longest_where(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
     }
 
     /// Returns the set of matching messages in `round` that has the most signers and no signer twice.
-    fn longest_matching(
-        &self,
-        round: Round,
-        matches: impl Fn(&ProcessingMessage) -> bool,
-    ) -> UniqueSigners<'_> {
+    fn longest_where(&self, round: Round, keep: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
         let matching: Vec<&ProcessingMessage> =
-            self.of_round(round).iter().map(Arc::as_ref).filter(|message| matches(message)).collect();
+            self.of_round(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();
         let mut longest = UniqueSigners::default();
         for start in 0..matching.len() {
             let candidate = UniqueSigners::collect(matching.iter().skip(start).copied());

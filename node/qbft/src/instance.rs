@@ -109,7 +109,7 @@ impl Instance {
         let mut effects = Effects::new();
         let result = match input {
             InstanceInput::Start { value } => self.start(value, &mut effects),
-            InstanceInput::Join => self.join(&mut effects),
+            InstanceInput::Join => self.begin_first_round(&mut effects).map(|()| self.joined = true),
             InstanceInput::Value(value) => self.set_start_value(value, &mut effects),
             InstanceInput::Message(message) => self.process(message, &mut effects),
             InstanceInput::Timeout => self.on_timeout(&mut effects),
@@ -119,11 +119,7 @@ impl Instance {
 
     /// Starts round 1 with our input value, and proposes it if we are the leader.
     fn start(&mut self, value: Value, effects: &mut Effects) -> Result<(), Refusal> {
-        if self.has_begun() {
-            return Err(RefusalCode::InstanceAlreadyRunning.into());
-        }
-        self.state.round = Round::FIRST;
-        self.arm_timer(Round::FIRST, effects);
+        self.begin_first_round(effects)?;
         let proposal = self.leads(Round::FIRST).then(|| self.create_proposal(&value, [], [])).transpose();
         self.start_value = Some(value);
         match proposal? {
@@ -132,12 +128,11 @@ impl Instance {
         }
     }
 
-    /// Starts round 1 without an input value.
-    fn join(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
+    /// Starts round 1 and its timer, unless the instance is already running.
+    fn begin_first_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         if self.has_begun() {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
         }
-        self.joined = true;
         self.state.round = Round::FIRST;
         self.arm_timer(Round::FIRST, effects);
         Ok(())

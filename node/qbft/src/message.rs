@@ -109,7 +109,7 @@ impl ProcessingMessage {
 
     /// Decodes the round changes that justify a proposal, or the prepares that justify a round change.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_justifications(self.qbft.round_change_justifications())
+        decode_all(self.qbft.round_change_justifications())
     }
 
     /// Decodes the prepares that prove a round change's prepared value. Returns none if it has no prepared
@@ -120,14 +120,13 @@ impl ProcessingMessage {
 
     /// Decodes the prepares that justify a proposal.
     pub(crate) fn prepare_justification(&self) -> Result<Vec<Self>, Refusal> {
-        decode_justifications(self.qbft.prepare_justifications())
+        decode_all(self.qbft.prepare_justifications())
     }
 }
 
-fn decode_justifications(
-    messages: Result<Vec<SignedSsvMessage>, RefusalCode>,
-) -> Result<Vec<ProcessingMessage>, Refusal> {
-    messages?
+/// Decodes the QBFT message inside each signed message of a justification.
+fn decode_all(list: Result<Vec<SignedSsvMessage>, RefusalCode>) -> Result<Vec<ProcessingMessage>, Refusal> {
+    list?
         .into_iter()
         .map(|signed| ProcessingMessage::new(signed).map_err(|_| Refusal::JustificationUndecodable))
         .collect()

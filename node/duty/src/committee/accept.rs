@@ -48,7 +48,7 @@ impl ConsensusRunner for CommitteeRunner {
         if !self.consensus.is_decided() {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
-        bundle::check_signer(&self.setup.common.committee, signer)?;
+        bundle::validate(bundle, signer, &self.setup.common.committee, self.duty.slot, None)?;
         let mut quorate = self.post.insert_bundle(signer, bundle, out);
         quorate.retain(|id| decision.expected.contains_key(id));
         self.post.recombine(quorate, out);

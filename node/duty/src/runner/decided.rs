@@ -72,7 +72,7 @@ fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Re
     let data = decode_duty_data(bytes)?;
     let fork = data.version.fork().ok_or(Refusal::Undecodable)?;
     let object = if fork.has_electra_attestations() {
-        decode_electra_or_later_aggregate(fork, setup.preset, &data.data_ssz)?
+        decode_aggregate(fork, setup.preset, &data.data_ssz)?
     } else {
         let aggregate = AggregateAndProof::from_ssz_bytes(&data.data_ssz);
         AggregateObject::Phase0(Box::new(aggregate.map_err(|_| Refusal::Undecodable)?))
@@ -83,11 +83,7 @@ fn read_aggregate(duty: &ValidatorDuty, setup: &RunnerSetup, bytes: &[u8]) -> Re
 
 /// Decodes an `AggregateAndProof` of Electra or later. Gloas has the same encoding, but another hash tree
 /// root.
-fn decode_electra_or_later_aggregate(
-    fork: BeaconFork,
-    preset: PresetName,
-    bytes: &[u8],
-) -> Result<AggregateObject, Refusal> {
+fn decode_aggregate(fork: BeaconFork, preset: PresetName, bytes: &[u8]) -> Result<AggregateObject, Refusal> {
     let aggregate = if fork.is_gloas() {
         let aggregate = AnyAggregateAndProofGloas::from_ssz_bytes(preset, bytes);
         aggregate.map(|aggregate| AggregateObject::Gloas(Box::new(aggregate)))
@@ -216,7 +212,7 @@ fn committee_aggregate<P: Preset>(
         let aggregate =
             AttestationElectra::<P>::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
         let signed = AggregateAndProofElectra { aggregator_index, aggregate, selection_proof };
-        return decode_electra_or_later_aggregate(fork, preset, &signed.as_ssz_bytes());
+        return decode_aggregate(fork, preset, &signed.as_ssz_bytes());
     }
     let aggregate = Attestation::from_ssz_bytes(bytes).map_err(|_| RefusalCode::UnmarshalSsz)?;
     let signed = AggregateAndProof { aggregator_index, aggregate, selection_proof };

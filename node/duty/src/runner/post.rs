@@ -106,15 +106,12 @@ impl Runner {
         if !self.consensus.is_decided() {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
-        bundle::check_slot(bundle, decision.slot)?;
-        bundle::check_signer(&self.setup.common.committee, signer)?;
-        if let Some(duty) = self.plan.validator() {
-            bundle::check_validator(bundle, duty.validator_index)?;
-            if self.is_proposal_post_consensus(Stage::Post) {
-                self.post_expected.check_proposal_bundle(&bundle.messages)?;
-            } else {
-                self.post_expected.check_exact_match(&bundle.messages)?;
-            }
+        let validator = self.plan.validator().map(|duty| duty.validator_index);
+        bundle::validate(bundle, signer, &self.setup.common.committee, decision.slot, validator)?;
+        if self.is_proposal_post_consensus(Stage::Post) {
+            self.post_expected.check_proposal_bundle(&bundle.messages)?;
+        } else if validator.is_some() {
+            self.post_expected.check_exact_match(&bundle.messages)?;
         }
         let mut quorate = self.post.insert_bundle(signer, bundle, out);
         quorate.retain(|id| self.post_expected.contains(*id));

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use types::{OperatorId, PartialSignatureMessages, RefusalCode, ValidatorDuty};
+use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, RefusalCode, ValidatorDuty};
 
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
@@ -37,15 +37,20 @@ impl Runner {
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());
         }
-        bundle::check_slot(bundle, self.plan.slot())?;
-        bundle::check_signer(&self.setup.common.committee, signer)?;
-        if let Some(validator) = self.plan.validator().map(|duty| duty.validator_index) {
-            bundle::check_validator(bundle, validator)?;
-            let refusal = self.pre_expected.check_exact_match(&bundle.messages).err();
-            if refusal == Some(RefusalCode::WrongSigningRoot) {
-                self.report_disagreement(signer, bundle, out);
+        let validator = self.plan.validator().map(|duty| duty.validator_index);
+        bundle::validate(bundle, signer, &self.setup.common.committee, self.plan.slot(), validator)?;
+        if validator.is_some()
+            && let Err(code) = self.pre_expected.check_exact_match(&bundle.messages)
+        {
+            let mut ids = bundle.messages.iter().map(bundle::signature_id);
+            // Report each operator once, so that the difference between its data and ours can be diagnosed.
+            if code == RefusalCode::WrongSigningRoot
+                && let Some(id) = ids.find(|id| !self.pre_expected.contains(*id))
+                && self.disagreeing.insert(signer)
+            {
+                out.push(Effect::Disagrees { operator: signer, id });
             }
-            refusal.map_or(Ok(()), Err)?;
+            return Err(code.into());
         }
         let mut quorate = self.pre.insert_bundle(signer, bundle, out);
         if quorate.is_empty() {
@@ -55,25 +60,6 @@ impl Runner {
         quorate.retain(|id| self.pre_expected.contains(*id));
         self.pre.recombine(quorate, out);
         Ok(())
-    }
-
-    /// Reports, once per operator, that it signed another root than we did, so that the difference can be
-    /// diagnosed.
-    fn report_disagreement(
-        &mut self,
-        operator: OperatorId,
-        bundle: &PartialSignatureMessages,
-        out: &mut Vec<Effect>,
-    ) {
-        let mut theirs = bundle.messages.iter().map(|entry| entry.signing_root);
-        let ours = |root: &types::Root| self.pre_expected.iter().any(|(_, id)| id.root == *root);
-        let (Some(root), Some(duty)) = (theirs.find(|root| !ours(root)), self.plan.validator()) else {
-            return;
-        };
-        let validator = duty.validator_index;
-        if self.disagreeing.insert(operator) {
-            out.push(Effect::Disagrees { operator, id: SignatureId { validator, root } });
-        }
     }
 
     /// Continues the duty with the verified pre-consensus signatures, and retries the failed ones where a
@@ -154,8 +140,7 @@ impl Runner {
             order = fresh.iter().copied().collect();
             order.sort_by_key(|id| self.pre_expected.position(*id));
         }
-        let selected: Vec<SelectedAggregator> =
-            order.iter().flat_map(|id| self.selections_for_proof(*id)).collect();
+        let selected: Vec<_> = order.iter().flat_map(|id| self.selections_for_proof(*id)).collect();
         if selected.is_empty() {
             self.end_if_nobody_is_selected(out);
             return;
@@ -166,8 +151,13 @@ impl Runner {
         self.fetching = true;
         self.fetch_started = true;
         self.pending_fetches = self.pending_fetches.saturating_add(1);
-        let committees: BTreeSet<_> = selected.iter().filter_map(|s| s.committee()).collect();
-        let subcommittees: BTreeSet<_> = selected.iter().filter_map(|s| s.subcommittee()).collect();
+        let (mut committees, mut subcommittees) = (BTreeSet::new(), BTreeSet::new());
+        for aggregator in &selected {
+            match *aggregator {
+                SelectedAggregator::Aggregator { committee, .. } => committees.insert(committee),
+                SelectedAggregator::Contributor { subcommittee, .. } => subcommittees.insert(subcommittee),
+            };
+        }
         self.selected = selected;
         out.push(Effect::Fetch(Fetch::Aggregates {
             slot: self.plan.slot(),
@@ -265,16 +255,13 @@ impl Runner {
                 self.own_payload = Some(*payload);
                 value::from_block(duty, self.own_block.insert(own).proposed())
             }
-            (plan, Some(Fetched::Aggregates { aggregates, contributions })) => {
+            (_, Some(Fetched::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);
                 self.contributions.splice(..0, contributions);
-                value::from_aggregates(
-                    plan,
-                    &self.setup,
-                    &self.selected,
-                    &self.aggregates,
-                    &self.contributions,
-                )
+                match self.setup.preset {
+                    PresetName::Mainnet => self.aggregation_value::<Mainnet>(),
+                    PresetName::Minimal => self.aggregation_value::<Minimal>(),
+                }
             }
             (_, Some(Fetched::Block(_) | Fetched::SelfBuilt(..)) | None) => None,
         };

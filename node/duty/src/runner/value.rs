@@ -11,12 +11,12 @@ use types::consensus_data::{
     AggregatorCommitteeConsensusData, AssignedAggregator, Contribution, Contributions, ProposerConsensusData,
 };
 use types::{
-    BeaconFork, BeaconRole, ByteList, CommitteeIndex, DataVersion, Decode, Encode, List, Mainnet, Minimal,
-    Preset, PresetName, SignatureBytes, ValidatorDuty, ValidatorIndex,
+    BeaconFork, BeaconRole, ByteList, CommitteeIndex, DataVersion, Decode, Encode, List, Preset,
+    SignatureBytes, ValidatorDuty, ValidatorIndex,
 };
 
 use super::request::Aggregate;
-use super::setup::{Plan, RunnerSetup};
+use super::{Plan, Runner};
 
 /// A validator that was selected as aggregator, with its selection proof.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,22 +35,6 @@ impl SelectedAggregator {
             Self::Contributor { validator, .. } => (validator, BeaconRole::SyncCommitteeContribution),
         }
     }
-
-    /// Returns the beacon committee index, if the validator aggregates attestations.
-    pub(super) const fn committee(self) -> Option<CommitteeIndex> {
-        match self {
-            Self::Aggregator { committee, .. } => Some(committee),
-            Self::Contributor { .. } => None,
-        }
-    }
-
-    /// Returns the sync subcommittee index, if the validator aggregates sync committee messages.
-    pub(super) const fn subcommittee(self) -> Option<u64> {
-        match self {
-            Self::Contributor { subcommittee, .. } => Some(subcommittee),
-            Self::Aggregator { .. } => None,
-        }
-    }
 }
 
 /// Encodes a block as the QBFT value of a proposal. Returns `None` if it is too large.
@@ -64,40 +48,22 @@ fn duty_value(duty: &ValidatorDuty, version: DataVersion, data: Vec<u8>) -> Opti
     Some(ProposerConsensusData { duty: duty.clone(), version, data_ssz }.as_ssz_bytes())
 }
 
-/// Encodes aggregates and sync contributions as the QBFT value of an aggregation duty. Returns `None` if the
-/// beacon node returned nothing for any selected validator, or if the value is too large.
-pub(super) fn from_aggregates(
-    plan: &Plan,
-    setup: &RunnerSetup,
-    selected: &[SelectedAggregator],
-    aggregates: &[(CommitteeIndex, Aggregate)],
-    contributions: &[AnyContribution],
-) -> Option<Vec<u8>> {
-    match setup.preset {
-        PresetName::Mainnet => encode_for_preset::<Mainnet>(plan, setup, selected, aggregates, contributions),
-        PresetName::Minimal => encode_for_preset::<Minimal>(plan, setup, selected, aggregates, contributions),
-    }
-}
-
-/// Encodes the QBFT value of an aggregation duty with the SSZ container sizes of preset `P`.
-fn encode_for_preset<P: Preset>(
-    plan: &Plan,
-    setup: &RunnerSetup,
-    selected: &[SelectedAggregator],
-    aggregates: &[(CommitteeIndex, Aggregate)],
-    contributions: &[AnyContribution],
-) -> Option<Vec<u8>> {
-    let contributions: Vec<SyncCommitteeContribution<P>> = contributions
-        .iter()
-        .filter_map(|any| SyncCommitteeContribution::from_ssz_bytes(&any.as_ssz_bytes()).ok())
-        .collect();
-    match plan {
-        Plan::Aggregation(duty) => aggregator_value::<P>(duty, setup.beacon_fork, selected, aggregates),
-        Plan::Contribution(duty) => contributor_value(duty, selected, &contributions),
-        Plan::AggregatorCommittee(_) => {
-            aggregator_committee_value(setup.beacon_fork, selected, aggregates, &contributions)
+impl Runner {
+    /// Encodes the fetched aggregates and sync contributions as the QBFT value of an aggregation duty.
+    /// Returns `None` if the beacon node returned nothing for any selected validator, or too much to encode.
+    pub(super) fn aggregation_value<P: Preset>(&self) -> Option<Vec<u8>> {
+        let Self { selected, aggregates, .. } = self;
+        let fork = self.setup.beacon_fork;
+        let decode = |any: &AnyContribution| SyncCommitteeContribution::from_ssz_bytes(&any.as_ssz_bytes());
+        let contributions: Vec<_> = self.contributions.iter().flat_map(decode).collect();
+        match &self.plan {
+            Plan::Aggregation(duty) => aggregator_value::<P>(duty, fork, selected, aggregates),
+            Plan::Contribution(duty) => contributor_value::<P>(duty, selected, &contributions),
+            Plan::AggregatorCommittee(_) => {
+                aggregator_committee_value(fork, selected, aggregates, &contributions)
+            }
+            Plan::Proposal(_) | Plan::Registration(..) | Plan::Exit(..) => None,
         }
-        Plan::Proposal(_) | Plan::Registration(..) | Plan::Exit(..) => None,
     }
 }
 

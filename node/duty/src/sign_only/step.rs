@@ -49,7 +49,7 @@ impl SignOnly {
                 if !std::mem::replace(&mut self.is_over, true) {
                     self.report_disagreements(out);
                 }
-                self.fail_pending(out);
+                self.end(End::Failed(self.failure_reason()), out);
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
@@ -136,11 +136,11 @@ impl SignOnly {
             return Err(Refusal::UnknownType);
         }
         let (signer, bundle) = bundle::decode(message)?;
-        let is_payload_attestation = self.duty.role == BeaconRole::PayloadAttester;
+        let is_attester = self.duty.role == BeaconRole::PayloadAttester;
         let is_known = match bundle.msg_type {
-            PartialSignatureType::PayloadAttestation => is_payload_attestation,
+            PartialSignatureType::PayloadAttestation => is_attester,
             PartialSignatureType::ProposerPreferences | PartialSignatureType::BuilderRequestAuth => {
-                !is_payload_attestation
+                !is_attester
             }
             PartialSignatureType::PostConsensus
             | PartialSignatureType::Randao
@@ -154,9 +154,8 @@ impl SignOnly {
         if !is_known {
             return Err(Refusal::WrongPhase);
         }
-        bundle::check_slot(&bundle, self.duty.slot)?;
-        bundle::check_signer(&self.setup.committee, signer)?;
-        bundle::check_validator(&bundle, self.duty.validator_index)?;
+        let validator = Some(self.duty.validator_index);
+        bundle::validate(&bundle, signer, &self.setup.committee, self.duty.slot, validator)?;
         if bundle.msg_type != PartialSignatureType::BuilderRequestAuth {
             self.last_signed
                 .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
@@ -247,14 +246,6 @@ impl SignOnly {
             if !agrees && !self.signed.contains_key(&id) {
                 out.push(Effect::Disagrees { operator, id });
             }
-        }
-    }
-
-    /// Ends the duty as failed, unless it has already ended.
-    fn fail_pending(&mut self, out: &mut Vec<Effect>) {
-        if !self.ended {
-            let reason = self.failure_reason();
-            self.end(End::Failed(reason), out);
         }
     }
 

@@ -218,7 +218,7 @@ impl Sim {
                 inputs.push_back(Input::ConsensusPermitted(node.conduct != Conduct::Muted));
             }
             Effect::FetchAttestationData if node.conduct == Conduct::Blind => {
-                inputs.push_back(Input::AttestationData(None))
+                inputs.push_back(Input::AttestationData(None));
             }
             Effect::FetchAttestationData if node.conduct == Conduct::Slow => {
                 let watermarks = vec![Watermark { source: Epoch(3), target: Epoch(4) }];
