@@ -223,8 +223,8 @@ fn a_node_that_starts_has_time_to_find_its_peers() {
 fn a_committee_without_duties_is_not_judged() {
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     (1..40).for_each(|slot| watch.record_duty(id, Slot(slot)));
-    assert_eq!(shortages(&watch, &directory, Slot(39 + JUDGED)).len(), 1);
-    assert_eq!(shortages(&watch, &directory, Slot(40 + JUDGED)), []);
+    assert_eq!(shortages(&watch, &directory, Slot(39 + MAX_IDLE_SLOTS)).len(), 1);
+    assert_eq!(shortages(&watch, &directory, Slot(40 + MAX_IDLE_SLOTS)), []);
     watch.record_duty(id, Slot(500));
     watch.record_duty(id, Slot(501));
     assert_eq!(shortages(&watch, &directory, Slot(507)), [], "it begins anew");
@@ -245,10 +245,10 @@ fn a_committee_whose_clusters_are_all_liquidated_needs_no_quorum() {
 fn what_is_not_ours_is_forgotten_and_whoever_has_no_duty_takes_no_place() {
     let ((mut directory, id), watch) = (directory(), QuorumWatch::default());
     watch.hear(id, &[OWN], Slot(9));
-    assert!(watch.lock().is_empty());
+    assert!(watch.0.lock().is_empty());
     (1..99).for_each(|slot| watch.record_duty(id, Slot(slot)));
-    assert_eq!(watch.lock()[&id].duties.0.len(), REMEMBERED);
+    assert_eq!(watch.0.lock()[&id].duties.0.len(), KEPT_SLOTS);
     directory.committees.clear();
     assert_eq!(shortages(&watch, &directory, Slot(100)), []);
-    assert!(watch.lock().is_empty());
+    assert!(watch.0.lock().is_empty());
 }

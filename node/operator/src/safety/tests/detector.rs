@@ -87,9 +87,9 @@ fn preferences_can_be_said_an_epoch_ahead_and_committee_messages_cannot() {
 fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
     let searcher = DuplicateDetector::default();
     let other = searcher.clone();
-    for (presence, is_in_vain) in [(Presence::Hidden { peers: 3 }, true), (Presence::Active, false)] {
-        searcher.appear(presence);
-        searcher.set_search_overdue(is_in_vain);
-        assert_eq!((*other.presence().borrow(), other.is_search_overdue()), (presence, is_in_vain));
+    for (presence, is_overdue) in [(Presence::Hidden { peers: 3 }, true), (Presence::Active, false)] {
+        searcher.set_presence(presence);
+        searcher.set_search_overdue(is_overdue);
+        assert_eq!((*other.presence().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }
 }
