@@ -25,7 +25,7 @@ use crate::safety::clock_check::{self, REACH_EPOCHS, SigningHorizon, TimeEvidenc
 use crate::safety::doppelganger::DoppelgangerWatch;
 use crate::safety::freshness::Freshness;
 use crate::safety::handover::Handovers;
-use crate::safety::slowness::{SLOW, SigningTimes};
+use crate::safety::slowness::{SLOW_SLOT_DIVISOR, SigningTimes};
 use crate::safety::waits::CallTimer;
 use crate::state::directory::Directory;
 
@@ -179,7 +179,7 @@ impl Signer {
     /// duty.
     pub(crate) fn is_slow(&self, within: Duration) -> bool {
         self.waits.longest(within)
-            > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW))
+            > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }
 }
 
