@@ -289,7 +289,8 @@ impl Reading<'_> {
 /// As sure as its least sure part.
 pub(crate) fn sum<T: Default>(parts: impl IntoIterator<Item = Figure<T>>, add: fn(T, T) -> T) -> Figure<T> {
     parts.into_iter().fold(Figure::Known(T::default()), |all, one| match (all, one) {
-        (unknown @ Figure::Unknown(_), _) | (_, unknown @ Figure::Unknown(_)) => unknown,
+        (unknown @ (Figure::Unknown(_) | Figure::Contradicted(_)), _)
+        | (_, unknown @ (Figure::Unknown(_) | Figure::Contradicted(_))) => unknown,
         (Figure::Known(all), Figure::Known(one)) => Figure::Known(add(all, one)),
         (Figure::Known(all) | Figure::Unchecked(all), Figure::Known(one) | Figure::Unchecked(one)) => {
             Figure::Unchecked(add(all, one))
