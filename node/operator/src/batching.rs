@@ -11,16 +11,16 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// Maximum number of requests queued for a batching task. Further callers wait for room.
-const QUEUE: usize = 1024;
+const QUEUE_CAPACITY: usize = 1024;
 /// Number of requests at which a batch stops waiting for more.
-const BATCH: usize = 256;
+const MAX_BATCH_SIZE: usize = 256;
 
 /// Waits for a request, then returns it with those that arrive within `pause`. Returns `None` when all
 /// senders are dropped.
 async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, pause: Duration) -> Option<Vec<T>> {
     let mut batch = vec![requests.recv().await?];
     tokio::time::sleep(pause).await;
-    while batch.len() < BATCH
+    while batch.len() < MAX_BATCH_SIZE
         && let Ok(request) = requests.try_recv()
     {
         batch.push(request);

@@ -533,7 +533,7 @@ impl Schedule {
         precedence.begin(slot, committees, network.slot_millis());
         for PreparedCommitteeDuty { mailbox, id, rank } in prepared {
             if rank != Rank::Established {
-                precedence.give_way().await;
+                precedence.yield_to_attestations().await;
             }
             mailbox.send(CommitteeEvent::Begin(vec![id], start)).await;
         }

@@ -77,7 +77,7 @@ impl Start {
 /// Sends events to a committee's task. The task ends when the last clone is dropped.
 #[derive(Clone)]
 pub(crate) struct Mailbox {
-    events: mpsc::Sender<CommitteeEvent>,
+    pub(super) events: mpsc::Sender<CommitteeEvent>,
     /// Counts each operator's queued messages against [`QUOTA`].
     pub(super) quotas: Arc<Mutex<Quotas>>,
 }

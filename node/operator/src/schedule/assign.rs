@@ -93,7 +93,7 @@ impl RunnerFactory<'_> {
         for duty in &mut assigned.at_once {
             let poll = self.gas_poll(&duty.runner);
             duty.gas_poll =
-                if plan.follows_gas_limit { poll } else { poll.and_then(GasPoll::with_own_setting) }
+                if plan.follows_gas_limit { poll } else { poll.and_then(GasPoll::with_configured_limit) }
                     .map(Box::new);
         }
         assigned

@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_blinded_block_tells_its_payee_only_if_that_is_the_zero_address() {
-        const FULL: &[u8] = include_bytes!("../../../types/src/beacon/block/fixtures/capella.ssz");
+        const FULL: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella.ssz");
         let decode = |bytes: &[u8]| {
             AnyProposedBlock::of_ssz(PresetName::Mainnet, BeaconFork::Capella, false, bytes).unwrap()
         };

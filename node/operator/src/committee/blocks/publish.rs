@@ -105,7 +105,7 @@ mod tests {
 
     /// How a block ends whose publication is answered so, which the chain has at the look with number
     /// `known`, where there is time for `looks`; and how often it was looked.
-    async fn round_end_millis(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
+    async fn end_of(answer: Result<(), &'static str>, known: u32, polls: u32) -> (bool, u32) {
         let count = Cell::new(0);
         let knows = || {
             count.set(count.get() + 1);

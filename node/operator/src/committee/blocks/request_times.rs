@@ -81,7 +81,7 @@ mod tests {
             |settings| [BeaconFork::Fulu, BeaconFork::Gloas].map(|fork| times(fork, &settings).delay);
         let longest = Proposals { delay_millis: 2_000, ..Proposals::default() };
         assert_eq!(delays(longest.clone()), [2_000, 1_000]);
-        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..total }), [2_000, 0]);
+        assert_eq!(delays(Proposals { gloas_delay_millis: Some(0), ..longest }), [2_000, 0]);
         assert_eq!(delays(Proposals { delay_millis: 300, ..Proposals::default() }), [300, 300]);
     }
 

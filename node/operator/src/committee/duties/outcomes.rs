@@ -134,7 +134,7 @@ impl Context {
 
     /// Returns the dependency whose latency explains the failure of this slot's committee duty, if any. Calls
     /// that are still running count with their duration so far.
-    pub(super) fn slow_dependency(
+    pub(crate) fn slow_dependency(
         &self,
         reason: FailureReason,
         slot: Slot,

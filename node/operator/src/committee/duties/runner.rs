@@ -20,27 +20,27 @@ pub(crate) enum DutyRunner {
 impl DutyRunner {
     pub(crate) fn slot(&self) -> Slot {
         match self {
-            Self::Vote(runner) => runner.duty().slot,
+            Self::Committee(runner) => runner.duty().slot,
             Self::SignOnly(runner) => runner.duty().slot,
-            Self::Runner(runner) => runner.plan().slot(),
+            Self::Other(runner) => runner.plan().slot(),
         }
     }
 
     /// Returns the ID that the duty's SSV messages carry.
     pub(crate) fn message_id(&self) -> MessageId {
         match self {
-            Self::Vote(runner) => runner.controller().id(),
+            Self::Committee(runner) => runner.controller().id(),
             Self::SignOnly(runner) => runner.message_id(),
-            Self::Runner(runner) => runner.controller().id(),
+            Self::Other(runner) => runner.controller().id(),
         }
     }
 
     /// Returns the duty's QBFT instance, once consensus has begun.
     pub(crate) fn instance(&self) -> Option<&qbft::Instance> {
         let controller = match self {
-            Self::Vote(runner) => runner.controller(),
+            Self::Committee(runner) => runner.controller(),
             Self::SignOnly(_) => return None,
-            Self::Runner(runner) => runner.controller(),
+            Self::Other(runner) => runner.controller(),
         };
         controller.instance(self.slot())
     }
@@ -48,18 +48,18 @@ impl DutyRunner {
     /// Returns the validator duties that this runner performs. Each ends with its own outcome.
     pub(crate) fn entries(&self) -> &[ValidatorDuty] {
         match self {
-            Self::Vote(runner) => &runner.duty().validator_duties,
+            Self::Committee(runner) => &runner.duty().validator_duties,
             Self::SignOnly(runner) => std::slice::from_ref(runner.duty()),
-            Self::Runner(runner) => runner.plan().entries(),
+            Self::Other(runner) => runner.plan().entries(),
         }
     }
 
     /// Returns `true` if the duty runs QBFT consensus.
     pub(crate) const fn has_consensus(&self) -> bool {
         match self {
-            Self::Vote(_) => true,
+            Self::Committee(_) => true,
             Self::SignOnly(_) => false,
-            Self::Runner(runner) => !matches!(runner.plan(), Plan::Registration(..) | Plan::Exit(..)),
+            Self::Other(runner) => !matches!(runner.plan(), Plan::Registration(..) | Plan::Exit(..)),
         }
     }
 
@@ -91,27 +91,27 @@ impl DutyRunner {
     /// Returns `true` if every validator duty has its outcome and the runner has nothing left to do.
     pub(crate) fn has_ended(&self) -> bool {
         match self {
-            Self::Vote(runner) => runner.is_finished(),
+            Self::Committee(runner) => runner.is_finished(),
             Self::SignOnly(runner) => runner.has_ended(),
-            Self::Runner(runner) => runner.has_ended(),
+            Self::Other(runner) => runner.has_ended(),
         }
     }
 
     /// Returns how many messages the runner dropped because its queue of waiting messages was full.
     pub(crate) const fn dropped_messages(&self) -> u64 {
         match self {
-            Self::Vote(runner) => runner.dropped_messages(),
+            Self::Committee(runner) => runner.dropped_messages(),
             Self::SignOnly(_) => 0,
-            Self::Runner(runner) => runner.dropped_messages(),
+            Self::Other(runner) => runner.dropped_messages(),
         }
     }
 
     /// Feeds one input to the runner and returns its effects.
     pub(crate) fn step(&mut self, input: Input) -> Step {
         match self {
-            Self::Vote(runner) => runner.step(input),
+            Self::Committee(runner) => runner.step(input),
             Self::SignOnly(runner) => runner.step(input),
-            Self::Runner(runner) => runner.step(input),
+            Self::Other(runner) => runner.step(input),
         }
     }
 }

@@ -8,7 +8,7 @@ use super::promise::run;
 use super::*;
 use crate::committee::aggregates::WantedAggregates;
 use crate::committee::attestations::decided::DecidedAttestations;
-use crate::state::duty_fetcher::tests::{AGGREGATION_PATHS, beacon_node};
+use crate::state::duty_fetcher::tests::{DUTY_DATA, beacon_node};
 
 /// A block that comes close to the attestations is the head for some beacon nodes, and not yet for others.
 #[tokio::test(flavor = "multi_thread")]
@@ -21,11 +21,8 @@ async fn aggregates_are_of_the_decided_data_whatever_our_beacon_node_sees() {
     let decided = world.committee.interpreter.decided.get(slot);
     let before = node.seen("/").len();
     let questions = || -> Vec<String> {
-        let seen = node
-            .seen("/")
-            .into_iter()
-            .skip(before)
-            .filter(|seen| AGGREGATION_PATHS.contains(&seen.path.as_str()));
+        let seen =
+            node.seen("/").into_iter().skip(before).filter(|seen| DUTY_DATA.contains(&seen.path.as_str()));
         seen.map(|seen| format!("{}?{}", seen.path, seen.query)).collect()
     };
 

@@ -73,10 +73,10 @@ async fn early_messages_are_held_up_to_their_bound_and_then_counted() {
     let mut world = World::new().await;
     let (message, later) = (message(&world), Slot(world.slot.get() + 100));
     let id = RunId { slot: later, ..world.id() };
-    for _ in 0..messages::early::QUOTA.messages + 3 {
+    for _ in 0..early::QUOTA.messages + 3 {
         world.committee.open(CommitteeEvent::Message { id, message: message.clone() }).await;
     }
-    assert_eq!(world.committee.early.len(), messages::early::QUOTA.messages);
+    assert_eq!(world.committee.early.len(), early::QUOTA.messages);
     assert_eq!(dropped(&world, "too_many_early"), 3);
 }
 

@@ -18,7 +18,7 @@ use crate::schedule::ranking::{Ranking, preferred};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Rank;
-use crate::state::ranks::tests::WRONG_RECIPIENT;
+use crate::state::ranks::tests::STRANGER;
 
 /// Only the first committee is established. No wait of this world ends by time.
 async fn among_unknown_peers() -> Slate {
@@ -41,7 +41,7 @@ async fn newcomers_are_served_and_verified_apart() {
     let slate = among_unknown_peers().await;
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(COUNT).await, []);
-    assert_eq!(*slate.world.worker.batches.lock().unwrap(), [1; COUNT as usize]);
+    assert_eq!(*slate.world.worker.batches.lock(), [1; COUNT as usize]);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -96,13 +96,8 @@ impl Joined {
         let (mut directory, theirs) =
             (Directory::clone(&context.directory.load()), CommitteeId::of(&members));
         let (public_key, joined) = (public(51), Some(1));
-        let own = OwnValidator {
-            public_key,
-            owner: WRONG_RECIPIENT,
-            committee: theirs,
-            joined,
-            ..own_validator(&world)
-        };
+        let own =
+            OwnValidator { public_key, owner: STRANGER, committee: theirs, joined, ..own_validator(&world) };
         directory.own.insert(public_key, Arc::new(own));
         directory.committees.insert(theirs, Arc::new(Listed { id: theirs, members, ..listed(&world.rsa) }));
         (directory.operator, directory.has_several_owners) = (Some(world.own), true);
@@ -188,10 +183,10 @@ async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
     assert_eq!((joined.rank(), subnets()), (Rank::Unproven, [ours].into()));
     joined.attested(7, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Established, [].into()));
-    joined.serve_last.send_replace([WRONG_RECIPIENT].into());
+    joined.serve_last.send_replace([STRANGER].into());
     joined.attested(6, [true, true]).await;
     assert_eq!((joined.rank(), subnets()), (Rank::Last, [ours].into()));
-    let cost = joined.overview().costs()[&WRONG_RECIPIENT];
+    let cost = joined.overview().costs()[&STRANGER];
     assert_eq!((cost.duties, cost.failed_votes), (4, 1));
 }
 
@@ -205,7 +200,7 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
     assert_eq!(joined.judged(11), [CommitteeNoQuorum], "the own one has had no duty yet");
     joined.attested(11, [true, false]).await;
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
-    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [WRONG_RECIPIENT]);
+    assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
     context.record_committee_duty_result(now, joined.theirs, End::Failed(FailureReason::NoProposal));
     assert_eq!(context.guards.results.at(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {

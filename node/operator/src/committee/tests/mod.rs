@@ -34,6 +34,7 @@ use std::time::Duration;
 use beacon::{BeaconNodes, Expectations, Settings};
 use crypto::bls::SecretKey;
 use crypto::rsa::OperatorPrivateKey;
+use duty::collector::SignatureId;
 use duty::{
     AttestationIndex, CommitteeKeys, CommitteeRunner, CommonSetup, Effect, End, LocalAttestationData, Setup,
     ValidatorKeys, Warning,
@@ -53,7 +54,9 @@ use types::{
 };
 use vault::{ArmShare, Floor, Vault};
 
+use super::blocks::watch::BlockWatch;
 use super::duties::deadlines;
+use super::messages::broadcast::Outgoing;
 use super::*;
 use std::collections::HashMap;
 

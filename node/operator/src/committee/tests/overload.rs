@@ -25,7 +25,7 @@ impl MessageSigner for SlowKey {
     fn sign_message(&self, message: &SsvMessage) -> Result<RsaSignature, SignError> {
         self.asked.send_modify(|roles| roles.push(message.msg_id.role()));
         if message.msg_id.role() != RunnerRole::Committee {
-            self.gate.lock().unwrap().recv().unwrap_err();
+            self.gate.lock().recv().unwrap_err();
         }
         self.key.sign(message)
     }

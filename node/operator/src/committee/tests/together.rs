@@ -187,7 +187,7 @@ impl Slate {
     /// Commits of the slashing protection database, verified batches and requests.
     fn work(&self) -> (u64, usize, usize) {
         let commits = self.world.vault.history_version().generation.0 - self.before;
-        (commits, self.world.worker.batches.lock().unwrap().len(), self.node.seen(PATH_ATTESTATIONS).len())
+        (commits, self.world.worker.batches.lock().len(), self.node.seen(PATH_ATTESTATIONS).len())
     }
 }
 
@@ -258,7 +258,7 @@ async fn a_committee_that_had_a_bad_signature_is_verified_by_itself() {
     let slate = Slate::begun(COUNT, None, Some(BAD)).await;
     slate.decide(2, None).await;
     assert_eq!(slate.not_submitted(COUNT).await, []);
-    let mut batches = slate.world.worker.batches.lock().unwrap().clone();
+    let mut batches = slate.world.worker.batches.lock().clone();
     batches.sort_unstable();
     assert_eq!(batches, [1, usize::from(COUNT) - 1]);
 }
@@ -303,7 +303,7 @@ async fn attestations_that_met_a_syncing_node_are_submitted_again() {
 async fn our_signature_is_published_even_if_the_others_have_completed_the_duty() {
     let mut slate = Slate::begun(1, None, None).await;
     let mut witness = Witness::of(&mut slate.world).await;
-    let late = slate.world.context.batches.signing.reservations().expect(slate.world.slot, far());
+    let late = slate.world.context.batches.signing.reservations().reserve(slate.world.slot, far());
     slate.decide(3, None).await;
     assert_eq!(slate.not_submitted(1).await, []);
     assert_eq!(slate.work(), (1, 1, 1), "nothing is signed yet");

@@ -11,7 +11,7 @@ use crate::schedule::Schedule;
 use crate::schedule::begun_preferences::BegunPreferences;
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::state::duty_cache::DutyCache;
-use crate::state::duty_fetcher::tests::{WRONG_RECIPIENT, beacon_node};
+use crate::state::duty_fetcher::tests::{STRANGER, beacon_node};
 
 /// The epoch of every world's chain lies between these.
 const BEGUN: u64 = 1;
@@ -20,7 +20,7 @@ pub(super) const AHEAD: u64 = 1_000_000;
 /// A world in Gloas whose validator is at work, when the beacon node has Heze from this epoch on.
 pub(super) async fn world_under(heze: u64) -> World {
     let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
-    let node = beacon_node(WRONG_RECIPIENT).await;
+    let node = beacon_node(STRANGER).await;
     node.on(PATH_SPEC, spec_with_heze(heze));
     let world = World::on(chain_of(&TO_GLOAS), &node.url, DoppelgangerWatch::default()).await;
     let context = &world.context;
