@@ -176,7 +176,7 @@ mod tests {
             MessageKind::Round(500),
             MessageKind::Round(IDONTWANT_FROM),
             MessageKind::Decided,
-            Step::PostConsensus,
+            MessageKind::PostConsensus,
         ];
         let of = |role, is_own| steps.map(|step| urgency(role, step, is_own));
         let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);

@@ -22,8 +22,8 @@ impl Scope {
     }
 }
 
-/// Returns the roles of the runners that can perform a duty. Aggregation has two, because it runs per validator
-/// or per committee depending on the SSV fork.
+/// Returns the roles of the runners that can perform a duty. Aggregation has two, because it runs per
+/// validator or per committee depending on the SSV fork.
 pub(super) const fn runner_roles(role: DutyRole) -> &'static [RunnerRole] {
     match role {
         DutyRole::Attester | DutyRole::SyncCommittee => &[RunnerRole::Committee],

@@ -176,7 +176,7 @@ mod tests {
         judge(status.reasons(peers), Role::Operator)
     }
 
-    fn failing_duties_reason(reason: FailureReason, slow: Option<Party>) -> Status {
+    fn failing(reason: FailureReason, slow: Option<Party>) -> Status {
         let slow = slow.map(|party| SlowParty { party, millis: 1_500 });
         let results = Results { judged: 8, failed_here: 4, reason: Some(reason), slow, ..Results::default() };
         Status { results, ..ready() }

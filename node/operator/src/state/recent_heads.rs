@@ -109,26 +109,30 @@ mod tests {
 
     #[test]
     fn only_one_late_block_may_be_left_out() {
-        assert_eq!(judge(&[(7, true), (8, true), (9, true)], 9), Parent::Plausible);
-        assert_eq!(judge(&[(7, true), (8, true), (9, true)], 8), Parent::Old);
-        assert_eq!(judge(&[(7, true), (8, true), (9, false)], 8), Parent::Plausible);
-        assert_eq!(judge(&[(7, true), (8, false), (9, false)], 7), Parent::Old);
-        assert_eq!(judge(&[(9, true), (10, true)], 9), Parent::Plausible, "the block itself has come first");
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 9), Parent::Plausible);
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 8), Parent::Old);
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, false)], 8), Parent::Plausible);
+        assert_eq!(check_parent(&[(7, true), (8, false), (9, false)], 7), Parent::Old);
+        assert_eq!(
+            check_parent(&[(9, true), (10, true)], 9),
+            Parent::Plausible,
+            "the block itself has come first"
+        );
     }
 
     #[test]
     fn an_unknown_parent_may_be_a_block_that_this_node_lacks() {
-        assert_eq!(judge(&[], 9), Parent::Plausible);
-        assert_eq!(judge(&[(8, true)], 9), Parent::Plausible);
-        assert_eq!(judge(&[(9, false)], 1), Parent::Plausible);
-        assert_eq!(judge(&[(9, true)], 1), Parent::Unknown);
-        assert_eq!(judge(&[(8, false), (9, false)], 1), Parent::Unknown);
+        assert_eq!(check_parent(&[], 9), Parent::Plausible);
+        assert_eq!(check_parent(&[(8, true)], 9), Parent::Plausible);
+        assert_eq!(check_parent(&[(9, false)], 1), Parent::Plausible);
+        assert_eq!(check_parent(&[(9, true)], 1), Parent::Unknown);
+        assert_eq!(check_parent(&[(8, false), (9, false)], 1), Parent::Unknown);
     }
 
     #[test]
     fn a_reorg_displaces_heads_and_a_node_that_catches_up_does_not() {
-        assert_eq!(judge(&[(6, true), (9, true), (8, true)], 8), Parent::Plausible);
-        assert_eq!(judge(&[(8, true), (9, true), (8, true)], 8), Parent::Old);
+        assert_eq!(check_parent(&[(6, true), (9, true), (8, true)], 8), Parent::Plausible);
+        assert_eq!(check_parent(&[(8, true), (9, true), (8, true)], 8), Parent::Old);
         let far_behind = heads(&[(18, true), (19, true), (1, true)]);
         assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Old);
         far_behind.return_to(Root::repeat_byte(18));

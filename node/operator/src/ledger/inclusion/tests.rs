@@ -86,7 +86,7 @@ fn check(entry: &LedgerEntry, block: &Block) -> Option<InclusionVerdict> {
 #[test]
 fn an_attestation_in_the_next_block_with_the_right_head_and_target() {
     let entry = entry(10, BeaconRole::Attester);
-    let verdict = judge(&entry, &block(11, vec![attestation(&[1], 4, &[2])])).unwrap();
+    let verdict = check(&entry, &block(11, vec![attestation(&[1], 4, &[2])])).unwrap();
     let right = Inclusion {
         slot: Slot(11),
         block_root: root(11),
@@ -104,7 +104,7 @@ fn an_attestation_in_the_next_block_with_the_right_head_and_target() {
 fn the_bits_of_committees_follow_each_other() {
     let entry = entry(10, BeaconRole::Attester);
     let in_attestation =
-        |attestation: BlockAttestation| judge(&entry, &block(11, vec![attestation])).is_some();
+        |attestation: BlockAttestation| check(&entry, &block(11, vec![attestation])).is_some();
     assert!(in_attestation(attestation(&[0, 1, 2], 12, &[5])), "three of committee 0, then its place");
     assert!(!in_attestation(attestation(&[0, 1, 2], 12, &[2, 4, 6])));
     assert!(in_attestation(attestation(&[1, 2], 9, &[2])));
@@ -133,7 +133,7 @@ fn bits_that_cannot_be_placed_are_not_guessed() {
     assert!(judge_with(&entry, &both, None).unwrap().included.is_some());
     verdict.write(&mut entry.record, 1);
     assert_eq!(entry.record.warnings, ["not_checked"]);
-    judge(&entry, &both).unwrap().write(&mut entry.record, 1);
+    check(&entry, &both).unwrap().write(&mut entry.record, 1);
     assert!(entry.record.warnings.is_empty() && entry.record.included.is_some());
 }
 
@@ -158,7 +158,7 @@ fn wrong_attestations_and_late_ones_are_named() {
     let mut wrong = attestation(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
     wrong.data.target.root = root(7);
-    let verdict = judge(&entry, &block(13, vec![wrong])).unwrap();
+    let verdict = check(&entry, &block(13, vec![wrong])).unwrap();
     assert_eq!(verdict.warnings, [Warning::IncludedLate, Warning::WrongHead, Warning::WrongTarget]);
     let included = verdict.included.unwrap();
     assert_eq!((included.head, included.target, included.source), (Some(false), Some(false), Some(true)));
@@ -168,7 +168,7 @@ fn wrong_attestations_and_late_ones_are_named() {
     let mut late = attestation(&[1], 4, &[2]);
     late.data.slot = Slot(11);
     late.data.beacon_block_root = root(11);
-    assert!(judge(&eleven, &block(13, vec![late])).unwrap().warnings.is_empty());
+    assert!(check(&eleven, &block(13, vec![late])).unwrap().warnings.is_empty());
 }
 
 #[test]
@@ -192,20 +192,20 @@ fn a_sync_message_is_in_the_next_block_in_all_its_seats() {
         sync_seats: (0..8).map(|seat| seats.contains(&seat)).collect(),
         ..block(slot, vec![])
     };
-    assert_eq!(judge(&entry, &with(11, &[3, 5])).unwrap().included.unwrap().head, Some(true));
-    assert_eq!(judge(&entry, &with(11, &[3])), None);
-    assert_eq!(judge(&entry, &with(13, &[3, 5])), None);
+    assert_eq!(check(&entry, &with(11, &[3, 5])).unwrap().included.unwrap().head, Some(true));
+    assert_eq!(check(&entry, &with(11, &[3])), None);
+    assert_eq!(check(&entry, &with(13, &[3, 5])), None);
     let few = Block { sync_seats: vec![true; 4], ..block(11, vec![]) };
-    assert_eq!(judge(&entry, &few), None);
+    assert_eq!(check(&entry, &few), None);
 }
 
 #[test]
 fn a_proposal_is_the_block_of_its_slot_by_its_validator() {
     let entry = entry(10, BeaconRole::Proposer);
     let by = |slot, proposer| Block { proposer: ValidatorIndex(proposer), ..block(slot, vec![]) };
-    assert_eq!(judge(&entry, &by(10, 7)).unwrap().included.unwrap().slot, Slot(10));
-    assert_eq!(judge(&entry, &by(10, 8)), None);
-    assert_eq!(judge(&entry, &by(11, 7)), None);
+    assert_eq!(check(&entry, &by(10, 7)).unwrap().included.unwrap().slot, Slot(10));
+    assert_eq!(check(&entry, &by(10, 8)), None);
+    assert_eq!(check(&entry, &by(11, 7)), None);
 }
 
 #[test]
@@ -215,14 +215,14 @@ fn an_exit_is_in_the_block_that_names_its_validator() {
         exits: exits.iter().map(|index| ValidatorIndex(*index)).collect(),
         ..block(14, vec![])
     };
-    assert_eq!(judge(&entry, &with(&[6, 7])).unwrap().included.unwrap().slot, Slot(14));
-    assert_eq!(judge(&entry, &with(&[6])), None);
+    assert_eq!(check(&entry, &with(&[6, 7])).unwrap().included.unwrap().slot, Slot(14));
+    assert_eq!(check(&entry, &with(&[6])), None);
 }
 
 #[test]
 fn aggregates_are_not_looked_for() {
     let aggregate = entry(10, BeaconRole::Aggregator);
-    assert_eq!(judge(&aggregate, &block(11, vec![attestation(&[1], 4, &[2])])), None);
+    assert_eq!(check(&aggregate, &block(11, vec![attestation(&[1], 4, &[2])])), None);
     let mut record = aggregate.record;
     assert!(!finalize_record(&mut record, &window(), SLOTS_PER_EPOCH, &mut Figures::default()));
     assert!(record.warnings.is_empty());
@@ -239,28 +239,24 @@ fn an_account_is_closed_with_what_is_missing() {
     };
     let as_is = |_: &mut DutyRecord| {};
     let missing = |name: &str| (true, name.to_owned(), 1);
-    assert_eq!(closed(BeaconRole::Attester, 10, &as_is), not_included_warning("not_included"));
-    assert_eq!(
-        closed(BeaconRole::Attester, 7, &as_is),
-        not_included_warning("not_checked"),
-        "before the window"
-    );
+    assert_eq!(closed(BeaconRole::Attester, 10, &as_is), missing("not_included"));
+    assert_eq!(closed(BeaconRole::Attester, 7, &as_is), missing("not_checked"), "before the window");
     assert_eq!(
         closed(BeaconRole::Attester, 15, &as_is),
-        not_included_warning("not_checked"),
+        missing("not_checked"),
         "the chain is not far enough"
     );
-    assert_eq!(closed(BeaconRole::VoluntaryExit, 10, &as_is), not_included_warning("not_included"));
-    assert_eq!(closed(BeaconRole::SyncCommittee, 10, &as_is), not_included_warning("not_included"));
-    assert_eq!(closed(BeaconRole::SyncCommittee, 11, &as_is), not_included_warning("no_next_block"));
-    assert_eq!(closed(BeaconRole::Proposer, 12, &as_is), not_included_warning("not_canonical"));
+    assert_eq!(closed(BeaconRole::VoluntaryExit, 10, &as_is), missing("not_included"));
+    assert_eq!(closed(BeaconRole::SyncCommittee, 10, &as_is), missing("not_included"));
+    assert_eq!(closed(BeaconRole::SyncCommittee, 11, &as_is), missing("no_next_block"));
+    assert_eq!(closed(BeaconRole::Proposer, 12, &as_is), missing("not_canonical"));
     let failed = |record: &mut DutyRecord| {
         record.outcome = Outcome::Failed;
         record.warnings = vec!["not_checked".to_owned()];
     };
     assert_eq!(closed(BeaconRole::Attester, 10, &failed), (true, String::new(), 0));
     let seen = |record: &mut DutyRecord| {
-        judge(&entry(10, BeaconRole::Attester), &block(11, vec![attestation(&[1], 4, &[2])]))
+        check(&entry(10, BeaconRole::Attester), &block(11, vec![attestation(&[1], 4, &[2])]))
             .unwrap()
             .write(record, 1);
     };
@@ -272,7 +268,7 @@ fn what_this_node_says_of_itself_stays_whatever_the_chain_says() {
     let own = || vec!["clock_off".to_owned()];
     let mut entry = entry(10, BeaconRole::Attester);
     entry.record.warnings = own();
-    let verdict = judge(&entry, &block(13, vec![attestation(&[1], 4, &[2])])).unwrap();
+    let verdict = check(&entry, &block(13, vec![attestation(&[1], 4, &[2])])).unwrap();
     verdict.write(&mut entry.record, 5);
     assert_eq!(entry.record.warnings, ["clock_off", "included_late"]);
     InclusionVerdict { included: None, warnings: Vec::new() }.write(&mut entry.record, 5);
@@ -292,7 +288,7 @@ fn what_a_block_said_goes_with_the_block() {
     let mut record = entry(10, BeaconRole::Attester).record;
     let mut wrong = attestation(&[1], 4, &[2]);
     wrong.data.beacon_block_root = root(9);
-    judge(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write(&mut record, 1);
+    check(&entry(10, BeaconRole::Attester), &block(13, vec![wrong])).unwrap().write(&mut record, 1);
     assert!(!revert_inclusions(&mut record, Slot(14)));
     record.warnings.push("clock_off".to_owned());
     assert!(revert_inclusions(&mut record, Slot(13)));

@@ -38,7 +38,7 @@ fn id_of(role: RunnerRole, key: &PublicKeyBytes) -> MessageId {
     }
 }
 
-fn on_message(
+fn receive(
     collector: &mut DecisionCollector,
     role: RunnerRole,
     signers: &[u64],
@@ -87,7 +87,7 @@ fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_to
     let mut collector = DecisionCollector::new(OperatorId(1));
     let mut decisions = collector.open(SLOT);
     let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
-        hear(&mut collector, RunnerRole::Committee, signers, &step(kind, round, about), value);
+        receive(&mut collector, RunnerRole::Committee, signers, &step(kind, round, about), value);
         decisions.try_recv().ok().map(|decision| (decision.round, decision.value))
     };
     let (commit, proposal) = (QbftMessageType::Commit, QbftMessageType::Proposal);
@@ -108,7 +108,7 @@ fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
     for round in 1..=9 {
         let value = vec![round; 4 << 20];
         let proposal = step(QbftMessageType::Proposal, round.into(), &value);
-        hear(&mut collector, RunnerRole::Proposer, &[1], &proposal, &value);
+        receive(&mut collector, RunnerRole::Proposer, &[1], &proposal, &value);
     }
     assert_eq!(collector.dropped(), 1);
 }
@@ -119,10 +119,10 @@ fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slo
     let _decisions = collector.open(SLOT);
     let (post, preferences) =
         (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
-    hear(&mut collector, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
-    hear(&mut collector, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
-    hear(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
-    hear(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
+    receive(&mut collector, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
+    receive(&mut collector, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
+    receive(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
+    receive(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
     let heard = collector.close(SLOT);
     assert_eq!((heard.attesters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
     assert_eq!(collector.close(later).signing_roots.len(), 1);

@@ -2,6 +2,8 @@
 
 use super::*;
 
+use std::collections::BTreeSet;
+
 use beacon::{AttesterDuties, Expectations, Head, Settings};
 use crypto::bls::SecretKey;
 use duty::ValidatorKeys;
