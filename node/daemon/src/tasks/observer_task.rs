@@ -14,7 +14,7 @@ use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
 use types::{ChainRules, OperatorId};
 
-use crate::tasks::operator_task::{ended, is_read, survey, until_closed};
+use crate::tasks::operator_task::{build_directory, ended, is_read, until_closed};
 use crate::tasks::schedule_change;
 
 /// What an observer needs of the rest of the node.
