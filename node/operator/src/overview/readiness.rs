@@ -206,11 +206,7 @@ mod tests {
             (failing(NotDecided, Some(Party::Disk)), Code::DiskSlow, Impaired),
             (failing(NotDecided, Some(Party::Etcd)), Code::EtcdSlow, Impaired),
             (failing(NotDecided, Some(Party::Cpu)), Code::Overloaded, Impaired),
-            (
-                Status { lag: starved, ..failing_duties_reason(NotDecided, Some(Party::Cpu)) },
-                Code::Overloaded,
-                Impaired,
-            ),
+            (Status { lag: starved, ..failing(NotDecided, Some(Party::Cpu)) }, Code::Overloaded, Impaired),
             (
                 Status { unknown_validators: 2, validators_failure: refused, ..ready() },
                 Code::ValidatorsUnknown,
