@@ -49,7 +49,7 @@ async fn submitted(world: &World, aggregate: AggregateObject) -> Result<(), Subm
     answers[0].1
 }
 
-/// Before Gloas operators agree to whatever version the leader names, as the reference does.
+/// Before Gloas operators agree to whatever version the leader names, as the Go node does.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_aggregate_in_the_form_of_another_fork_costs_no_other() {
     let node = beacon_node(public(50)).await;
