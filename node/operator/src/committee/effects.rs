@@ -140,9 +140,7 @@ impl Interpreter {
             Effect::BadPartialSignature { operator, validator } => {
                 self.context.note_bad_partial_signature(run.scope, operator, validator);
             }
-            Effect::Disagrees { operator, id: theirs } => {
-                self.context.note_root_mismatch(run, operator, theirs)
-            }
+            Effect::Disagrees { operator, id } => self.context.note_root_mismatch(run, operator, id),
             Effect::Ended(outcome) => {
                 self.note_outcome(run, outcome, origin.data);
                 return Followup::Outcome;

@@ -133,7 +133,9 @@ impl WeakMailbox {
 
     /// Queues an event if the mailbox has room, and drops it otherwise.
     pub(crate) fn try_send(&self, event: CommitteeEvent) {
-        let _ = self.0.upgrade().map(|events| events.try_send(event));
+        if let Some(events) = self.0.upgrade() {
+            let _ = events.try_send(event);
+        }
     }
 
     /// Queues the result of an effect as an input for the runner of duty `id`.
