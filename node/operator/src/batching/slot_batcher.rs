@@ -39,11 +39,11 @@ pub(crate) struct SlotBatcher<Q, A> {
 
 /// Counts, for each slot, the requests that a batch should wait for. Clones share the counts.
 #[derive(Clone, Default)]
-pub(crate) struct Reservations(Arc<Shared>);
+pub(crate) struct Reservations(Arc<ReservationCounts>);
 
 /// The reservation counts, shared between the callers and the batching task.
 #[derive(Default)]
-struct Shared {
+struct ReservationCounts {
     by_slot: Mutex<BTreeMap<Slot, Outstanding>>,
     /// Wakes the batching task when a reservation is dropped.
     released: Notify,
@@ -214,20 +214,20 @@ mod tests {
     async fn batches(times: &[u64], absent: usize, until: u64, work: u64) -> Vec<(u128, usize)> {
         let (start, begun) = (Instant::now(), Arc::new(Mutex::new(Vec::new())));
         let noted = Arc::clone(&begun);
-        let cohort = SlotBatcher::start(MAX_WAIT, move |batch: Vec<PendingRequest<u64, u64>>| {
+        let batcher = SlotBatcher::start(MAX_WAIT, move |batch: Vec<PendingRequest<u64, u64>>| {
             noted.lock().push((start.elapsed().as_millis(), batch.len()));
             answer_in_order(batch, move |requests| async move {
                 sleep(millis(work)).await;
                 requests
             })
         });
-        let expect = || cohort.reservations().reserve(SLOT, start + millis(until));
+        let expect = || batcher.reservations().reserve(SLOT, start + millis(until));
         let _absent: Vec<_> = (0..absent).map(|_| expect()).collect();
         let ask = |time: &u64| {
-            let (cohort, expected, time) = (&cohort, expect(), *time);
+            let (batcher, expected, time) = (&batcher, expect(), *time);
             async move {
                 sleep(millis(time)).await;
-                assert_eq!(cohort.ask(SLOT, time, Some(expected)).await, Some(time));
+                assert_eq!(batcher.ask(SLOT, time, Some(expected)).await, Some(time));
             }
         };
         join_all(times.iter().map(ask)).await;
@@ -265,17 +265,17 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn nobody_waits_for_another_slot_or_for_one_who_has_left() {
-        let cohort =
+        let batcher =
             SlotBatcher::start(MAX_WAIT, |batch| answer_in_order(batch, std::future::ready::<Vec<u8>>));
         let start = Instant::now();
-        let expected = cohort.reservations().reserve(SLOT, start + millis(FAR));
-        assert_eq!((cohort.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
+        let expected = batcher.reservations().reserve(SLOT, start + millis(FAR));
+        assert_eq!((batcher.ask(SLOT.next(), 1, None).await, start.elapsed()), (Some(1), millis(0)));
         let leave = async {
             sleep(millis(5)).await;
             drop(expected);
         };
-        let (answer, ()) = tokio::join!(cohort.ask(SLOT, 2, None), leave);
+        let (answer, ()) = tokio::join!(batcher.ask(SLOT, 2, None), leave);
         assert_eq!((answer, start.elapsed()), (Some(2), millis(5)));
-        assert!(cohort.reservations().0.by_slot.lock().is_empty());
+        assert!(batcher.reservations().0.by_slot.lock().is_empty());
     }
 }

@@ -18,11 +18,11 @@ use crate::committee::blocks::settings::Proposals;
 use crate::ledger::scope::Scope;
 
 /// Signed authorisations by slot and proposer. The proposer is part of the key because a reorg can change it.
-type Held = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
+type ByProposal = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>>;
 
 /// The builder authorisations for upcoming proposals whose signatures have been recombined.
 #[derive(Default)]
-pub(crate) struct Authorisations(Mutex<Held>);
+pub(crate) struct Authorisations(Mutex<ByProposal>);
 
 impl Authorisations {
     /// Stores an authorisation unless it is already known, and drops those of slots before `now`.

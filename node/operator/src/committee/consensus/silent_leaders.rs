@@ -67,14 +67,14 @@ impl SlotLeaders {
     }
 
     /// Returns the leader of a QBFT round.
-    fn of(&self, round: Round) -> OperatorId {
+    fn leader_of(&self, round: Round) -> OperatorId {
         types::leader(self.fork, &self.committee.members, self.slot, round).unwrap_or_default()
     }
 
     /// Returns the instance's current round if it may be skipped, or `None` if its timeout must be awaited.
     pub(crate) fn skip(&self, rules: &ChainRules, role: RunnerRole, instance: &Instance) -> Option<Skip> {
         let round = instance.state().round;
-        let leader = self.of(round);
+        let leader = self.leader_of(round);
         if !self.silent.contains(&leader) || round.next() >= cut_off(rules, role, self.slot) {
             return None;
         }
@@ -93,8 +93,8 @@ impl SlotLeaders {
     /// without skipping, in milliseconds after the start of the slot.
     pub(crate) fn own_round_start_millis(&self, rules: &ChainRules, role: RunnerRole) -> Option<u64> {
         let rounds = (1..).map(Round).take(self.silent.len());
-        let last = rounds.take_while(|round| self.silent.contains(&self.of(*round))).last()?;
-        self.round_end_millis(rules, role, last).filter(|_| self.of(last.next()) == self.own)
+        let last = rounds.take_while(|round| self.silent.contains(&self.leader_of(*round))).last()?;
+        self.round_end_millis(rules, role, last).filter(|_| self.leader_of(last.next()) == self.own)
     }
 
     /// Returns the other operators that have been silent for many slots.
@@ -113,7 +113,7 @@ impl SlotLeaders {
             return false;
         }
         let second = Round::FIRST.next();
-        let leader = self.of(second);
+        let leader = self.leader_of(second);
         if leader == self.own {
             return instance.start_value().is_some();
         }

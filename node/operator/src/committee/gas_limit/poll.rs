@@ -60,7 +60,7 @@ impl Draft {
 
 /// How far a gas poll has progressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum PollStage {
     Prepared,
     Waiting,
     /// This node has signed its draft unchanged.
@@ -83,7 +83,7 @@ pub(crate) enum PollAction {
 #[derive(Debug)]
 pub(crate) struct GasPoll {
     draft: Draft,
-    stage: Stage,
+    stage: PollStage,
     /// Whether the draft has a configured gas limit, which is signed without waiting.
     is_configured: bool,
     thresholds: Thresholds,
@@ -97,7 +97,7 @@ impl GasPoll {
         let others = members.iter().filter(|member| **member != own);
         Self {
             draft,
-            stage: Stage::Prepared,
+            stage: PollStage::Prepared,
             is_configured: false,
             thresholds: Thresholds::of_size(members.len()),
             roots: others.map(|member| (*member, BTreeSet::new())).collect(),
@@ -120,7 +120,7 @@ impl GasPoll {
     /// Restarts the poll because the preferences have a new dependent root. The other operators' roots are
     /// kept: they may have seen the reorg first.
     pub(crate) fn renew(&mut self, newer: &Self) {
-        (self.draft, self.stage) = (newer.draft, Stage::Prepared);
+        (self.draft, self.stage) = (newer.draft, PollStage::Prepared);
         self.searched.clear();
     }
 
@@ -146,17 +146,19 @@ impl GasPoll {
 
     /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
     pub(crate) fn begin(&mut self) -> bool {
-        self.advance(Stage::Prepared, if self.is_configured { Stage::Signed } else { Stage::Waiting })
-            && !self.is_configured
+        self.advance(
+            PollStage::Prepared,
+            if self.is_configured { PollStage::Signed } else { PollStage::Waiting },
+        ) && !self.is_configured
     }
 
     /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
     pub(crate) fn stop_waiting(&mut self) -> bool {
-        self.advance(Stage::Waiting, Stage::Signed)
+        self.advance(PollStage::Waiting, PollStage::Signed)
     }
 
     /// Moves to stage `to` if the poll is in stage `from`, and returns whether it was.
-    fn advance(&mut self, from: Stage, to: Stage) -> bool {
+    fn advance(&mut self, from: PollStage, to: PollStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
             self.stage = to;
@@ -166,7 +168,7 @@ impl GasPoll {
 
     /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
     pub(crate) fn next(&mut self) -> Option<PollAction> {
-        if !matches!(self.stage, Stage::Waiting | Stage::Signed) {
+        if !matches!(self.stage, PollStage::Waiting | PollStage::Signed) {
             return None;
         }
         let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
@@ -188,8 +190,9 @@ impl GasPoll {
         if !self.searched.contains(&self.draft.root_with(gas_limit)) {
             return false;
         }
-        self.advance(Stage::Waiting, Stage::Closed)
-            || (self.advance(Stage::Signed, Stage::Closed) && matches!(self.draft, Draft::Preferences(..)))
+        self.advance(PollStage::Waiting, PollStage::Closed)
+            || (self.advance(PollStage::Signed, PollStage::Closed)
+                && matches!(self.draft, Draft::Preferences(..)))
     }
 }
 

@@ -31,13 +31,13 @@ const OVERDUE: Duration = Duration::from_hours(1);
 /// Our partial signature messages for the voluntary exits of one committee that have no quorum yet.
 #[derive(Default)]
 pub(crate) struct UnfinishedExits {
-    waiting: BTreeMap<RunId, Unfinished>,
+    waiting: BTreeMap<RunId, UnfinishedExit>,
     /// Exits that have a quorum. The other operators may reach it before our message is sent.
     complete: BTreeSet<RunId>,
 }
 
 /// Our partial signature message for one exit, and the times that decide when it is repeated.
-struct Unfinished {
+struct UnfinishedExit {
     message: Unsigned,
     sent: Instant,
     /// When any operator's message for this exit was last sent or received.
@@ -50,7 +50,7 @@ impl UnfinishedExits {
     /// Records that our message for an exit was sent, and keeps it for repetition.
     pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
-        self.waiting.insert(id, Unfinished { message, sent: now, last: now, is_silence_broken: false });
+        self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
     }
 
     /// Records that a message for this duty was received, and so relayed to peers.
@@ -74,7 +74,7 @@ impl UnfinishedExits {
     pub(crate) fn next_due(&mut self, is_wanted: impl Fn(&RunId) -> bool) -> Option<(RunId, Unsigned)> {
         self.waiting.retain(|id, _| is_wanted(id) && !self.complete.contains(id));
         self.complete.retain(is_wanted);
-        let due_at = |exit: &Unfinished| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
+        let due_at = |exit: &UnfinishedExit| Instant::min(exit.last + PAUSE, exit.sent + OVERDUE);
         let (id, exit) =
             self.waiting.iter().min_by_key(|(_, exit)| (!exit.is_silence_broken, due_at(exit)))?;
         (exit.is_silence_broken || due_at(exit) <= Instant::now()).then(|| (*id, exit.message.clone()))

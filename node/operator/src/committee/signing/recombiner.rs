@@ -27,18 +27,18 @@ pub(crate) struct RecombineJob {
 /// many signatures of one root costs little more than verifying one.
 pub(crate) struct Recombiner {
     worker: RecombineWorker,
-    gathered: Batcher<RecombineJob, Vec<Recombined>>,
+    batcher: Batcher<RecombineJob, Vec<Recombined>>,
 }
 
 impl Recombiner {
     /// Starts the batching task. `pause` is how long it collects the jobs of deferrable duties.
     pub(crate) fn start(worker: RecombineWorker, pause: Duration) -> Self {
         let batching = worker.clone();
-        let gathered = Batcher::start(pause, move |all| {
+        let batcher = Batcher::start(pause, move |all| {
             let worker = batching.clone();
             async move { worker.recombine(all, Priority::Later).await.unwrap_or_default() }
         });
-        Self { worker, gathered }
+        Self { worker, batcher }
     }
 
     /// Returns the recombined signatures of one duty, or `None` during shutdown.
@@ -49,7 +49,7 @@ impl Recombiner {
         priority: Priority,
     ) -> Option<Vec<Recombined>> {
         if can_wait {
-            self.gathered.ask(parts).await
+            self.batcher.ask(parts).await
         } else {
             self.worker.recombine(vec![parts], priority).await?.pop()
         }
@@ -90,7 +90,7 @@ impl RecombineWorker {
     /// committee at a time: a batch stops searching for the valid partial signatures of an operator with many
     /// invalid ones, and that must not cost another committee its quorum.
     fn recombine_isolating_failures(&self, all: &[RecombineJob]) -> Vec<Vec<Recombined>> {
-        let mut results = self.batch(&all.iter().collect::<Vec<_>>());
+        let mut results = self.recombine_batch(&all.iter().collect::<Vec<_>>());
         let failed = all.iter().zip(&results).filter(|(_, results)| has_failure(results));
         let failed: BTreeSet<_> = failed.map(|(parts, _)| parts.committee).collect();
         if failed.len() > 1 {
@@ -100,14 +100,17 @@ impl RecombineWorker {
                     .zip(&mut results)
                     .filter(|(parts, results)| parts.committee == committee && has_failure(results))
                     .unzip();
-                places.into_iter().zip(self.batch(&own)).for_each(|(place, results)| *place = results);
+                places
+                    .into_iter()
+                    .zip(self.recombine_batch(&own))
+                    .for_each(|(place, results)| *place = results);
             }
         }
         results
     }
 
     /// Recombines and verifies the signatures of all these jobs together, blocking the thread.
-    fn batch(&self, all: &[&RecombineJob]) -> Vec<Vec<Recombined>> {
+    fn recombine_batch(&self, all: &[&RecombineJob]) -> Vec<Vec<Recombined>> {
         let tasks: Vec<_> =
             all.iter().flat_map(|parts| parts.tasks.iter().map(|task| (parts.keys.as_ref(), task))).collect();
         #[cfg(test)]
