@@ -109,7 +109,7 @@ fn run(vector: &Vector) {
 }
 
 #[test]
-fn the_eip_3076_vectors_pass() {
+fn the_eip_3076_reference_vectors_pass() {
     let folder = vectors::find("slashing-interchange");
     let mut ran = 0;
     for path in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
