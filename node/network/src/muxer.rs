@@ -121,3 +121,27 @@ impl AsyncWrite for Substream {
         ready!(self.connected()).poll_close(cx)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::{AsyncReadExt, AsyncWriteExt};
+    use libp2p::core::upgrade::OutboundConnectionUpgrade;
+    use libp2p::tcp::tokio::TcpStream;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_broken_connection_is_reported_by_the_muxer_and_not_by_its_streams() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let socket = tokio::net::TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (remote, _) = listener.accept().await.unwrap();
+        let yamux = libp2p::yamux::Config::default().upgrade_outbound(TcpStream(socket), "").await.unwrap();
+        let mut muxer = SpawnedMuxer::new(StreamMuxerBox::new(yamux), 1);
+        let mut stream = poll_fn(|cx| muxer.poll_outbound_unpin(cx)).await.unwrap();
+        stream.write_all(b"request").await.unwrap();
+        drop(remote);
+        assert!(poll_fn(|cx| Pin::new(&mut muxer).poll(cx)).await.is_err());
+        assert!(stream.read(&mut [0]).now_or_never().is_none());
+        assert!(stream.write(b"more").now_or_never().is_none());
+    }
+}
