@@ -1,7 +1,7 @@
 //! Keeps the cores from sleeping while latencies are measured.
 //!
-//! Waking a core, above all a virtual one, takes longer than validating a message. A quiet run would measure that and a busy run would
-//! not, so load would seem to make a node faster.
+//! Waking a core, above all a virtual one, takes longer than validating a message. A quiet run would measure
+//! that and a busy run would not, so load would seem to make a node faster.
 
 use std::process::Command;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use anyhow::{Context, Result, ensure};
 /// Spins between two offers to give up the core: a microsecond or two.
 const SPINS: usize = 64;
 
-/// One spinning thread on each core that this process may use, until it is dropped. They have the scheduling policy `SCHED_IDLE`, so
-/// any other thread takes their core at once.
+/// One spinning thread on each core that this process may use, until it is dropped. They have the scheduling
+/// policy `SCHED_IDLE`, so any other thread takes their core at once.
 pub struct Awake {
     stop: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
@@ -59,7 +59,8 @@ fn spin(stop: &AtomicBool) {
     }
 }
 
-/// Gives the calling thread the idle policy and pins it. It takes two programs, since the system calls need unsafe code.
+/// Gives the calling thread the idle policy and pins it. It takes two programs, since the system calls need
+/// unsafe code.
 fn idle_on(core: u32) -> Result<()> {
     let path = std::fs::read_link("/proc/thread-self")?;
     let thread = path.file_name().context("/proc/thread-self names no thread")?;

@@ -1,4 +1,5 @@
-//! The goals of all benchmarks. `README.md` lists them with their results, and a test holds it to this file.
+//! The goals of all benchmarks. `RESULTS.md` lists them with their results, and a test holds it to this file.
+//! `YARDSTICKS.md` derives the limits that were first set in units of time.
 
 use crate::verdict::Goal;
 use crate::verdict::Limit::{self, AtLeast, AtMost, Below};
@@ -7,11 +8,16 @@ const fn goal(what: &'static str, limit: Limit, unit: &'static str, decimals: us
     Goal { what, limit, unit, decimals }
 }
 
-/// `bls`: plain `blst`, the default. Its measured 410 µs and a tenth, the margin of [`FAST_SIGNING`].
-pub const SIGNING: Goal = goal("time to sign with one of 1,000 shares", AtMost(450.0), " µs", 0);
-/// `bls`: 1,000 shares under one root.
-pub const FAST_SIGNING: Goal =
-    goal("time to sign with one of 1,000 shares, fast arithmetic", AtMost(30.0), " µs", 0);
+/// The unit of time of [`crate::yardstick::SignatureTimer`].
+const SIGNATURES: &str = " signatures";
+
+/// `bls`: for each of 1,000 shares under one root, with the default signing.
+pub const SIGNING: Goal = goal("signing against raw `blst`", AtMost(1.1), "", 2);
+/// `bls`: for each of 1,000 shares under one root.
+pub const FAST_SIGNING: Goal = goal("fast arithmetic against raw `blst`", AtMost(0.071), "", 3);
+/// `bls`: from partial to verified signatures of 1,000 validators, with the least favourable operator ids.
+/// The goals of `committee` leave this work out.
+pub const RECOMBINATION: Goal = goal("rate of recombination against one by one", AtLeast(4.0), "", 1);
 /// `validation`: on one thread, with the same keys.
 pub const VALIDATION_RATE: Goal = goal("rate against raw RSA verification", AtLeast(0.8), "", 2);
 /// `validation`: the main network's validators and keys, and a whole window of seen messages.
@@ -22,38 +28,44 @@ pub const FLOOD_DELAY: Goal = goal("p99 in flood against quiet", AtMost(1.1), ""
 pub const FLOOD_DROPPED: Goal = goal("flood messages dropped unvalidated", AtMost(0.0), "", 0);
 /// `registry`: the replay of 45,000 registrations.
 pub const REGISTRY_RATE: Goal = goal("rate against raw BLS verification", AtLeast(0.7), "", 2);
+/// `first-start`: a new share sits out the rest of an epoch anyway, so reading should cost no more than that.
+pub const FIRST_START_DUTIES: Goal = goal("empty directory to duties", AtMost(1.0), " epochs", 2);
+/// `first-start`: an operator should learn within a day that its client has left out events.
+pub const FIRST_START_AUDIT: Goal = goal("the audit that follows", AtMost(225.0), " epochs", 0);
 /// `checkpoint`: without the wait for the next epoch.
-pub const CHECKPOINT_START: Goal = goal("empty directory to first attestation", AtMost(600.0), " s", 0);
+pub const CHECKPOINT_START: Goal =
+    goal("empty directory to first attestation", AtMost(1.46), " million signatures", 2);
 /// `checkpoint`: the highest of the three nodes.
 pub const CHECKPOINT_MEMORY: Goal =
     goal("peak memory of a start from a checkpoint", AtMost(600.0), " MiB", 0);
 /// `checkpoint`: at one block.
 pub const CHECKPOINT_DIGEST: Goal = goal("digests unlike that of a full reading", AtMost(0.0), "", 0);
-/// `signer`: the worst of all sizes and both transports.
-pub const SIGNER_DELAY: Goal = goal("extra time for a committee's attestations", Below(2.0), " ms", 1);
-/// `committee`: [`FAST_PROCESSOR_100`], and 6 signatures that take 383 µs longer with plain `blst`.
-pub const PROCESSOR_100: Goal = goal("processor time a slot, 100 validators", AtMost(62.0), " ms", 0);
-/// `committee`: [`FAST_PROCESSOR_1000`], and 62 such signatures.
-pub const PROCESSOR_1000: Goal = goal("processor time a slot, 1,000 validators", AtMost(168.0), " ms", 0);
-/// `committee --fast-arithmetic`: one node.
+/// `signer`: the worst of all sizes and both transports, less what two raw writes cost each other on the
+/// disk.
+pub const SIGNER_DELAY: Goal = goal("extra time for a committee's attestations", Below(4.0), SIGNATURES, 1);
+/// `committee`: one node's processor time in a slot, less the unavoidable cryptography.
+pub const PROCESSOR_100: Goal = goal("overhead a slot, 100 validators", AtMost(128.0), SIGNATURES, 0);
+/// `committee`: as [`PROCESSOR_100`].
+pub const PROCESSOR_1000: Goal = goal("overhead a slot, 1,000 validators", AtMost(333.0), SIGNATURES, 0);
+/// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
 pub const FAST_PROCESSOR_100: Goal =
-    goal("processor time a slot, 100 validators, fast arithmetic", AtMost(60.0), " ms", 0);
-/// `committee --fast-arithmetic`: a fifth of the Go node's 729 ms.
+    goal("overhead a slot, 100 validators, fast arithmetic", AtMost(123.0), SIGNATURES, 0);
+/// `committee --fast-arithmetic`: as [`PROCESSOR_100`].
 pub const FAST_PROCESSOR_1000: Goal =
-    goal("processor time a slot, 1,000 validators, fast arithmetic", AtMost(145.0), " ms", 0);
+    goal("overhead a slot, 1,000 validators, fast arithmetic", AtMost(278.0), SIGNATURES, 0);
 /// `committee`: the mean resident set.
 pub const MEMORY_1000: Goal = goal("memory, 1,000 validators", AtMost(80.0), " MiB", 0);
 /// `committee`: a third less than the Go node's 399 KiB.
 pub const SENT_1000: Goal = goal("sent a slot, 1,000 validators", AtMost(266.0), " KiB", 0);
-/// `committee`: [`FAST_VOTE_DELAY_1000`], and 31 signatures of each of the two nodes on a core that take 383 µs longer with plain `blst`.
-pub const VOTE_DELAY_1000: Goal =
-    goal("head event to attestations, 1,000 validators", AtMost(83.0), " ms", 0);
-/// `committee --fast-arithmetic`: the median of all nodes and slots.
+/// `committee`: from the head event to the submission of attestations, the median of all nodes and slots.
+pub const VOTE_DELAY_1000: Goal = goal("attestation delay, 1,000 validators", AtMost(197.0), SIGNATURES, 0);
+/// `committee --fast-arithmetic`: as [`VOTE_DELAY_1000`].
 pub const FAST_VOTE_DELAY_1000: Goal =
-    goal("head event to attestations, 1,000 validators, fast arithmetic", AtMost(60.0), " ms", 0);
+    goal("attestation delay, 1,000 validators, fast arithmetic", AtMost(142.0), SIGNATURES, 0);
 /// `committee`: it grows by less than the number of votes in a slot.
 pub const PROCESSOR_GROWTH: Goal = goal("processor time, 3,000 validators against 1,000", Below(3.0), "", 2);
-/// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it out.
+/// `committee`: a vote that never comes costs nothing and has no delay, so the other figures would leave it
+/// out.
 pub const VOTES_MISSING: Goal = goal("attestations missing", AtMost(0.0), "", 0);
 /// `burst`: summed over the three nodes.
 pub const BURST_MISSING: Goal = goal("registrations and exits not submitted", AtMost(0.0), "", 0);
@@ -62,19 +74,20 @@ pub const BURST_FAILED: Goal = goal("failed duties", AtMost(0.0), "", 0);
 /// `burst`: all but others' messages that were validated too late to be relayed.
 pub const BURST_DROPPED: Goal = goal("dropped at a bound", AtMost(0.0), "", 0);
 /// `api`: any route in any round, until the answer is whole or streams.
-pub const API_ANSWER: Goal = goal("slowest answer", Below(100.0), " ms", 0);
+pub const API_ANSWER: Goal = goal("slowest answer", Below(200.0), SIGNATURES, 0);
 /// `api`: all that the operator's page loads.
 pub const API_PAGE: Goal = goal("page load", Below(300.0), " kB", 0);
+/// `api`: beyond the growth of a node that gets no requests. A leak of 1 KiB a request reaches the limit.
+pub const API_MEMORY: Goal = goal("memory that 10,000 requests add", Below(10_000.0 / 1_024.0), " MiB", 1);
 /// `wide relay`: loud slots less quiet ones.
 pub const RELAY_PROCESSOR: Goal = goal("a relayed message against its RSA checks", AtMost(5.0), "", 1);
 /// `wide relay`: against every message sent, as an RPC of its own, to the seven other peers of its mesh.
 pub const RELAY_SENT: Goal = goal("sent against forwarding to the whole mesh", AtMost(2.0 / 3.0), "", 2);
 /// `wide relay`: over all votes of operator 1.
 pub const RELAY_DELAY_MEDIAN: Goal =
-    goal("head event to attestations, loud against quiet, median", AtMost(1.25), "", 2);
+    goal("attestation delay, loud against quiet, median", AtMost(1.25), "", 2);
 /// `wide relay`: with one committee, nearly the slowest slot of each kind.
-pub const RELAY_DELAY_P99: Goal =
-    goal("head event to attestations, loud against quiet, p99", AtMost(1.25), "", 2);
+pub const RELAY_DELAY_P99: Goal = goal("attestation delay, loud against quiet, p99", AtMost(1.25), "", 2);
 /// `wide relay`: those that operator 1 did not submit in their slot.
 pub const RELAY_VOTES_MISSING: Goal = goal("attestations missing while relaying", AtMost(0.0), "", 0);
 /// `wide relay`: all are valid, and one that is dropped or refused costs little.
@@ -82,7 +95,7 @@ pub const RELAY_NOT_ACCEPTED: Goal = goal("strangers' messages not accepted", At
 /// `wide relay`: bytes must be saved on duplicates alone.
 pub const RELAY_MISSED: Goal = goal("messages that a peer of the mesh never had", AtMost(0.0), "", 0);
 /// `wide relay`: peers that are slow, or are not read from, flatten the bursts of a slot.
-pub const RELAY_BEHIND: Goal = goal("latest copy behind its time", AtMost(1_000.0), " ms", 0);
+pub const RELAY_BEHIND: Goal = goal("latest copy behind its time", AtMost(1.0 / 12.0), " slots", 3);
 /// `wide relay`: the peak of the resident set in the slots that are measured.
 pub const RELAY_MEMORY: Goal = goal("memory while relaying", AtMost(500.0), " MiB", 0);
 /// `wide relay`: from the 68th loud slot on. Caches that still fill take many times as much.
@@ -90,6 +103,12 @@ pub const RELAY_GROWTH: Goal =
     goal("memory's growth a slot once the caches are full", AtMost(1.0), " MiB", 1);
 /// `wide relay`: in processor time.
 pub const RELAY_BUSIEST: Goal = goal("busiest slot against the median", AtMost(1.5), "", 2);
+/// `wide relay --against`: a fifth less than the other program, which is a build of commit 0ad72088.
+pub const RELAY_PEER_PROCESSOR: Goal = goal("a relayed message against the baseline", AtMost(0.8), "", 2);
+/// `wide relay --against`: from a message's first arrival to each copy that is forwarded.
+pub const RELAY_PEER_HOLD_MEDIAN: Goal = goal("hold time against the baseline, median", AtMost(1.0), "", 2);
+/// `wide relay --against`: as [`RELAY_PEER_HOLD_MEDIAN`].
+pub const RELAY_PEER_HOLD_P99: Goal = goal("hold time against the baseline, p99", AtMost(1.0), "", 2);
 /// `wide first-start`: the peak of the resident set, the second reading included.
 pub const FIRST_START_MEMORY: Goal = goal("memory of a first start", AtMost(700.0), " MiB", 0);
 /// `wide committees`: operator 1.
@@ -107,11 +126,12 @@ pub const LARGE_VOTES_MISSING: Goal = goal("attestations missing, committees of 
 pub const STRANGERS_VOTES_MISSING: Goal = goal("attestations missing among strangers", AtMost(0.0), "", 0);
 /// `wide strangers`: medians, of the validators that ran before.
 pub const STRANGERS_ARRIVING: Goal =
-    goal("head event to attestations, strangers arriving against before", AtMost(1.5), "", 2);
+    goal("attestation delay, strangers arriving against before", AtMost(1.5), "", 2);
 /// `wide strangers`: likewise.
 pub const STRANGERS_AT_WORK: Goal =
-    goal("head event to attestations, strangers at work against before", AtMost(1.5), "", 2);
-/// `wide strangers`: peak against peak, 128 KiB for each committee. It includes what the ledger and the caches gain meanwhile without them.
+    goal("attestation delay, strangers at work against before", AtMost(1.5), "", 2);
+/// `wide strangers`: peak against peak, 128 KiB for each committee. It includes what the ledger and the
+/// caches gain meanwhile without them.
 pub const STRANGERS_MEMORY: Goal = goal("memory that 500 strangers' committees add", AtMost(64.0), " MiB", 0);
 /// `wide strangers`: from its first duty on.
 pub const STRANGERS_NEWCOMER: Goal = goal("attestations of an honest newcomer missing", AtMost(0.0), "", 0);
@@ -122,8 +142,7 @@ pub const SCALE_PROCESSOR: Goal = goal("growth of processor time against that of
 /// `wide scale`: the growth of the peak over that of the registry.
 pub const SCALE_MEMORY: Goal = goal("growth of memory against that of the registry", AtMost(1.0), "", 2);
 /// `wide scale`: the median at the large size. Its slots are too few for a 99th percentile.
-pub const SCALE_DELAY: Goal =
-    goal("head event to attestations at scale, loud against quiet", AtMost(1.25), "", 2);
+pub const SCALE_DELAY: Goal = goal("attestation delay at scale, loud against quiet", AtMost(1.25), "", 2);
 /// `wide scale`: at both sizes.
 pub const SCALE_VOTES_MISSING: Goal = goal("attestations missing at scale", AtMost(0.0), "", 0);
 /// `wide scale`: at both sizes; a message that is dropped costs little.
@@ -135,7 +154,8 @@ pub const AGED_START_KILLED: Goal = goal("the same after kill -9", AtMost(1.5), 
 /// `aged start`: the resident set when the node is ready.
 pub const AGED_MEMORY: Goal = goal("memory that a full journal and history add", AtMost(20.0), " MiB", 0);
 /// `aged start`: the slowest of all starts.
-pub const AGED_ANSWER: Goal = goal("start to `/livez` and the first log line", AtMost(1000.0), " ms", 0);
+pub const AGED_ANSWER: Goal =
+    goal("start to `/livez` and the first log line", AtMost(2_000.0), SIGNATURES, 0);
 /// `aged month`: peak against peak.
 pub const AGED_MEMORY_GROWTH: Goal = goal("memory, days 26 to 30 against 21 to 25", AtMost(1.05), "", 2);
 /// `aged month`: likewise, of the one that grew most.
@@ -146,10 +166,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_readme_states_every_goal() {
+    fn the_page_of_results_states_every_goal() {
         let goals = [
             SIGNING,
             FAST_SIGNING,
+            RECOMBINATION,
+            FIRST_START_DUTIES,
+            FIRST_START_AUDIT,
+            API_MEMORY,
+            RELAY_PEER_PROCESSOR,
+            RELAY_PEER_HOLD_MEDIAN,
+            RELAY_PEER_HOLD_P99,
             FAST_PROCESSOR_100,
             FAST_PROCESSOR_1000,
             FAST_VOTE_DELAY_1000,
@@ -213,7 +240,7 @@ mod tests {
         assert_eq!(goals.len(), defined, "a goal is missing from this test");
         for goal in goals {
             let cells = format!("| {} | {goal} |", goal.what);
-            assert!(include_str!("../README.md").contains(&cells), "README.md lacks {cells}");
+            assert!(include_str!("../RESULTS.md").contains(&cells), "RESULTS.md lacks {cells}");
         }
     }
 }

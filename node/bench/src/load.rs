@@ -1,8 +1,9 @@
 //! Validators whose operators signed one root, and the two ways to do a committee's work on them.
 //!
-//! The plain way is one by one, as the common clients do: every signature with its own hash to the curve, every
-//! recombination with 255-bit coefficients, every result verified alone. It is given coefficients that are computed
-//! already and spared the subgroup checks of partial signatures, so ratios against it err on the low side.
+//! The plain way is one by one, as the common clients do: every signature with its own hash to the curve,
+//! every recombination with 255-bit coefficients, every result verified alone. It is given coefficients that
+//! are computed already and spared the subgroup checks of partial signatures, so ratios against it err on the
+//! low side.
 
 use anyhow::{Result, ensure};
 use crypto::bls::{
@@ -59,7 +60,8 @@ impl Load {
         })
     }
 
-    /// Signs with every validator's own share, by the faster arithmetic. The root is new each time, so that its hash to the curve counts.
+    /// Signs with every validator's own share, by the faster arithmetic. The root is new each time, so that
+    /// its hash to the curve counts.
     #[must_use]
     pub fn sign(&self, fast: FastArithmetic) -> Vec<SignatureBytes> {
         self.sign_root(fast, Root::from(rand::random::<[u8; 32]>()))

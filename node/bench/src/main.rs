@@ -1,4 +1,5 @@
-//! `scripts/bench`: runs one benchmark. Its last line gives figure, goal and verdict, and so does its exit code.
+//! `scripts/bench`: runs one benchmark. Its last line gives figure, goal and verdict, and so does its exit
+//! code.
 
 mod commands;
 
@@ -30,16 +31,14 @@ fn run(name: Option<&str>, out: &mut impl Write) -> Result<Verdict> {
         Some("burst") => commands::committee::burst::run(out),
         Some("checkpoint") => commands::checkpoint::run(out),
         Some("committee") => commands::committee::run(out),
-        Some("dkg") => commands::dkg::run(out),
         Some("first-start") => commands::registry::first_start::run(out),
         Some("flood") => commands::flood::run(out),
         Some("registry") => commands::registry::run(out),
         Some("signer") => commands::signer::run(out),
-        Some("transport") => commands::transport::run(out),
         Some("validation") => commands::validation::run(out),
         Some("wide") => commands::wide::run(out),
         _ => bail!(
-            "usage: scripts/bench bls | validation | flood | transport | registry | first-start | checkpoint | committee | burst | api | dkg | signer | aged | wide"
+            "usage: scripts/bench bls | validation | flood | registry | first-start | checkpoint | committee | burst | api | signer | aged | wide"
         ),
     }
 }

@@ -1,6 +1,8 @@
-//! Steal time: how long the hypervisor kept a virtual machine's cores from it. Its pauses last milliseconds, so they hide latencies of microseconds.
+//! Steal time: how long the hypervisor kept a virtual machine's cores from it. Its pauses last milliseconds,
+//! so they hide latencies of microseconds.
 
-/// The steal time of the whole machine so far, in the kernel's ticks of 10 ms; 0 where the system has no `/proc`.
+/// The steal time of the whole machine so far, in the kernel's ticks of 10 ms; 0 where the system has no
+/// `/proc`.
 #[must_use]
 pub fn steal_ticks() -> u64 {
     parse(&std::fs::read_to_string("/proc/stat").unwrap_or_default())

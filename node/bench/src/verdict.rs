@@ -7,7 +7,8 @@ use anyhow::Result;
 
 /// The exit code of a benchmark that missed a goal.
 pub const MISSED: u8 = 1;
-/// The exit code of a benchmark that could not measure, so that a script can tell a broken run from a slow one.
+/// The exit code of a benchmark that could not measure, so that a script can tell a broken run from a slow
+/// one.
 pub const NOT_MEASURED: u8 = 2;
 
 /// The values that meet a goal.

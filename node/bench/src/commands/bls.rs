@@ -1,22 +1,28 @@
 //! `scripts/bench bls`: a committee's signing, our way against the plain way and against a lower bound.
 //!
-//! The lower bound is the number of products in the base field that the best known portable algorithms need, times the cost
-//! of a product on this machine. That cost is taken from reading a point, which is one long exponentiation of
-//! [`DECOMPRESS`] products, timed in the same run. Quotas for verification and signing hold for large batches; smaller
-//! ones cannot reach them.
+//! The lower bound is the number of products in the base field that the best known portable algorithms need,
+//! times the cost of a product on this machine. That cost is taken from reading a point, which is one long
+//! exponentiation of [`DECOMPRESS`] products, timed in the same run. Quotas for verification and signing hold
+//! for large batches; smaller ones cannot reach them.
 
 use anyhow::{Result, ensure};
 use bench::goals;
 use bench::load::Load;
-use bench::measure::{Comparison, compare};
+use bench::measure::{Comparison, Figure, compare};
 use bench::verdict::Verdict;
+use bench::yardstick::SignatureTimer;
 use crypto::bls::FastArithmetic;
 use std::hint::black_box;
 use std::io::Write;
+use std::time::Instant;
 
-const SIZES: [u32; 4] = [1, 12, 100, 1000];
+/// The number of validators that the goals are for.
+const JUDGED_SIZE: u32 = 1_000;
+const SIZES: [u32; 4] = [1, 12, 100, JUDGED_SIZE];
 /// The work of one run in validators, so that small batches are timed for long enough.
 const LEAST_ITEMS: u32 = 48;
+/// Runs of signing against raw `blst`, of which the median counts.
+const SIGNING_RUNS: usize = 9;
 
 /// Products to read a point of G2.
 const DECOMPRESS: f64 = 920.0;
@@ -31,7 +37,6 @@ struct Subset {
     products: f64,
 }
 
-/// The last is the one the closing ratio speaks of.
 const SUBSETS: [Subset; 4] = [
     // Four additions of 24 products.
     Subset { ids: &[1, 2, 3], products: 96.0 },
@@ -48,33 +53,49 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "{:<34}{:>5}  {:<24}{:<24}{:<18}{:>7} {:>9}",
         "work", "N", "ours", "one by one", "ratio", "bound", "to bound"
     )?;
-    // The goals are for the last size.
-    let (mut fast_us, mut plain_us) = (f64::NAN, f64::NAN);
     for size in SIZES {
-        (fast_us, plain_us) = sign_and_verify(out, size)?;
+        sign_and_verify(out, size)?;
     }
     for size in SIZES {
         find_liar(out, size)?;
     }
-    let mut last = None;
+    let mut least_gain = f64::INFINITY;
     for subset in &SUBSETS {
         for size in SIZES {
-            last = Some((size, reconstruct(out, subset, size)?));
+            let made = reconstruct(out, subset, size)?;
+            if size == JUDGED_SIZE {
+                least_gain = least_gain.min(made.ratio.median);
+            }
         }
     }
-    if let Some((size, (comparison, bound))) = last {
-        writeln!(
-            out,
-            "\nratio {} of one by one to ours, {:.2} of ours to the lower bound: {size} validators, ids 34, 512, 911, parts to verified signatures",
-            comparison.ratio,
-            comparison.ours.median / bound,
-        )?;
-    }
-    Ok(Verdict::of(goals::SIGNING.judge(plain_us), [goals::FAST_SIGNING.judge(fast_us)]))
+    let load = Load::new(&[1, 2, 3], JUDGED_SIZE)?;
+    let fast = FastArithmetic::self_test(&mut rand::rng())?;
+    let by_default = against_raw_blst(|| load.sign_plainly())?;
+    let with_fast = against_raw_blst(|| load.sign(fast))?;
+    writeln!(
+        out,
+        "\nsigning against raw blst: {by_default} by default, {with_fast:.3} with fast arithmetic"
+    )?;
+    let others = [goals::FAST_SIGNING.judge(with_fast.median), goals::RECOMBINATION.judge(least_gain)];
+    Ok(Verdict::of(goals::SIGNING.judge(by_default.median), others))
 }
 
-/// Returns the microseconds that signing takes for each share: with the faster arithmetic, and with plain `blst`.
-fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<(f64, f64)> {
+/// The time of `sign` for [`JUDGED_SIZE`] shares over that of as many raw signatures, timed in turns.
+///
+/// Both sides are wall-clock totals, so that interruptions count for both.
+fn against_raw_blst<T>(sign: impl Fn() -> T) -> Result<Figure> {
+    let mut raw = SignatureTimer::new()?;
+    let run = |_| {
+        let start = Instant::now();
+        black_box(sign());
+        let ours = start.elapsed();
+        raw.sample(JUDGED_SIZE);
+        ours.div_duration_f64(start.elapsed() - ours)
+    };
+    Ok(Figure::of((0..SIGNING_RUNS).map(run).collect()))
+}
+
+fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<()> {
     let load = std::cell::RefCell::new(Load::new(&[1, 2, 3], size)?);
     let product = product_us(&load.borrow(), size)?;
     let fast = FastArithmetic::self_test(&mut rand::rng())?;
@@ -95,8 +116,7 @@ fn sign_and_verify(out: &mut impl Write, size: u32) -> Result<(f64, f64)> {
         || valid(load.borrow_mut().verify()),
         || valid(load.borrow().verify_plainly()),
     )?;
-    row(out, "verify_many", size, &made, VERIFY * product)?;
-    Ok((signed.ours.median, signed.other.median))
+    row(out, "verify_many", size, &made, VERIFY * product)
 }
 
 /// One of three operators signs everything badly. The bound is that of verifying every part in a large batch.
@@ -110,7 +130,7 @@ fn find_liar(out: &mut impl Write, size: u32) -> Result<()> {
     row(out, "reconstruct_many, one bad signer", size, &made, bound)
 }
 
-fn reconstruct(out: &mut impl Write, subset: &Subset, size: u32) -> Result<(Comparison, f64)> {
+fn reconstruct(out: &mut impl Write, subset: &Subset, size: u32) -> Result<Comparison> {
     let load = std::cell::RefCell::new(Load::new(subset.ids, size)?);
     let parts = f64::from(u32::try_from(subset.ids.len())?);
     let bound = (parts * DECOMPRESS + subset.products + VERIFY) * product_us(&load.borrow(), size)?;
@@ -121,7 +141,7 @@ fn reconstruct(out: &mut impl Write, subset: &Subset, size: u32) -> Result<(Comp
         || load.borrow().reconstruct_plainly(),
     )?;
     row(out, &format!("reconstruct_many {:?}", subset.ids), size, &made, bound)?;
-    Ok((made, bound))
+    Ok(made)
 }
 
 /// The cost of a product of the base field, in microseconds.

@@ -1,12 +1,14 @@
 //! `scripts/bench flood`: how much a flood delays a duty's messages between the network and their committee.
 //!
-//! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, arrive beside the messages of one operator's
-//! committees. Quiet runs with only the latter take turns with them. Messages are injected where the transport delivers its bytes, through
-//! a queue of the same length. From there on everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation.
-//! A message's latency ends when it is accepted and would go to its committee's mailbox.
+//! Ten times the main network's messages, half of them invalid, forwarded by 50 identities, arrive beside the
+//! messages of one operator's committees. Quiet runs with only the latter take turns with them. Messages are
+//! injected where the transport delivers its bytes, through a queue of the same length. From there on
+//! everything is the node's own: the gate ([`operator::Gate`]), the crypto pool and validation. A message's
+//! latency ends when it is accepted and would go to its committee's mailbox.
 //!
-//! The number of runs is fixed, all of them count, and the cores are kept awake in both kinds ([`Awake`]). A message needs several cores
-//! in turn, so even half a percent of steal time decides the slowest hundredth. It is printed, and excuses nothing.
+//! The number of runs is fixed, all of them count, and the cores are kept awake in both kinds ([`Awake`]). A
+//! message needs several cores in turn, so even half a percent of steal time decides the slowest hundredth.
+//! It is printed, and excuses nothing.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -37,7 +39,8 @@ const IDENTITIES: u8 = 50;
 const RUN: Duration = Duration::from_secs(1);
 /// Duty messages in a run.
 const DUTY_MESSAGES: usize = 416;
-/// Quiet runs and floods that are looked at together: the slowest hundredth of one run are four messages, which say nothing.
+/// Quiet runs and floods that are looked at together: the slowest hundredth of one run are four messages,
+/// which say nothing.
 const GROUP: usize = 20;
 /// Groups, whose ratios tell how far to trust the ratio of all.
 const GROUPS: usize = 4;

@@ -1,7 +1,9 @@
-//! What one operator signs for the votes of one committee and slot, in the node and through `capstan signer` on this machine.
+//! What one operator signs for the votes of one committee and slot, in the node and through `capstan signer`
+//! on this machine.
 //!
-//! The operator leads the round, which is the most it ever signs: proposal, prepare and commit with the operator key, the votes with the shares, and the
-//! message that carries them. The signer is the product's server on threads of its own. Every history is a file in `TMPDIR`.
+//! The operator leads the round, which is the most it ever signs: proposal, prepare and commit with the
+//! operator key, the votes with the shares, and the message that carries them. The signer is the product's
+//! server on threads of its own. Every history is a file in `TMPDIR`.
 
 use std::io::Write;
 use std::path::Path;
@@ -13,6 +15,7 @@ use bench::goals;
 use bench::main_network::MainNetwork;
 use bench::measure::Figure;
 use bench::verdict::Verdict;
+use bench::yardstick::{DiskTimer, SignatureTimer};
 use crypto::bls::SecretKey;
 use crypto::rsa::{OperatorPrivateKey, encrypt_share};
 use operator::OperatorKey;
@@ -173,7 +176,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     let (chain, key) = (Arc::new(MainNetwork::new()?.rules), Arc::new(OperatorPrivateKey::generate()?));
     writeln!(
         out,
-        "medians of {ROUNDS} rounds, taken in turns\nvalidators attestations   in the node   unix socket    mutual TLS"
+        "medians of {ROUNDS} rounds, taken in turns\nvalidators attestations   in the node   unix socket    mutual TLS  disk contention    a signature"
     )?;
     let mut worst = f64::MIN;
     for (validators, votes) in SIZES {
@@ -187,7 +190,12 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
             committee.remote(&place("tls"), true)?,
         ];
         let mut times = [const { Vec::new() }; 3];
+        let mut signature = SignatureTimer::new()?;
+        // Each attestation changes another page of a slashing protection database.
+        let mut disk = DiskTimer::new(folder.path(), votes.into())?;
         for epoch in 1..=ROUNDS {
+            signature.sample(4);
+            disk.sample()?;
             for (node, times) in nodes.iter().zip(&mut times) {
                 times.push(committee.vote(node, Epoch(epoch))?);
             }
@@ -195,11 +203,13 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let [local, unix, tls] = times.map(|times| Figure::of(times).median);
         writeln!(
             out,
-            "{validators:>10} {votes:>12} {local:>10.2} ms {:>+10.2} ms {:>+10.2} ms",
+            "{validators:>10} {votes:>12} {local:>10.2} ms {:>+10.2} ms {:>+10.2} ms {:>13.2} ms {:>11.3} ms",
             unix - local,
-            tls - local
+            tls - local,
+            disk.contention_ms(),
+            signature.median_ms()
         )?;
-        worst = worst.max(unix.max(tls) - local);
+        worst = worst.max((unix.max(tls) - local - disk.contention_ms()) / signature.median_ms());
     }
     Ok(Verdict::of(goals::SIGNER_DELAY.judge(worst), []))
 }

@@ -1,9 +1,11 @@
-//! `scripts/bench validation`: gossip of the main network from bytes to verdict, against nothing but the RSA verifications in it.
+//! `scripts/bench validation`: gossip of the main network from bytes to verdict, against nothing but the RSA
+//! verifications in it.
 //!
-//! Ours is the one way that a message takes in the node ([`operator::validate_signed`]): rules, signatures with parsed keys, memory of what was
-//! seen, on one thread. The other way verifies the same signatures with the same keys in the same order, its digests and signatures laid
-//! out beforehand. In each run both go over all messages of the corpus, a piece of some 20 ms each in turns; ours begins anew with an
-//! empty memory, and the release of the old one counts as its work.
+//! Ours is the one way that a message takes in the node ([`operator::validate_signed`]): rules, signatures
+//! with parsed keys, memory of what was seen, on one thread. The other way verifies the same signatures with
+//! the same keys in the same order, its digests and signatures laid out beforehand. In each run both go over
+//! all messages of the corpus, a piece of some 20 ms each in turns; ours begins anew with an empty memory,
+//! and the release of the old one counts as its work.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -146,8 +148,8 @@ impl Load<'_> {
         Ok(())
     }
 
-    /// What is remembered of all messages of as many slots as are kept. Signatures are not looked at, so the messages need
-    /// none.
+    /// What is remembered of all messages of as many slots as are kept. Signatures are not looked at, so the
+    /// messages need none.
     fn remember_window(&self, network: &MainNetwork) -> Result<SeenState> {
         let (context, mut seen) = (self.context(), self.nothing_seen());
         let slots = self.gossip.rules.network.slots_per_epoch() + 2;

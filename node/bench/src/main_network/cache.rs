@@ -1,4 +1,5 @@
-//! Where the operators' keys and the signed messages are kept between runs: a folder outside the tree's history.
+//! Where the operators' keys and the signed messages are kept between runs: a folder outside the tree's
+//! history.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -31,7 +31,8 @@ impl Gossip {
         Self { rules: network.rules.clone(), topics, peers: (0..PEERS).map(peer_id).collect() }
     }
 
-    /// The bytes of the id of the peer that forwards the `number`th message, one of those on the committee's topic.
+    /// The bytes of the id of the peer that forwards the `number`th message, one of those on the committee's
+    /// topic.
     ///
     /// # Errors
     /// When there is no such committee.

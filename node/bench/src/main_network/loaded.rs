@@ -1,4 +1,5 @@
-//! The network in memory, in the structures the node keeps it in: what validation asks, and every operator's parsed key.
+//! The network in memory, in the structures the node keeps it in: what validation asks, and every operator's
+//! parsed key.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;

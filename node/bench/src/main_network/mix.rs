@@ -1,19 +1,23 @@
 //! What the operators of the main network say in a slot.
 //!
-//! The mix follows from the protocol, because no published figure gives it. A duty with consensus is, as the reference counts for its
-//! score parameters (`ssv network/topics/params/message_rate.go`), one proposal, a prepare and a commit of each operator, two decided messages
-//! (of a quorum and of all), and a bundle of partial signatures of each operator after it; duties with a
-//! proof have a bundle of each operator before it too. The duties of a slot:
+//! The mix follows from the protocol, because no published figure gives it. A duty with consensus is, as the
+//! reference counts for its score parameters (`ssv network/topics/params/message_rate.go`), one proposal, a
+//! prepare and a commit of each operator, two decided messages (of a quorum and of all), and a bundle of
+//! partial signatures of each operator after it; duties with a proof have a bundle of each operator before it
+//! too. The duties of a slot:
 //!
 //! * a committee has one when a validator of it attests (one slot in 32) or is in the sync committee;
-//! * every attester makes its selection proof, and aggregates with probability 16 in the size of its beacon committee;
-//! * a validator in the sync committee makes its proof too, and contributes with probability 16 in a quarter of it;
-//! * from Boole on a committee does both for all its validators at once: one bundle of proofs, and at most one consensus;
+//! * every attester makes its selection proof, and aggregates with probability 16 in the size of its beacon
+//!   committee;
+//! * a validator in the sync committee makes its proof too, and contributes with probability 16 in a quarter
+//!   of it;
+//! * from Boole on a committee does both for all its validators at once: one bundle of proofs, and at most
+//!   one consensus;
 //! * a validator proposes with probability 1 in all of the beacon chain; a block counts for 100 kB;
 //! * a validator's registration is signed anew every ten epochs, without consensus.
 //!
-//! All rounds are first rounds, so there are no round changes. Proofs come at the start of the slot, as fast as operators sign; votes follow the
-//! head, and aggregates begin at two thirds of a slot of 12 s.
+//! All rounds are first rounds, so there are no round changes. Proofs come at the start of the slot, as fast
+//! as operators sign; votes follow the head, and aggregates begin at two thirds of a slot of 12 s.
 
 use std::collections::BTreeSet;
 
@@ -122,7 +126,8 @@ const HEAD: u64 = 1_500;
 const HEAD_SPREAD: u64 = 1_000;
 /// Milliseconds into the slot at which aggregates are due.
 const AGGREGATES: u64 = 8_000;
-/// Milliseconds that a committee's messages travel at least, and by how many committees and single messages differ.
+/// Milliseconds that a committee's messages travel at least, and by how many committees and single messages
+/// differ.
 const TRAVEL: u64 = 20;
 const TRAVEL_SPREAD: u64 = 150;
 const JITTER: u64 = 60;

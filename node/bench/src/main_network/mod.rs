@@ -1,7 +1,8 @@
-//! The main network as a load: about 700 committees of 1,300 operators with 110,000 validators, and the messages of some of its slots.
+//! The main network as a load: about 700 committees of 1,300 operators with 110,000 validators, and the
+//! messages of some of its slots.
 //!
-//! Everything follows from a seed but the operators' keys and what they sign, which takes minutes once and is kept
-//! ([`Corpus`]). [`Strangers`] are a network of any size that signs as it goes.
+//! Everything follows from a seed but the operators' keys and what they sign, which takes minutes once and is
+//! kept ([`Corpus`]). [`Strangers`] are a network of any size that signs as it goes.
 
 pub mod cache;
 mod corpus;
@@ -42,7 +43,8 @@ pub const MESSAGES_PER_SECOND: u32 = 1_783;
 /// The first slot of the load: the first of an epoch.
 pub const FIRST_SLOT: Slot = Slot(13_000_000);
 
-/// One committee. Those of [`MainNetwork`] have four operators: the commonest size, and the one with the fewest signatures for each message.
+/// One committee. Those of [`MainNetwork`] have four operators: the commonest size, and the one with the
+/// fewest signatures for each message.
 #[derive(Debug)]
 pub struct Committee {
     /// Its name.

@@ -1,7 +1,7 @@
 //! Operator keys for load only: a modulus of 2,048 bits that is the product of 32 small primes.
 //!
-//! Such a key is no secret. It is verified at the usual cost and signs in about the time of a verification, so one core can speak for a
-//! whole network.
+//! Such a key is no secret. It is verified at the usual cost and signs in about the time of a verification,
+//! so one core can speak for a whole network.
 
 use std::array::from_fn;
 
@@ -26,7 +26,8 @@ type Number = Uint<2112, 33>;
 struct Small(u64);
 
 impl Small {
-    /// The remainder of `high * 2^64 + low`, without a division: 2^64 leaves the small gap between it and the modulus.
+    /// The remainder of `high * 2^64 + low`, without a division: 2^64 leaves the small gap between it and the
+    /// modulus.
     #[expect(clippy::cast_possible_truncation, reason = "takes the halves of a number")]
     fn reduce(self, high: u64, low: u64) -> u64 {
         let gap = self.0.wrapping_neg();

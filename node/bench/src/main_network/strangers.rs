@@ -1,4 +1,5 @@
-//! The operators and validators that a node of the main network only hears of, in any number, and what they say.
+//! The operators and validators that a node of the main network only hears of, in any number, and what they
+//! say.
 
 use std::collections::{BTreeSet, HashSet};
 use std::ops::RangeInclusive;
@@ -21,7 +22,8 @@ use super::quick_key::QuickKey;
 const OPERATORS: RangeInclusive<u64> = 21..=2_000;
 /// Committees of each [`Strangers::NETWORK`] validators.
 const COMMITTEES: usize = 800;
-/// A committee's share of the validators falls with the square of its rank plus this: the largest has 2,700, the smallest 10.
+/// A committee's share of the validators falls with the square of its rank plus this: the largest has 2,700,
+/// the smallest 10.
 const RANK_OFFSET: u64 = 50;
 
 /// A stranger's message, signed.
@@ -35,8 +37,8 @@ pub struct Said {
     pub data: Vec<u8>,
 }
 
-/// Validators with the indices from 0 on, in few large and many small committees, of which one in five has seven operators. They propose no
-/// block and have no seat in the sync committee.
+/// Validators with the indices from 0 on, in few large and many small committees, of which one in five has
+/// seven operators. They propose no block and have no seat in the sync committee.
 pub struct Strangers {
     keys: Vec<QuickKey>,
     committees: Vec<Committee>,
@@ -102,7 +104,8 @@ impl Strangers {
         PublicKeyBytes(std::array::from_fn(|at| digest.0[at % 32]))
     }
 
-    /// What the first `networks` main networks say on these topics in a slot, in the order in which it comes. Takes all cores.
+    /// What the first `networks` main networks say on these topics in a slot, in the order in which it comes.
+    /// Takes all cores.
     ///
     /// # Errors
     /// When there are not so many.

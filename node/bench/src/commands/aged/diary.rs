@@ -1,4 +1,5 @@
-//! Writes a journal as a node does: each duty as running and again when it has ended, in one commit with its events.
+//! Writes a journal as a node does: each duty as running and again when it has ended, in one commit with its
+//! events.
 
 use std::ops::Range;
 use std::path::Path;

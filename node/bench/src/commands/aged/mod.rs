@@ -1,5 +1,6 @@
-//! `scripts/bench aged`: what months of data do to a node. `start` restarts a real node with a full journal and history beside a young one;
-//! `month` takes the databases through 30 days on a fast clock. Without a word it does both.
+//! `scripts/bench aged`: what months of data do to a node. `start` restarts a real node with a full journal
+//! and history beside a young one; `month` takes the databases through 30 days on a fast clock. Without a
+//! word it does both.
 
 mod diary;
 mod month;

@@ -1,6 +1,8 @@
-//! Thirty days of slots on a fast clock, through the node's own journal, event log, signing history and registry, in this process.
+//! Thirty days of slots on a fast clock, through the node's own journal, event log, signing history and
+//! registry, in this process.
 //!
-//! **Levels off** means: the peak of days 26 to 30 is hardly above that of days 21 to 25. What grew in step with time would show 1.2.
+//! **Levels off** means: the peak of days 26 to 30 is hardly above that of days 21 to 25. What grew in step
+//!   with time would show 1.2.
 
 use std::collections::BTreeMap;
 use std::io::Write;

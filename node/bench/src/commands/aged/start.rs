@@ -1,4 +1,5 @@
-//! Restarts two real nodes of one committee in turns: one as young as the committee, one with a full journal and a full signing history.
+//! Restarts two real nodes of one committee in turns: one as young as the committee, one with a full journal
+//! and a full signing history.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -11,6 +12,7 @@ use anyhow::{Context, Result, bail, ensure};
 use bench::goals;
 use bench::measure::Figure;
 use bench::verdict::Judged;
+use bench::yardstick::SignatureTimer;
 use events::Retention;
 use journal::DutyLog;
 use store::{HistoryDb, HistoryTable, StoreError};
@@ -79,6 +81,7 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
         "ready ms"
     )?;
     let (mut ratios, mut added, mut slowest) = (Vec::new(), f64::MIN, f64::MIN);
+    let mut signature = SignatureTimer::new()?;
     for (signal, after) in [("-TERM", "a stop"), ("-KILL", "kill -9")] {
         let mut starts = [Vec::new(), Vec::new()];
         for _ in 0..ROUNDS {
@@ -88,6 +91,7 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
                     running.world.until(slot.next()).await?;
                 }
                 sleep(INTO_SLOT.saturating_sub(running.world.now()?.1)).await;
+                signature.sample(100);
                 node.stop(signal)?;
                 starts.push(node.start().await?);
             }
@@ -110,11 +114,15 @@ pub async fn run(folder: &Path, out: &mut impl Write) -> Result<Vec<Judged>> {
         added = added.max(memory[1].median - memory[0].median);
         slowest = starts.iter().flatten().map(|start| start.answer_millis).fold(slowest, f64::max);
     }
+    let signature_ms = signature.median_ms();
+    writeln!(out, "a signature takes {signature_ms:.3} ms")?;
     let ratios = [goals::AGED_START, goals::AGED_START_KILLED]
         .into_iter()
         .zip(ratios)
         .map(|(goal, ratio)| goal.judge(ratio));
-    Ok(ratios.chain([goals::AGED_MEMORY.judge(added), goals::AGED_ANSWER.judge(slowest)]).collect())
+    Ok(ratios
+        .chain([goals::AGED_MEMORY.judge(added), goals::AGED_ANSWER.judge(slowest / signature_ms)])
+        .collect())
 }
 
 /// Returns the number of its events. Each record is written once, as it has ended.
@@ -129,7 +137,8 @@ fn fill_journal(folder: &Path) -> Result<u64> {
     Ok(diary.events().written)
 }
 
-/// Gives each share the votes of the epochs before its first one (layout: `migrations/history`). The vault records none below a share's marks.
+/// Gives each share the votes of the epochs before its first one (layout: `migrations/history`). The vault
+/// records none below a share's marks.
 fn fill_history(data: &Path) -> Result<()> {
     let history = HistoryDb::open_existing(data)?;
     let shares = history.rows(HistoryTable::Marks, &[])?;

@@ -1,4 +1,5 @@
-//! The execution client of this benchmark: it has receipts that make up its headers' roots, answers views, and may be pruned.
+//! The execution client of this benchmark: it has receipts that make up its headers' roots, answers views,
+//! and may be pruned.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +22,8 @@ use crate::commands::registry::{chain, client};
 
 const REQUEST: Duration = Duration::from_millis(30);
 
-/// Serves until the runtime ends. Of blocks before the last `kept` it has only the headers, as geth has after it expired its history.
+/// Serves until the runtime ends. Of blocks before the last `kept` it has only the headers, as geth has after
+/// it expired its history.
 pub async fn serve(history: Arc<History>, kept: u64) -> Result<Url> {
     let answer = async move |body: axum::body::Bytes| {
         tokio::time::sleep(REQUEST).await;
@@ -86,7 +88,8 @@ fn receipts(block: u64, receipts: &[Receipt]) -> Value {
     (0..).zip(receipts).map(receipt).collect()
 }
 
-/// What a registry of the first generation answers. Clusters and validators are all confirmed, as these checkpoints are true.
+/// What a registry of the first generation answers. Clusters and validators are all confirmed, as these
+/// checkpoints are true.
 fn call(counts: &BTreeMap<u64, u64>, call: &Value) -> String {
     let data = call["data"]
         .as_str()

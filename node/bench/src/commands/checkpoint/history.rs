@@ -28,8 +28,9 @@ pub struct History {
 }
 
 impl History {
-    /// Each of the cluster's validators has a block of its own, which makes for the most proofs; each stranger has one for all of his. The last
-    /// stranger comes after every checkpoint, and nothing else is in the blocks that a pruned client has.
+    /// Each of the cluster's validators has a block of its own, which makes for the most proofs; each
+    /// stranger has one for all of his. The last stranger comes after every checkpoint, and nothing else is
+    /// in the blocks that a pruned client has.
     pub fn new(cluster: &mut Cluster, strangers: &[Registration]) -> Result<Self> {
         let tuple =
             |validator_count| contracts_abi::Cluster { validator_count, ..contracts_abi::Cluster::NEW };

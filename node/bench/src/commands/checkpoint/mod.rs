@@ -1,12 +1,14 @@
-//! `scripts/bench checkpoint`: an operator with 1,000 old validators moves over, from an empty directory to its first attestation.
+//! `scripts/bench checkpoint`: an operator with 1,000 old validators moves over, from an empty directory to
+//! its first attestation.
 //!
-//! A registry in this process reads the whole history from a client that has it, and `capstan checkpoint write` makes the file, with its proofs.
-//! Two nodes begin from that file and serve it. The measured node knows no digest: it asks both, and downloads at their default pace. All three
-//! have one client, with the receipts of its last 1,000 blocks, and none trusts shares. The fourth operator is down, so no attestation comes
-//! without the measured node.
+//! A registry in this process reads the whole history from a client that has it, and `capstan checkpoint
+//! write` makes the file, with its proofs. Two nodes begin from that file and serve it. The measured node
+//! knows no digest: it asks both, and downloads at their default pace. All three have one client, with the
+//! receipts of its last 1,000 blocks, and none trusts shares. The fourth operator is down, so no attestation
+//! comes without the measured node.
 //!
-//! The wait that safety demands lasts from the moment the node is ready, with every share proven, until the next epoch: a share with no signing
-//! history signs nothing in the epoch in which it is armed.
+//! The wait that safety demands lasts from the moment the node is ready, with every share proven, until the
+//! next epoch: a share with no signing history signs nothing in the epoch in which it is armed.
 
 mod client;
 mod history;
@@ -22,6 +24,7 @@ use bench::goals;
 use bench::measure::number;
 use bench::memory::peak_kib;
 use bench::verdict::Verdict;
+use bench::yardstick::SignatureTimer;
 use registry::{Nobody, Registry, RegistryConfig, Timing};
 use serde_json::Value;
 use tokio::time::sleep;
@@ -39,7 +42,8 @@ use super::support::{count_argument, unix_seconds};
 const VALIDATORS: usize = 130_000;
 /// Beside those: the measured operator's.
 const OWN: usize = 1_000;
-/// From the start of the first two nodes to the next epoch. A slower run is right too, and takes an epoch longer.
+/// From the start of the first two nodes to the next epoch. A slower run is right too, and takes an epoch
+/// longer.
 const SLOTS_TO_THE_EPOCH: u64 = 20;
 /// Memory is watched for so long after the first attestation.
 const AFTERWARDS: Duration = Duration::from_secs(2 * SECONDS_PER_SLOT);
@@ -64,15 +68,20 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     // A validator attests in each slot.
     let mut cluster = Cluster::new((count / 10).clamp(usize::try_from(SLOTS_PER_EPOCH)?, OWN))?;
     let history = Arc::new(History::new(&mut cluster, &corpus::open(count)?)?);
+    let mut signature = SignatureTimer::new()?;
+    signature.sample(2_000);
     let Measured { seconds, peak_mib, differs } =
         tokio::runtime::Runtime::new()?.block_on(measure(cluster, history, out))?;
+    signature.sample(2_000);
+    let signature_ms = signature.median_ms();
+    writeln!(out, "{seconds:.0} s without the wait; a signature takes {signature_ms:.3} ms")?;
     if count != VALIDATORS && !differs {
         return Ok(Verdict::no_goal(format!(
             "{seconds:.0} s and {peak_mib:.0} MiB with {count} validators; the goals are for {VALIDATORS}"
         )));
     }
     let others = [goals::CHECKPOINT_MEMORY.judge(peak_mib), goals::CHECKPOINT_DIGEST.judge_count(differs)];
-    Ok(Verdict::of(goals::CHECKPOINT_START.judge(seconds), others))
+    Ok(Verdict::of(goals::CHECKPOINT_START.judge(seconds * 1e3 / signature_ms / 1e6), others))
 }
 
 async fn measure(cluster: Cluster, history: Arc<History>, out: &mut impl Write) -> Result<Measured> {

@@ -1,12 +1,14 @@
-//! `scripts/bench api`: how soon a node with 3,000 validators and 64 slots of duties answers on every route, and its memory over 10,000 requests.
+//! `scripts/bench api`: how soon a node with 3,000 validators and 64 slots of duties answers on every route,
+//! and its memory over 10,000 requests.
 
 use std::io::Write;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use bench::goals;
-use bench::measure::Figure;
+use bench::measure::{Figure, number};
 use bench::verdict::Verdict;
+use bench::yardstick::SignatureTimer;
 use types::Slot;
 
 use super::cluster::Cluster;
@@ -16,6 +18,10 @@ use super::running::Running;
 const VALIDATORS: usize = 3_000;
 /// As many as one question may span.
 const SLOTS: u64 = 64;
+/// Half the usual length: nearly all of the run is the wait for [`SLOTS`] slots of duties.
+const SLOT_SECONDS: u64 = 6;
+/// The time into a slot at which the nodes are idle: after the attestations, and 2 s before the aggregates.
+const IDLE_AT: Duration = Duration::from_secs(2);
 const REQUESTS: usize = 10_000;
 /// Each in a slot of its own, so that no sum of the one before is used again.
 const ROUNDS: u64 = 5;
@@ -91,14 +97,15 @@ async fn ask(client: &reqwest::Client, node: &Node, path: &str) -> Result<Answer
 }
 
 async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
-    let running = Running::start(cluster).await?;
+    let running = Running::start_with(cluster, "", SLOT_SECONDS).await?;
     let (client, last) = (reqwest::Client::new(), running.first.0 + SLOTS - 1);
     let [asked, idle, ..] = running.nodes.as_slice() else { anyhow::bail!("too few nodes") };
     let mut routes: Vec<_> = paths(last, SLOTS).into_iter().map(|path| (path, Vec::new())).collect();
+    let mut signature = SignatureTimer::new()?;
     for round in 0..ROUNDS {
         running.world.until(Slot(last + round)).await?;
-        // Four nodes share the machine with this program, and vote in the first half of the slot.
-        tokio::time::sleep(Duration::from_secs(6)).await;
+        tokio::time::sleep(IDLE_AT).await;
+        signature.sample(100);
         for (path, answers) in &mut routes {
             answers.push(ask(&client, asked, path).await?);
         }
@@ -119,7 +126,10 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
     for path in PAGE {
         page += ask(&client, asked, path).await?.bytes;
     }
-    writeln!(out, "\nthe page loads {page} bytes\n")?;
+    let signature_ms = signature.median_ms();
+    writeln!(out, "\nthe page loads {page} bytes; a signature takes {signature_ms:.3} ms\n")?;
+    let surplus_mib = || anyhow::Ok((number(asked.memory_kib()?) - number(idle.memory_kib()?)) / 1_024.0);
+    let surplus_before = surplus_mib()?;
     for (count, path) in paths(last, 2).iter().cycle().take(REQUESTS + 1).enumerate() {
         if count.is_multiple_of(REQUESTS / 5) {
             let (asked, idle) = (asked.memory_kib()? / 1_024, idle.memory_kib()? / 1_024);
@@ -127,7 +137,7 @@ async fn measure(cluster: Cluster, out: &mut impl Write) -> Result<Verdict> {
         }
         ask(&client, asked, path).await?;
     }
-    writeln!(out, "memory should stay flat; that goal has no number, and is not judged")?;
     let page_kb = f64::from(u32::try_from(page)?) / 1e3;
-    Ok(Verdict::of(goals::API_ANSWER.judge(slowest), [goals::API_PAGE.judge(page_kb)]))
+    let others = [goals::API_PAGE.judge(page_kb), goals::API_MEMORY.judge(surplus_mib()? - surplus_before)];
+    Ok(Verdict::of(goals::API_ANSWER.judge(slowest / signature_ms), others))
 }

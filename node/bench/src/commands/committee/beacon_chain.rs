@@ -1,6 +1,7 @@
 //! A beacon chain as large as the main network's, of which only the cluster's validators do anything.
 //!
-//! Every slot has a block, with the votes of the slots before it: those of the cluster as they were submitted, and everybody else's.
+//! Every slot has a block, with the votes of the slots before it: those of the cluster as they were
+//! submitted, and everybody else's.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -80,7 +81,8 @@ impl BeaconChain {
         self.memory.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The seat of the validator with this number in the cluster: as many in each slot of an epoch, spread over the committees.
+    /// The seat of the validator with this number in the cluster: as many in each slot of an epoch, spread
+    /// over the committees.
     pub fn seat(number: u64, epoch: u64) -> Seat {
         let (offset, rank) = (number % SLOTS_PER_EPOCH, number / SLOTS_PER_EPOCH);
         let slot = Slot(epoch.saturating_mul(SLOTS_PER_EPOCH).saturating_add(offset));

@@ -1,4 +1,5 @@
-//! A beacon node of that chain: one address for each operator, so that it is known who submits what, and when.
+//! A beacon node of that chain: one address for each operator, so that it is known who submits what, and
+//! when.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,7 +15,8 @@ use super::beacon_chain::{
     BeaconChain, COMMITTEES, FIRST_INDEX, MEMBERS, SLOTS_PER_EPOCH, checkpoint, everybody,
 };
 
-/// The part of its slot after which a block becomes the head: 1.5 s of 12 s, about as late as on the main network.
+/// The part of its slot after which a block becomes the head: 1.5 s of 12 s, about as late as on the main
+/// network.
 const HEAD: u32 = 8;
 
 /// When heads were announced, and what the operators submitted.

@@ -1,8 +1,10 @@
-//! `scripts/bench burst`: an owner changes everything for thousands of validators at once, while one of four operators is dead.
+//! `scripts/bench burst`: an owner changes everything for thousands of validators at once, while one of four
+//! operators is dead.
 //!
-//! In three execution blocks after each other: a new fee recipient and the exit of 500 validators, the liquidation of the cluster, its reactivation. Each of the
-//! three nodes has to submit a registration with the new fee recipient for every validator and all exits, must lose no message of its own, and has to tell the
-//! outcome of every duty.
+//! In three execution blocks after each other: a new fee recipient and the exit of 500 validators, the
+//! liquidation of the cluster, its reactivation. Each of the three nodes has to submit a registration with
+//! the new fee recipient for every validator and all exits, must lose no message of its own, and has to tell
+//! the outcome of every duty.
 
 use std::collections::BTreeSet;
 use std::io::Write;

@@ -48,7 +48,8 @@ impl Cluster {
     }
 }
 
-/// A new validator of these operators, whose shares are encrypted to the keys that `key_of` gives for their ids.
+/// A new validator of these operators, whose shares are encrypted to the keys that `key_of` gives for their
+/// ids.
 pub fn register<'a>(
     owner: Address,
     nonce: usize,

@@ -1,5 +1,6 @@
-//! The part of a slot that no node can leave out: the signatures that the protocol asks for, made and verified as fast as this program can.
-//! That is with the faster arithmetic, whichever the measured nodes use.
+//! The part of a slot that no node can leave out: the signatures that the protocol asks for, made and
+//! verified as fast as this program can. That is with the faster arithmetic, whichever the measured nodes
+//! use.
 
 use std::time::{Duration, Instant};
 
@@ -9,7 +10,8 @@ use crypto::bls::FastArithmetic;
 use crypto::rsa::OperatorPrivateKey;
 use types::SsvFork;
 
-/// Messages of one consensus that a node signs: its part of a proposal's round, and the signatures of the votes.
+/// Messages of one consensus that a node signs: its part of a proposal's round, and the signatures of the
+/// votes.
 const OWN_OF_A_VOTE: u32 = 4;
 /// The other operators, each of whose messages is verified once.
 const OTHERS: u32 = 3;
@@ -40,8 +42,9 @@ pub fn of_an_rsa_check() -> Result<Duration> {
     Ok(all / CHECKS)
 }
 
-/// Of a slot in which so many validators attest, in so many committees of four, each with a selection proof of its own to be signed, recombined
-/// and verified. All committees sign the same two roots, so only their messages count for each of them.
+/// Of a slot in which so many validators attest, in so many committees of four, each with a selection proof
+/// of its own to be signed, recombined and verified. All committees sign the same two roots, so only their
+/// messages count for each of them.
 pub fn of_a_slot(attesters: u32, committees: u32, fork: SsvFork) -> Result<Duration> {
     let mut load = Load::new(&[1, 2, 3], attesters.max(1))?;
     let fast = FastArithmetic::self_test(&mut rand::rng())?;

@@ -5,7 +5,8 @@ use bench::verdict::{Goal, Verdict};
 
 use super::Measured;
 
-/// Judges every measurement, given with its number of validators. Also returns the goals whose sizes did not run.
+/// Judges every measurement, given with its number of validators. Also returns the goals whose sizes did not
+/// run.
 pub(super) fn verdict(sizes: &[(usize, Measured)], is_fast: bool) -> (Verdict, Vec<Goal>) {
     let [processor_100, processor_1000, delay_1000] = if is_fast {
         [goals::FAST_PROCESSOR_100, goals::FAST_PROCESSOR_1000, goals::FAST_VOTE_DELAY_1000]
@@ -16,13 +17,14 @@ pub(super) fn verdict(sizes: &[(usize, Measured)], is_fast: bool) -> (Verdict, V
         sizes.iter().filter(|(size, _)| *size == wanted).map(|(_, measured)| figure(measured)).collect()
     };
     let processor = |size| of(size, |it| it.processor.median);
+    let overhead = |size| of(size, |it| (it.processor.median - it.cryptography_ms) / it.signature_ms);
     let growth = processor(3_000).into_iter().zip(processor(1_000)).map(|(large, small)| large / small);
     let figures = [
-        (processor_100, processor(100)),
-        (processor_1000, processor(1_000)),
+        (processor_100, overhead(100)),
+        (processor_1000, overhead(1_000)),
         (goals::MEMORY_1000, of(1_000, |it| it.memory.median)),
         (goals::SENT_1000, of(1_000, |it| it.sent.median)),
-        (delay_1000, of(1_000, |it| it.delay.median)),
+        (delay_1000, of(1_000, |it| it.delay.median / it.signature_ms)),
         (goals::PROCESSOR_GROWTH, growth.collect()),
     ];
     let not_judged = figures.iter().filter(|(_, runs)| runs.is_empty()).map(|(goal, _)| *goal).collect();
@@ -39,7 +41,7 @@ mod tests {
 
     fn measured(figures: [f64; 4], silent: usize) -> Measured {
         let [processor, memory, sent, delay] = figures.map(|figure| Figure::of(vec![figure]));
-        Measured { processor, memory, sent, delay, silent }
+        Measured { processor, memory, sent, delay, silent, signature_ms: 0.5, cryptography_ms: 10.0 }
     }
 
     /// The missed goals with their figures, and the number of goals that were not judged.
@@ -53,9 +55,9 @@ mod tests {
     #[test]
     fn figures_at_their_limits_pass() {
         let sizes = [
-            (100, measured([62.0, 999.0, 999.0, 999.0], 0)),
-            (1_000, measured([168.0, 80.0, 266.0, 83.0], 0)),
-            (3_000, measured([503.0, 999.0, 999.0, 999.0], 0)),
+            (100, measured([74.0, 999.0, 999.0, 999.0], 0)),
+            (1_000, measured([176.5, 80.0, 266.0, 98.5], 0)),
+            (3_000, measured([529.0, 999.0, 999.0, 999.0], 0)),
         ];
         assert_eq!(missed(&sizes), (vec![], 0));
         let fast = verdict(&sizes, true).0.to_string();
@@ -66,25 +68,33 @@ mod tests {
     #[test]
     fn each_figure_is_held_to_its_own_goal() {
         let sizes = [
-            (100, measured([63.0, 0.0, 0.0, 0.0], 0)),
-            (1_000, measured([169.0, 81.0, 267.0, 84.0], 0)),
-            (3_000, measured([507.0, 0.0, 0.0, 0.0], 2)),
+            (100, measured([74.5, 0.0, 0.0, 0.0], 0)),
+            (1_000, measured([177.0, 81.0, 267.0, 99.0], 0)),
+            (3_000, measured([531.0, 0.0, 0.0, 0.0], 2)),
         ];
         let expected = [
             "attestations missing: 2",
-            "processor time a slot, 100 validators: 63 ms",
-            "processor time a slot, 1,000 validators: 169 ms",
+            "overhead a slot, 100 validators: 129 signatures",
+            "overhead a slot, 1,000 validators: 334 signatures",
             "memory, 1,000 validators: 81 MiB",
             "sent a slot, 1,000 validators: 267 KiB",
-            "head event to attestations, 1,000 validators: 84 ms",
+            "attestation delay, 1,000 validators: 198 signatures",
             "processor time, 3,000 validators against 1,000: 3.00",
         ];
         assert_eq!(missed(&sizes).0, expected);
     }
 
     #[test]
+    fn a_slower_machine_gets_the_same_verdict() {
+        let slow = measured([353.0, 80.0, 266.0, 197.0], 0);
+        let slow = Measured { signature_ms: 1.0, cryptography_ms: 20.0, ..slow };
+        let line = |measured| verdict(&[(1_000, measured)], false).0.to_string();
+        assert_eq!(line(slow), line(measured([176.5, 80.0, 266.0, 98.5], 0)));
+    }
+
+    #[test]
     fn a_repeated_size_counts_each_time_and_an_absent_one_is_named() {
-        let sizes = [50.0, 70.0, 55.0].map(|processor| (100, measured([processor, 0.0, 0.0, 0.0], 0)));
-        assert_eq!(missed(&sizes), (vec!["processor time a slot, 100 validators: 70 ms".to_owned()], 5));
+        let sizes = [50.0, 80.0, 55.0].map(|processor| (100, measured([processor, 0.0, 0.0, 0.0], 0)));
+        assert_eq!(missed(&sizes), (vec!["overhead a slot, 100 validators: 140 signatures".to_owned()], 5));
     }
 }

@@ -1,8 +1,10 @@
 //! `scripts/bench committee`: what each of four nodes does in a slot for the validators of their committee.
 //!
-//! The nodes are processes of this build, all on this machine and each connected to the others. The chains are scripted and in this process, so that they
-//! cost the nodes what real ones do, and nothing is counted but the nodes themselves: slots of 12 s, a million validators, blocks with
-//! everybody's votes, public round timeouts. As on the main network, the committee's validators hardly ever propose or sit in the sync committee: here never.
+//! The nodes are processes of this build, all on this machine and each connected to the others. The chains
+//! are scripted and in this process, so that they cost the nodes what real ones do, and nothing is counted
+//! but the nodes themselves: slots of 12 s, a million validators, blocks with everybody's votes, public round
+//! timeouts. As on the main network, the committee's validators hardly ever propose or sit in the sync
+//! committee: here never.
 
 pub mod api;
 pub mod beacon_chain;
@@ -21,9 +23,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use bench::measure::Figure;
 use bench::verdict::Verdict;
+use bench::yardstick::SignatureTimer;
 use types::{Slot, SsvFork};
 
-use self::beacon_chain::SLOTS_PER_EPOCH;
+use self::beacon_chain::{SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
 use self::beacon_node::World;
 use self::cluster::Cluster;
 use self::node::Node;
@@ -33,6 +36,8 @@ use self::running::Running;
 const SIZES: [usize; 3] = [100, 1_000, 3_000];
 /// Slots that are measured; the first begins an epoch.
 const SLOTS: u64 = 12;
+/// The time into a slot at which the nodes are idle: after the attestations and before the aggregates.
+const IDLE_AT: Duration = Duration::from_secs(SECONDS_PER_SLOT / 2);
 
 struct Options {
     sizes: Vec<usize>,
@@ -68,7 +73,7 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
     writeln!(
         out,
         "each of four nodes, mean of {} slots: median (least..greatest) of the nodes\n\n\
-         {:>10} {:>12} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12}",
+         {:>10} {:>12} {:>24} {:>13} {:>22} {:>22} {:>24} {:>12} {:>13}",
         options.slots,
         "validators",
         "attestations",
@@ -77,33 +82,30 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         "memory MiB",
         "sent KiB",
         "head to submit ms",
-        "missing"
+        "missing",
+        "signature ms"
     )?;
     let runtime = tokio::runtime::Runtime::new()?;
-    let (mut ratios, mut sizes) = (Vec::new(), Vec::new());
+    let mut sizes = Vec::new();
     for size in options.sizes {
         let cluster = Cluster::new(size)?;
-        let measured = runtime.block_on(measure(cluster, options.slots, options.is_fast))?;
+        let mut measured = runtime.block_on(measure(cluster, options.slots, options.is_fast))?;
         let votes = u32::try_from(size)? / u32::try_from(SLOTS_PER_EPOCH)?;
         let least = cryptography::of_a_slot(votes, 1, SsvFork::Alan)?.as_secs_f64() * 1e3;
+        measured.cryptography_ms = least;
         let show = |figure: Figure| format!("{figure:.0}");
         writeln!(
             out,
-            "{size:>10} {votes:>12} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12}",
+            "{size:>10} {votes:>12} {:>24} {least:>13.0} {:>22} {:>22} {:>24} {:>12} {:>13.3}",
             show(measured.processor),
             show(measured.memory),
             show(measured.sent),
             show(measured.delay),
-            measured.silent
+            measured.silent,
+            measured.signature_ms
         )?;
-        ratios.push(format!("{:.2}", measured.processor.median / least));
         sizes.push((size, measured));
     }
-    writeln!(
-        out,
-        "\nratio {} of a node's processor time to the signatures that nobody can leave out",
-        ratios.join(", ")
-    )?;
     let (verdict, not_judged) = judge::verdict(&sizes, options.is_fast);
     for goal in not_judged {
         writeln!(out, "not judged, since its size did not run: {}", goal.what)?;
@@ -119,10 +121,15 @@ struct Measured {
     delay: Figure,
     /// Duties of the window for which no vote came.
     silent: usize,
+    /// The time of a raw `blst` signature during these slots.
+    signature_ms: f64,
+    /// The unavoidable cryptography of a slot, timed after the nodes have ended.
+    cryptography_ms: f64,
 }
 
 async fn measure(cluster: Cluster, slots: u64, is_fast: bool) -> Result<Measured> {
-    let running = Running::start_with(cluster, &format!("[safety]\nfast_arithmetic = {is_fast}\n")).await?;
+    let settings = format!("[safety]\nfast_arithmetic = {is_fast}\n");
+    let running = Running::start_with(cluster, &settings, SECONDS_PER_SLOT).await?;
     watch(&running.world, &running.nodes, running.first, slots).await
 }
 
@@ -133,7 +140,10 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
     };
     let before = read()?;
     let mut memory = vec![0; nodes.len()];
+    let mut signature = SignatureTimer::new()?;
     for slot in 1..=slots {
+        tokio::time::sleep(IDLE_AT.saturating_sub(world.now()?.1)).await;
+        signature.sample(200);
         world.until(Slot(first.0 + slot)).await?;
         for (sum, node) in memory.iter_mut().zip(nodes) {
             *sum += node.memory_kib()?;
@@ -165,5 +175,7 @@ async fn watch(world: &World, nodes: &[Node], first: Slot, slots: u64) -> Result
         sent: Figure::of(sent.collect::<Result<_>>()?),
         delay: Figure::of(delays),
         silent: silent.sum(),
+        signature_ms: signature.median_ms(),
+        cryptography_ms: f64::NAN,
     })
 }

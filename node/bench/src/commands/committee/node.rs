@@ -172,7 +172,8 @@ impl Node {
     /// Milliseconds of processor time since its start.
     pub fn processor_millis(&self) -> Result<u64> {
         let stat = fs::read_to_string(format!("/proc/{}/stat", self.process.0.id()))?;
-        // After the name in brackets, which may hold anything: state is the first field, user and system time the 12th and 13th.
+        // After the name in brackets, which may hold anything: state is the first field, user and system time
+        // the 12th and 13th.
         let (_, fields) = stat.rsplit_once(')').context("no process")?;
         let times = fields.split_whitespace().skip(11).take(2).map(str::parse::<u64>);
         Ok(times.sum::<Result<u64, _>>()?.saturating_mul(MILLIS_PER_TICK))

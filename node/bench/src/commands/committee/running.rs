@@ -18,8 +18,8 @@ use crate::commands::support::unix_seconds;
 
 /// The chain is this old, and some slots.
 const EPOCHS: u64 = 1_000;
-/// Slots from the start of the nodes to the first in which they are all at work.
-const WARM_UP: u64 = 5;
+/// From the start of the nodes to the first slot in which they are all at work.
+const WARM_UP_SECONDS: u64 = 60;
 /// Execution blocks before the nodes start, the registrations in one of the first.
 const HISTORY: u64 = 500;
 
@@ -36,25 +36,28 @@ pub struct Running {
 impl Running {
     /// Starts the world and the nodes, and waits until all are ready and connected.
     pub async fn start(cluster: Cluster) -> Result<Self> {
-        Self::start_with(cluster, "").await
+        Self::start_with(cluster, "", SECONDS_PER_SLOT).await
     }
 
-    /// As [`Self::start`], with further sections of the nodes' configuration.
-    pub async fn start_with(cluster: Cluster, settings: &str) -> Result<Self> {
+    /// As [`Self::start`], with further sections of the nodes' configuration and another slot length.
+    pub async fn start_with(cluster: Cluster, settings: &str, slot_seconds: u64) -> Result<Self> {
         // The HTTP client asks for it, though nothing here is encrypted. It fails where there is one already.
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let folder = tempfile::tempdir()?;
         let now = unix_seconds()?;
         let first = Slot((EPOCHS + 1) * SLOTS_PER_EPOCH);
-        let genesis = now.saturating_sub((first.0 - WARM_UP) * SECONDS_PER_SLOT);
-        let world = World::new(BeaconChain::new(genesis, cluster.validators));
-        world.chain.propose(Slot(first.0 - WARM_UP - 1))?;
+        let start_slot = first.0 - WARM_UP_SECONDS / slot_seconds;
+        let mut beacon = BeaconChain::new(now.saturating_sub(start_slot * slot_seconds), cluster.validators);
+        beacon.slot_seconds = slot_seconds;
+        let world = World::new(beacon);
+        world.chain.propose(Slot(start_slot - 1))?;
         let producer = tokio::spawn(Arc::clone(&world).produce_blocks());
 
         let shape = Shape { first: 1, head: HISTORY, full: 0, grows: true };
-        let execution = Arc::new(Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now));
+        let execution = Chain::of(shape, BTreeMap::from([(2, cluster.logs)]), now);
+        let execution = Arc::new(execution.with_block_seconds(slot_seconds));
         let url = client::serve(Arc::clone(&execution), Pace::default()).await?;
-        let site = Site { settings: settings.to_owned(), ..Site::new(folder.path(), url)? };
+        let site = Site { settings: settings.to_owned(), slot_seconds, ..Site::new(folder.path(), url)? };
         site.write_network()?;
         let mut nodes: Vec<Node> = Vec::new();
         for (place, key) in cluster.operators.iter().enumerate() {

@@ -1,4 +1,5 @@
-//! A chain with registrations, as an execution client tells it: headers and logs, as text that is made when it is asked for.
+//! A chain with registrations, as an execution client tells it: headers and logs, as text that is made when
+//! it is asked for.
 
 use alloy_primitives::{Bloom, BloomInput, U256, hex, keccak256};
 use anyhow::Result;
@@ -16,7 +17,8 @@ use crate::commands::support::unix_seconds;
 
 /// Of every validator, where there is one committee.
 pub const OPERATORS: [u64; 4] = [1, 2, 3, 4];
-/// Logs of other contracts in a full block. Their bloom filter says "maybe" of more than half of all contracts.
+/// Logs of other contracts in a full block. Their bloom filter says "maybe" of more than half of all
+/// contracts.
 const FOREIGN_LOGS: u64 = 300;
 /// Seconds between two blocks, unless a chain says otherwise.
 const BLOCK_SECONDS: u64 = 12;
@@ -176,7 +178,8 @@ impl Chain {
         self.logs_json(number, own.chain(others)).join(",")
     }
 
-    /// The same as receipts: the contract's logs are of the first transaction, and each other transaction has three.
+    /// The same as receipts: the contract's logs are of the first transaction, and each other transaction has
+    /// three.
     pub fn receipts(&self, number: u64) -> Vec<Receipt> {
         let events = self.events.read().unwrap_or_else(PoisonError::into_inner);
         let others = self.foreign_logs.chunks(3).filter(|_| self.is_full(number));

@@ -1,12 +1,15 @@
 //! `scripts/bench first-start`: how long the first start takes on a chain as long as the main network's.
 //!
-//! The execution client is in this process and takes its time, so the figures say what the number of questions costs, and not how fast a client is.
+//! The execution client is in this process and takes its time, so the figures say what the number of
+//! questions costs, and not how fast a client is.
 
 use std::io::Write;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use bench::goals;
+use bench::measure::number;
 use bench::verdict::Verdict;
 
 use super::REGISTRATIONS;
@@ -14,9 +17,11 @@ use super::chain::{Chain, Shape};
 use super::client::{self, Pace};
 use super::corpus;
 use super::node::Node;
+use crate::commands::committee::beacon_chain::{SECONDS_PER_SLOT, SLOTS_PER_EPOCH};
 use crate::commands::support::count_argument;
 
-/// From the deployment of the contract to the end of 2026. Of the bloom filters there, more than half do not exclude the contract.
+/// From the deployment of the contract to the end of 2026. Of the bloom filters there, more than half do not
+/// exclude the contract.
 const MAIN_NETWORK: Shape = Shape { first: 17_507_487, head: 24_000_000, full: 6, grows: false };
 /// A client on the same machine.
 const PACE: Pace = Pace { request: Duration::from_millis(30), block: Duration::from_millis(1) };
@@ -49,10 +54,17 @@ pub fn run(out: &mut impl Write) -> Result<Verdict> {
         let left = u32::try_from(head.saturating_sub(proven) / done)?;
         let all = watch.elapsed().saturating_mul(left.saturating_add(1));
         writeln!(out, "{done} blocks were proven in {:.0} s", watch.elapsed().as_secs_f64())?;
-        Ok(Verdict::no_goal(format!(
+        let times = format!(
             "duties begin after {:.1} minutes; everything is proven after {:.1} hours more",
             ready.as_secs_f64() / 60.0,
             all.as_secs_f64() / 3600.0
-        )))
+        );
+        if count != REGISTRATIONS {
+            return Ok(Verdict::no_goal(format!("{times}; the goals are for {REGISTRATIONS} registrations")));
+        }
+        writeln!(out, "{times}")?;
+        let epochs = |time: Duration| time.as_secs_f64() / number(SLOTS_PER_EPOCH * SECONDS_PER_SLOT);
+        let audit = goals::FIRST_START_AUDIT.judge(epochs(all));
+        Ok(Verdict::of(goals::FIRST_START_DUTIES.judge(epochs(ready)), [audit]))
     })
 }

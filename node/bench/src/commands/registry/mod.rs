@@ -1,8 +1,9 @@
-//! `scripts/bench registry`: a first start on a long history, against the raw verification of the signatures in it.
+//! `scripts/bench registry`: a first start on a long history, against the raw verification of the signatures
+//! in it.
 //!
-//! The registrations lie on disk. An execution client in this process answers with them over HTTP; a node reads them, holds each block against its
-//! header, verifies, applies and commits them. The raw rate is that of the batch verification alone, of points that are read
-//! already, on as many threads.
+//! The registrations lie on disk. An execution client in this process answers with them over HTTP; a node
+//! reads them, holds each block against its header, verifies, applies and commits them. The raw rate is that
+//! of the batch verification alone, of points that are read already, on as many threads.
 
 pub mod chain;
 pub mod client;
@@ -27,7 +28,8 @@ use self::corpus::Registration;
 use self::node::Node;
 use super::support::count_argument;
 
-/// Enough for a steady rate, and a third of the main network's validators; `scripts/bench wide first-start` reads them all.
+/// Enough for a steady rate, and a third of the main network's validators; `scripts/bench wide first-start`
+/// reads them all.
 const REGISTRATIONS: usize = 45_000;
 /// Registrations in a block.
 const IN_A_BLOCK: u64 = 5;

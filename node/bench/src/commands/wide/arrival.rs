@@ -103,7 +103,8 @@ impl Guest {
     }
 }
 
-/// Different committees of operator 1 and three of these. The first are on a subnet each, as far as the fork lets operator 1 reach them.
+/// Different committees of operator 1 and three of these. The first are on a subnet each, as far as the fork
+/// lets operator 1 reach them.
 fn committees(fellows: std::ops::RangeInclusive<u64>, fork: SsvFork) -> Vec<Vec<u64>> {
     let (mut rng, mut topics, mut taken, mut all) =
         (ChaCha20Rng::seed_from_u64(4), BTreeSet::new(), BTreeSet::new(), Vec::new());

@@ -1,4 +1,5 @@
-//! `wide committees` and `wide large`: operator 1 in hundreds of committees, whose other members are real nodes. Nobody else is heard.
+//! `wide committees` and `wide large`: operator 1 in hundreds of committees, whose other members are real
+//! nodes. Nobody else is heard.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -24,7 +25,8 @@ const NODES: u8 = 15;
 const SLOTS: u64 = 12;
 /// Of the committees of `large`, in turn. As on the main network, most are small.
 const SIZES: [usize; 10] = [4, 4, 7, 4, 10, 4, 4, 7, 4, 13];
-/// Of the other nodes in `large`. They stand for other machines, and together have several times the work of operator 1.
+/// Of the other nodes in `large`. They stand for other machines, and together have several times the work of
+/// operator 1.
 const NICENESS: u8 = 10;
 
 fn cast(committees: &[Vec<u64>], niceness: u8, warm_up: u64, out: &mut impl Write) -> Result<Cast> {

@@ -1,4 +1,5 @@
-//! `wide first-start`: the memory of operator 1 from an empty data folder until the main network's registry is read and proven.
+//! `wide first-start`: the memory of operator 1 from an empty data folder until the main network's registry
+//! is read and proven.
 
 use std::io::Write;
 use std::time::Duration;

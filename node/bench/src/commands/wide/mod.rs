@@ -1,9 +1,12 @@
-//! `scripts/bench wide`: operator 1 as on the main network, with a large registry, many subnets and peers, and many committees.
+//! `scripts/bench wide`: operator 1 as on the main network, with a large registry, many subnets and peers,
+//! and many committees.
 //!
-//! It is a process of this build, and so are the other members of its committees. The chains and all strangers are scripted and in this process. Only
-//! operator 1 is measured, by what the system knows of its process and by what reaches the beacon node and the peers.
+//! It is a process of this build, and so are the other members of its committees. The chains and all
+//! strangers are scripted and in this process. Only operator 1 is measured, by what the system knows of its
+//! process and by what reaches the beacon node and the peers.
 
 mod arrival;
+mod baseline;
 mod committees;
 mod crowd;
 mod first_start;

@@ -3,11 +3,12 @@
 use std::num::NonZero;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use types::SsvFork;
 
 const USAGE: &str = "usage: scripts/bench wide [relay | first-start | committees | large | strangers | scale]... [--boole] [--slots N] [--quiet N] \
-    [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--folder FOLDER]";
+    [--warm-up N] [--slot-seconds N] [--validators N] [--strangers N] [--subnets N] [--peers N] [--program CAPSTAN] [--against CAPSTAN] \
+    [--folder FOLDER]";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
@@ -36,6 +37,7 @@ impl Part {
 }
 
 /// Where a number is `None`, each part has its own.
+#[derive(Clone)]
 pub struct Options {
     pub parts: Vec<Part>,
     pub fork: SsvFork,
@@ -55,6 +57,8 @@ pub struct Options {
     pub peers: usize,
     /// Instead of the `capstan` of this build.
     pub program: Option<PathBuf>,
+    /// The program that `relay` measures first, as its baseline.
+    pub against: Option<PathBuf>,
     /// Where the nodes' folders, with their logs, are made and left.
     pub folder: Option<PathBuf>,
 }
@@ -73,6 +77,7 @@ impl Options {
             subnets: 88,
             peers: 60,
             program: None,
+            against: None,
             folder: None,
         };
         while let Some(name) = arguments.next() {
@@ -92,6 +97,7 @@ impl Options {
                 "--subnets" => options.subnets = count()?,
                 "--peers" => options.peers = count()?,
                 "--program" => options.program = Some(std::path::absolute(value()?)?),
+                "--against" => options.against = Some(std::path::absolute(value()?)?),
                 "--folder" => options.folder = Some(std::path::absolute(value()?)?),
                 other => match Part::ALL.into_iter().find(|part| part.name() == other) {
                     Some(part) => options.parts.push(part),
@@ -102,6 +108,7 @@ impl Options {
         if options.parts.is_empty() {
             options.parts = Part::ALL.into();
         }
+        ensure!(options.against.is_none() || options.parts.contains(&Part::Relay), "--against is for relay");
         Ok(options)
     }
 }
@@ -123,7 +130,7 @@ mod tests {
 
     #[test]
     fn what_would_measure_nothing_is_refused() {
-        for line in ["relay --slots 0", "relay --quiet", "rely", "--peers many"] {
+        for line in ["relay --slots 0", "relay --quiet", "rely", "--peers many", "large --against capstan"] {
             assert!(read(line).is_err(), "{line}");
         }
     }

@@ -31,7 +31,8 @@ pub fn topic(fork: SsvFork, members: &[u64]) -> Topic {
     Topic { fork, subnet: SubnetId::of(fork, &ids) }
 }
 
-/// The committee of each validator: `count` different ones, with these sizes in turn, of operator 1 and others of the first `operators`. The same each time.
+/// The committee of each validator: `count` different ones, with these sizes in turn, of operator 1 and
+/// others of the first `operators`. The same each time.
 pub fn committees(validators: usize, count: usize, sizes: &[usize], operators: u64) -> Result<Vec<Vec<u64>>> {
     let (mut rng, mut all) = (ChaCha20Rng::seed_from_u64(1), BTreeSet::new());
     for size in sizes.iter().cycle().take(count) {
@@ -45,8 +46,9 @@ pub fn committees(validators: usize, count: usize, sizes: &[usize], operators: u
 
 /// One committee of four with so many validators, and the topics that its operator 1 is on.
 ///
-/// For every further subnet it has a committee with strangers, whose one validator the beacon chain does not know. So it relays as an operator with many
-/// committees does, and what that costs is not mixed with their duties.
+/// For every further subnet it has a committee with strangers, whose one validator the beacon chain does not
+/// know. So it relays as an operator with many committees does, and what that costs is not mixed with their
+/// duties.
 pub fn on_subnets(
     validators: usize,
     subnets: usize,

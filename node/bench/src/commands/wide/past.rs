@@ -1,4 +1,5 @@
-//! What the contract said of strangers: as logs for a first start, or as the registry of a node that has read them.
+//! What the contract said of strangers: as logs for a first start, or as the registry of a node that has read
+//! them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +20,8 @@ use crate::commands::registry::corpus::{self, PER_OWNER};
 
 /// The block of the contract's deployment, and the last that a written registry has.
 const FIRST_BLOCK: u64 = 1;
-/// Blocks over which strangers register. That is denser than on the main network, so that a reading by blocks takes more at once.
+/// Blocks over which strangers register. That is denser than on the main network, so that a reading by blocks
+/// takes more at once.
 const REGISTERING: usize = 26_000;
 /// Bytes of a share in a registration: its key and its ciphertext.
 const SHARE: usize = 48 + 256;
@@ -59,8 +61,9 @@ impl Past {
         Ok(past)
     }
 
-    /// With `count` validators that operator 1 has in its registry from the start. The rows are written directly, once, and kept: to verify their
-    /// registrations would take minutes, and with ten times the main network's a third of an hour.
+    /// With `count` validators that operator 1 has in its registry from the start. The rows are written
+    /// directly, once, and kept: to verify their registrations would take minutes, and with ten times the
+    /// main network's a third of an hour.
     pub fn read_already(strangers: &Strangers, count: usize) -> Result<Self> {
         let validators: Vec<_> = (0..count).map(Strangers::key_of).collect();
         let data = cache::folder()?.join(format!("registry-{count}-{}", fingerprint(strangers)));
@@ -121,7 +124,8 @@ fn write_registry(db: &RegistryDb, strangers: &Strangers, validators: &[PublicKe
     Ok(())
 }
 
-/// Copies a folder with all below it, and waits until that is on the disk: otherwise it would be written while votes wait for the disk.
+/// Copies a folder with all below it, and waits until that is on the disk: otherwise it would be written
+/// while votes wait for the disk.
 pub fn copy(from: &Path, to: &Path) -> Result<()> {
     fs::create_dir_all(to)?;
     fs::set_permissions(to, fs::metadata(from)?.permissions())?;

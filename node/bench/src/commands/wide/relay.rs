@@ -1,4 +1,5 @@
-//! `wide relay`: what the main network's gossip costs operator 1, and what it does to its votes. Quiet slots come first, then loud ones.
+//! `wide relay`: what the main network's gossip costs operator 1, and what it does to its votes. Quiet slots
+//! come first, then loud ones.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -14,18 +15,21 @@ use serde_json::Value;
 use types::Slot;
 use types::rules::NetworkRules;
 
+use super::baseline::{self, Cost};
 use super::crowd::{Crowd, Report, Setting};
 use super::options::Options;
 use super::own;
 use super::past::Past;
 use super::slots::{MIB, Row, Slots, Watch};
 use super::stage::{Cast, FIRST_SLOT, FIRST_VOTES, LOOK, Stage};
+use crate::commands::committee::beacon_chain::SECONDS_PER_SLOT;
 use crate::commands::committee::cryptography;
 use crate::commands::committee::node::network_text;
 
 const QUIET: u64 = 12;
 const LOUD: u64 = 74;
-/// Loud slots after which a node forgets as much as it learns: validation remembers two epochs and four slots.
+/// Loud slots after which a node forgets as much as it learns: validation remembers two epochs and four
+/// slots.
 const FILLING: usize = 68;
 /// The fewest slots after those by which memory is called flat.
 const FULL: usize = 6;
@@ -65,6 +69,8 @@ pub struct Measured {
     pub quiet: Slots,
     pub loud: Slots,
     pub gossip: Gossip,
+    /// One for each loud slot.
+    pub reports: Vec<Report>,
     /// Messages of the loud slots that operator 1 dropped, or refused for a reason that no quiet slot had.
     pub not_accepted: u64,
 }
@@ -72,6 +78,7 @@ pub struct Measured {
 pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     let (quiet, loud) = (options.quiet.unwrap_or(QUIET), options.slots.unwrap_or(LOUD));
     let size = Size { strangers: options.strangers, times: 1, quiet, loud, warm_up: 4 };
+    let baseline = baseline::measure(size, options, out)?;
     let measured = measure(size, options, out)?;
     // The nodes have ended, so nothing disturbs this.
     let check = cryptography::of_an_rsa_check()?.as_secs_f64() * 1e3;
@@ -89,7 +96,10 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     if !measured.quiet.0.iter().chain(&measured.loud.0).any(Row::begins_an_epoch) {
         writeln!(out, "no epoch began in these slots")?;
     }
-    Ok(measured.judge(check))
+    writeln!(out, "in all loud slots: {}", Cost::of(&measured, measured.reports.len()))?;
+    let mut judged = measured.judge(check);
+    judged.extend(baseline::judge(&measured, baseline.as_ref(), out)?);
+    Ok(judged)
 }
 
 pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Measured> {
@@ -111,7 +121,8 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
     let measured = tokio::runtime::Runtime::new()?.block_on(async {
         let stage = Stage::start(cast, options, out).await?;
         stage.ready(out).await?;
-        // A new node listens for a duplicate instance of itself under another peer id, for up to three slots. Those would overfill the own committee's mesh.
+        // A new node listens for a duplicate instance of itself under another peer id, for up to three slots.
+        // Those would overfill the own committee's mesh.
         stage.world.until(FIRST_VOTES).await?;
         tokio::time::sleep(LOOK).await;
         let (node, port) = (stage.node.peer_id.parse()?, stage.node.port());
@@ -128,16 +139,18 @@ pub fn measure(size: Size, options: &Options, out: &mut impl Write) -> Result<Me
         let loud = watch.slots(size.loud, out).await?;
         writeln!(out)?;
         let mut gossip = Gossip::default();
+        let mut reports = Vec::new();
         for play in plays {
             let report = play.await?;
             writeln!(out, "{report}")?;
             gossip.add(&report);
+            reports.push(report);
         }
         ensure!(gossip.messages > 0, "the strangers said nothing");
         let (in_quiet, in_loud) =
             (when_quiet.since(&at_first), turned_away(&stage).await?.since(&when_quiet));
         writeln!(out, "\nin quiet slots {in_quiet}\nin loud slots {in_loud}")?;
-        Ok(Measured { quiet, loud, gossip, not_accepted: in_loud.of_strangers(&in_quiet) })
+        Ok(Measured { quiet, loud, gossip, reports, not_accepted: in_loud.of_strangers(&in_quiet) })
     })?;
     measured.quiet.summarise("quiet", out)?;
     measured.loud.summarise("loud", out)?;
@@ -164,7 +177,8 @@ impl Gossip {
 }
 
 impl Measured {
-    /// Over all loud slots, beyond what as many quiet ones take. The median of those leaves out what is left of the start.
+    /// Over all loud slots, beyond what as many quiet ones take. The median of those leaves out what is left
+    /// of the start.
     fn for_gossip(&self, of: fn(&Row) -> f64) -> f64 {
         (self.loud.mean(of) - self.quiet.percentile(50, of)) * self.loud.count()
     }
@@ -195,7 +209,8 @@ impl Measured {
         Some((last.memory - filled.memory) / number(later.len()))
     }
 
-    /// The busiest slot against the median of its kind. Quiet slots count if an epoch began in them: it shows more there.
+    /// The busiest slot against the median of its kind. Quiet slots count if an epoch began in them: it shows
+    /// more there.
     fn busiest(&self) -> f64 {
         let of = |slots: &Slots| {
             slots.percentile(100, |row| row.processor) / slots.percentile(50, |row| row.processor)
@@ -217,7 +232,7 @@ impl Measured {
             goals::RELAY_VOTES_MISSING.judge_count(self.votes_missing()),
             goals::RELAY_NOT_ACCEPTED.judge_count(self.not_accepted),
             goals::RELAY_MISSED.judge_count(missed),
-            goals::RELAY_BEHIND.judge(behind.as_secs_f64() * 1e3),
+            goals::RELAY_BEHIND.judge(behind.as_secs_f64() / number(SECONDS_PER_SLOT)),
             goals::RELAY_MEMORY.judge(self.peak()),
             goals::RELAY_BUSIEST.judge(self.busiest()),
         ];
@@ -252,7 +267,8 @@ impl TurnedAway {
         }
     }
 
-    /// Without what the own committee is refused for when nobody else speaks. A stranger's message that hides among those is missed by the peers.
+    /// Without what the own committee is refused for when nobody else speaks. A stranger's message that hides
+    /// among those is missed by the peers.
     fn of_strangers(&self, quiet: &Self) -> u64 {
         let refused = self.refused.iter().filter(|(reason, _)| !quiet.refused.contains_key(*reason));
         refused.chain(&self.dropped).map(|(_, count)| count).sum()
@@ -292,7 +308,7 @@ mod tests {
                 seats_in_mesh: 8,
                 behind: Duration::from_secs(1),
             },
-            not_accepted: 0,
+            ..Measured::default()
         }
     }
 

@@ -59,7 +59,8 @@ impl Sample {
         Ok(sample)
     }
 
-    /// What its threads did since an earlier sample, by their names without numbers. One that has ended meanwhile is missing.
+    /// What its threads did since an earlier sample, by their names without numbers. One that has ended
+    /// meanwhile is missing.
     pub fn threads_since(&self, earlier: &Self) -> Vec<(String, Times)> {
         let since = |(id, thread): (&String, &Thread)| {
             let before = earlier.threads.get(id).map(|thread| thread.times).unwrap_or_default();

@@ -50,7 +50,7 @@ mod tests {
             quiet: Slots(vec![Row { delays: vec![40.0], ..Row::default() }]),
             loud: Slots(vec![Row { processor, peak, delays: vec![delay], missing: lost, ..Row::default() }]),
             gossip: Gossip { messages, missed: lost, ..Gossip::default() },
-            not_accepted: 0,
+            ..Measured::default()
         }
     }
 

@@ -20,7 +20,8 @@ use crate::commands::registry::chain::{Chain, Shape};
 use crate::commands::registry::client::{self, Pace};
 use crate::commands::support::unix_seconds;
 
-/// The first slot with votes: new shares sign from the next epoch on. It is not measured, as all is done for the first time in it.
+/// The first slot with votes: new shares sign from the next epoch on. It is not measured, as all is done for
+/// the first time in it.
 pub const FIRST_VOTES: Slot = Slot(1_001 * SLOTS_PER_EPOCH);
 /// The first slot that is measured.
 pub const FIRST_SLOT: Slot = Slot(FIRST_VOTES.0 + 1);
@@ -47,7 +48,8 @@ pub struct Cast {
 pub struct Stage {
     pub world: Arc<World>,
     pub execution: Arc<Chain>,
-    /// Validators whose votes are measured: the first of the beacon chain's own, without those that come later.
+    /// Validators whose votes are measured: the first of the beacon chain's own, without those that come
+    /// later.
     pub watched: u64,
     /// Operator 1.
     pub node: Node,
@@ -135,8 +137,9 @@ impl Stage {
         reaches(&status["validators"]["known"], self.registered)
     }
 
-    /// Waits until every node is ready and operator 1 is connected to all. That must be before the first votes: a node that arms its shares
-    /// later is silent for an epoch, and the others lose the rounds that it leads.
+    /// Waits until every node is ready and operator 1 is connected to all. That must be before the first
+    /// votes: a node that arms its shares later is silent for an epoch, and the others lose the rounds that
+    /// it leads.
     pub async fn ready(&self, out: &mut impl Write) -> Result<()> {
         loop {
             let status = self.status().await?.unwrap_or_default();
@@ -182,12 +185,35 @@ impl Stage {
     }
 }
 
-/// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else may be in its way.
+/// A new node sits out the epoch of the warm-up, and says so once it has looked at its duties. Nothing else
+/// may be in its way.
 fn is_ready(status: &Value) -> bool {
-    let sits_out = |code: &Value| code == health::Code::SittingOut.name();
-    status["not_ready_codes"].as_array().is_some_and(|codes| codes.iter().all(sits_out))
+    if let Some(codes) = status["not_ready_codes"].as_array() {
+        return codes.iter().all(|code| code == health::Code::SittingOut.name());
+    }
+    // The baseline of `relay` reports its reasons only as sentences.
+    let sits_out =
+        |why: &Value| why.as_str().is_some_and(|why| why.starts_with("the shares were reactivated"));
+    status["not_ready_because"].as_array().is_some_and(|reasons| reasons.iter().all(sits_out))
 }
 
 fn reaches(count: &Value, least: usize) -> bool {
     count.as_u64() >= u64::try_from(least).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_node_may_only_sit_out_whether_or_not_it_reports_codes() {
+        let sits_out = "the shares were reactivated and attest from the next epoch";
+        assert!(is_ready(&json!({"not_ready_codes": ["sitting_out"]})));
+        assert!(is_ready(&json!({"not_ready_because": [sits_out]})));
+        assert!(!is_ready(&json!({"not_ready_codes": ["disk_full"], "not_ready_because": [sits_out]})));
+        assert!(!is_ready(&json!({"not_ready_because": [sits_out, "no peers"]})));
+        assert!(!is_ready(&Value::Null));
+    }
 }

@@ -1,6 +1,8 @@
-//! `wide strangers`: 500 committees of strangers arrive, by contract events, at an operator with 1,000 validators.
+//! `wide strangers`: 500 committees of strangers arrive, by contract events, at an operator with 1,000
+//! validators.
 //!
-//! A new validator waits for the end of the next epoch, so the run spans three epochs. Its slots are short unless the command line says otherwise.
+//! A new validator waits for the end of the next epoch, so the run spans three epochs. Its slots are short
+//! unless the command line says otherwise.
 
 use std::io::Write;
 
@@ -72,7 +74,8 @@ pub fn run(options: &Options, out: &mut impl Write) -> Result<Vec<Judged>> {
     Ok(measured.judge())
 }
 
-/// Prints what operator 1 says of the strangers; returns how many obstacles it names. Fails unless they have really come.
+/// Prints what operator 1 says of the strangers; returns how many obstacles it names. Fails unless they have
+/// really come.
 async fn describe(stage: &Stage, out: &mut impl Write) -> Result<usize> {
     let status = stage.status().await?.context("operator 1 does not tell its status")?;
     let obstacles = status["not_ready_because"].as_array().context("a status without its obstacles")?;

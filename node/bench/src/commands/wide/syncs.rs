@@ -1,4 +1,5 @@
-//! Counts the calls with which a process makes a file durable. The kernel counts them for `perf`: a tracer would slow the process down.
+//! Counts the calls with which a process makes a file durable. The kernel counts them for `perf`: a tracer
+//! would slow the process down.
 
 use std::process::{Child, Command, Stdio};
 

@@ -1,4 +1,5 @@
-//! A peer's connection to the node: TCP, noise and yamux from libp2p, and the choice of a stream's protocol by hand.
+//! A peer's connection to the node: TCP, noise and yamux from libp2p, and the choice of a stream's protocol
+//! by hand.
 
 use std::io;
 use std::pin::Pin;
@@ -70,8 +71,8 @@ async fn read_line(stream: &mut SubstreamBox) -> Result<String> {
 
 /// A socket that writes when it is next read from, which yamux does as soon as it has nothing more to send.
 ///
-/// Frames that are ready together so share a system call, which would otherwise be most of a peer's work. The node gets the same bytes: a
-/// frame of yamux in a frame of noise for each RPC, as from a Go node.
+/// Frames that are ready together so share a system call, which would otherwise be most of a peer's work. The
+/// node gets the same bytes: a frame of yamux in a frame of noise for each RPC, as from a Go node.
 struct Gathering {
     socket: TcpStream,
     waiting: Vec<u8>,

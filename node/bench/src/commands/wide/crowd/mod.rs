@@ -1,12 +1,13 @@
 //! The node's peers, which bring it the gossip of strangers and note what it sends on.
 //!
-//! Eight sit on each topic, all in the node's mesh. Four of them bring each message, 0, 10, 35 and 80 ms after it is due, even if the node has
-//! sent it to them meanwhile: on a real line such copies cross. Like Go nodes they write each message as an RPC of its own, say IDONTWANT
-//! of messages from 1,024 bytes on, and honour the node's. Unlike on a real line, that reaches them at once; and since nobody is on a
-//! topic outside its mesh, the node announces nothing (IHAVE).
+//! Eight sit on each topic, all in the node's mesh. Four of them bring each message, 0, 10, 35 and 80 ms
+//! after it is due, even if the node has sent it to them meanwhile: on a real line such copies cross. Like Go
+//! nodes they write each message as an RPC of its own, say IDONTWANT of messages from 1,024 bytes on, and
+//! honour the node's. Unlike on a real line, that reaches them at once; and since nobody is on a topic
+//! outside its mesh, the node announces nothing (IHAVE).
 //!
-//! They share the node's cores, so they do as little as they can: one thread of lower priority, and no gossip router, neither the node's nor
-//! a library's.
+//! They share the node's cores, so they do as little as they can: one thread of lower priority, and no gossip
+//! router, neither the node's nor a library's.
 
 mod line;
 mod peer;
@@ -33,7 +34,8 @@ use peer::{Cue, Peer};
 use script::SEATS;
 use tally::{Play, Tally};
 
-/// Beside one busy thread of the node the peers get a quarter of a core. With less they would flatten the bursts.
+/// Beside one busy thread of the node the peers get a quarter of a core. With less they would flatten the
+/// bursts.
 const NICER: i32 = 5;
 /// Slots that may wait to be played.
 const CUES: usize = 1_024;
@@ -115,7 +117,8 @@ impl Crowd {
         Ok(Self { setting, shared, cues, _stop: stop })
     }
 
-    /// Plays the slot that begins at `start`, whether or not the report is awaited. Slots are played in the order of the calls.
+    /// Plays the slot that begins at `start`, whether or not the report is awaited. Slots are played in the
+    /// order of the calls.
     pub fn play(
         &self,
         script: Script,

@@ -55,7 +55,9 @@ impl Play {
 
     pub fn report(self) -> Report {
         let messages = &self.script.messages;
+        let hold_times = self.proofs.iter().chain(&self.others);
         Report {
+            hold_times_ms: hold_times.map(|time| time.as_secs_f64() * 1e3).collect(),
             messages: messages.len(),
             signatures: messages.iter().map(|message| message.signatures).sum(),
             bytes: messages.iter().map(|message| message.rpc.len()).sum(),
@@ -86,7 +88,8 @@ impl Tally {
         Self { peers, places, tables, plays: BTreeMap::new(), by_id: HashMap::new(), failure: None }
     }
 
-    /// Counts a peer as in the mesh of its topics, if the node has told it that it is on all of them: it would pass over an earlier GRAFT.
+    /// Counts a peer as in the mesh of its topics, if the node has told it that it is on all of them: it
+    /// would pass over an earlier GRAFT.
     pub fn graft(&mut self, peer: usize) -> bool {
         let seats = (0..).map(|topic| seat_of(peer, self.peers, topic));
         let is_told = self.tables.iter().zip(seats.clone()).all(|(table, seat)| table.told & seat == seat);
@@ -130,7 +133,8 @@ impl Tally {
         true
     }
 
-    /// Notes what the node said to a peer. What is about other messages or topics than the crowd's is passed over.
+    /// Notes what the node said to a peer. What is about other messages or topics than the crowd's is passed
+    /// over.
     pub fn hear(&mut self, peer: usize, heard: &Heard<'_>, now: Instant) -> Option<()> {
         let peers = self.peers;
         match *heard {
@@ -233,6 +237,7 @@ mod tests {
             assert_eq!((report.missed, report.copies_got, report.seats_in_mesh), expected);
             assert_eq!((report.proofs.median, report.others.median), (delay, Duration::ZERO));
             assert_eq!(report.behind, 2 * delay);
+            assert_eq!(report.hold_times_ms.len(), report.copies_got);
         }
     }
 

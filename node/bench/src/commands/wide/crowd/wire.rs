@@ -1,4 +1,5 @@
-//! The RPCs of gossipsub 1.2 as bytes, as far as the crowd writes and reads them. Source: `pb/rpc.proto` of go-libp2p-pubsub.
+//! The RPCs of gossipsub 1.2 as bytes, as far as the crowd writes and reads them. Source: `pb/rpc.proto` of
+//! go-libp2p-pubsub.
 
 use anyhow::{Context, Result, bail};
 
@@ -67,7 +68,8 @@ pub fn take_frame<'a>(bytes: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(frame)
 }
 
-/// Calls `each` with the number and the bytes of every field; a field that is a number has the bytes of its varint.
+/// Calls `each` with the number and the bytes of every field; a field that is a number has the bytes of its
+/// varint.
 fn fields<'a>(mut bytes: &'a [u8], mut each: impl FnMut(u64, &'a [u8]) -> Result<()>) -> Result<()> {
     while !bytes.is_empty() {
         let key = take_varint(&mut bytes).context("a field without a key")?;
@@ -92,7 +94,8 @@ fn first_fields(bytes: &[u8]) -> Result<[&[u8]; 3]> {
     Ok(found)
 }
 
-/// A part of the node's RPC. Announcements and requests (IHAVE, IWANT) are passed over: who is in the mesh needs neither.
+/// A part of the node's RPC. Announcements and requests (IHAVE, IWANT) are passed over: who is in the mesh
+/// needs neither.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Heard<'a> {
     Subscription {
