@@ -9,7 +9,6 @@ use vault::{Awaited, Stopwatch};
 use super::promise::run;
 use super::*;
 use crate::committee::aggregates::WantedAggregates;
-use crate::ledger::scope::Scope;
 use crate::safety::lag::Lag;
 use crate::safety::results::Results;
 
@@ -42,10 +41,6 @@ async fn heard(others: usize) -> World {
 
 fn record(world: &World) -> journal::DutyRecord {
     world.context.ledger.of_slot(world.slot).unwrap().remove(0)
-}
-
-fn scope(world: &World) -> Scope {
-    Scope { slot: world.slot, committee: id(), role: RunnerRole::Committee, validator: None }
 }
 
 #[tokio::test(flavor = "multi_thread")]
