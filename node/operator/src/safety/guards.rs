@@ -194,7 +194,7 @@ impl Monitors {
         self.guards.clock.store(Arc::new(state));
         match before.alarm_change(state) {
             Some(AlarmChange::Raised) => {
-                state.problem().iter().for_each(|offset| tracing::error!("{offset}"))
+                state.problem().iter().for_each(|offset| tracing::error!("{offset}"));
             }
             Some(AlarmChange::Cleared) => {
                 tracing::info!(ahead_millis = ?state.ahead_millis, "this machine's clock is correct again");

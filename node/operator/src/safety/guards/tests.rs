@@ -116,7 +116,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
 fn blocks_that_pay_a_stranger_are_counted() {
     let guards = Guards::default();
     (0..2).for_each(|slot| {
-        guards.note_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9))
+        guards.note_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9));
     });
     assert_eq!(guards.wrong_recipient_blocks(), 2);
 }
