@@ -59,14 +59,14 @@ fn view(own: Own, rng: &mut Rng) -> Option<LocalAttestationData> {
     let checkpoint = |epoch| Checkpoint { epoch: Epoch(epoch), root: Root::repeat_byte(own.head) };
     let mut vote =
         BeaconVote { block_root: Root::repeat_byte(own.head), source: checkpoint(4), target: checkpoint(5) };
-    let mut mark = Watermark { source: Epoch(3), target: Epoch(4) };
+    let mut watermark = Watermark { source: Epoch(3), target: Epoch(4) };
     match rng.below(50) {
         0 => return None,
         1 => vote.target.epoch = Epoch(6),
-        2 => mark.target = Epoch(5),
+        2 => watermark.target = Epoch(5),
         _ => {}
     }
-    Some(LocalAttestationData::with_all_watermarks(vote, vec![mark]))
+    Some(LocalAttestationData::with_all_watermarks(vote, vec![watermark]))
 }
 
 fn root_of(object: &SigningObject) -> Root {
