@@ -9,3 +9,4 @@ mod features;
 mod handbook;
 mod references;
 mod rooms;
+mod words;

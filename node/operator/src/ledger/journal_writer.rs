@@ -3,7 +3,7 @@
 //! A committee's duties end in quick succession, so changes are collected and written at fixed times in the
 //! slot ([`WRITE_AT_TWELFTHS`]): three commits per slot, however many committees there are.
 //!
-//! After a storage error the records are retried with the next write, because the next start would mark a
+//! After a storage error the records are retried with the next write, because the next start would flag a
 //! record that is still stored as running as failed. Records whose write fails because of a bug are dropped
 //! and counted, so that they do not block the others.
 //!

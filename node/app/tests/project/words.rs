@@ -1,0 +1,98 @@
+//! The comments and names of the signing path: within the width of the code, and in the terms of the field.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const CRATES: [&str; 4] = ["vault", "duty", "qbft", "operator"];
+
+/// Words that are not used any more, each with what to write instead.
+const RETIRED: [(&str, &str); 5] = [
+    ("second copy", "duplicate instance"),
+    ("patience", "timeout or max wait, with its unit"),
+    ("mark", "watermark"),
+    ("marks", "watermarks"),
+    ("the reference", "the Go node, or ssv-spec"),
+];
+
+/// Released names: the setting `second_copy` with the field that holds it, and a stored table.
+const RELEASED: [&str; 4] =
+    ["safety.second_copy", "`second_copy`", "pub second_copy: bool", "HistoryTable::Marks"];
+
+/// "Mark" is retired as a noun only.
+const VERBS: [&str; 5] = ["mark_", "mark a ", "marks the ", "Marks the ", "Marks `"];
+
+fn sources(directory: &Path) -> Vec<PathBuf> {
+    let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    let paths = paths.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
+    paths.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
+}
+
+/// Lists the lines of [`CRATES`] for which `fault` returns something. It is also told whether the line
+/// belongs to an alias.
+fn faults(fault: impl Fn(&str, bool) -> Option<String>) -> Vec<String> {
+    let node = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let files: Vec<_> = CRATES.iter().flat_map(|name| sources(&node.join(name))).collect();
+    assert!(files.len() > 100, "only {} files were found", files.len());
+    let mut found = Vec::new();
+    for file in files {
+        let text = fs::read_to_string(&file).unwrap();
+        let mut is_alias = false;
+        for (number, line) in (1..).zip(text.lines()) {
+            // A renamed public item keeps its old name in a paragraph that starts with this comment.
+            is_alias = line.contains("/// Earlier name") || (is_alias && !line.is_empty());
+            found.extend(fault(line, is_alias).map(|why| format!("{}:{number}: {why}", file.display())));
+        }
+    }
+    found
+}
+
+/// The words of a line's names and comment, in lower case and between single spaces. String literals are left
+/// out, because messages and stored names are released.
+fn words(line: &str) -> String {
+    let (code, comment) = line.split_once("//").unwrap_or((line, ""));
+    let text = code.split('"').step_by(2).chain([comment]).collect::<Vec<_>>().join(" ");
+    let mut spaced = String::new();
+    for (before, letter) in std::iter::once(' ').chain(text.chars()).zip(text.chars()) {
+        if before.is_lowercase() && letter.is_uppercase() {
+            spaced.push(' ');
+        }
+        spaced.push(if letter.is_alphabetic() { letter.to_ascii_lowercase() } else { ' ' });
+    }
+    format!(" {} ", spaced.split_whitespace().collect::<Vec<_>>().join(" "))
+}
+
+fn retired_word(line: &str) -> Option<String> {
+    let words =
+        words(&RELEASED.iter().chain(&VERBS).fold(line.to_owned(), |line, name| line.replace(name, "")));
+    let (word, better) = RETIRED.iter().find(|(word, _)| words.contains(&format!(" {word} ")))?;
+    Some(format!("for \"{word}\", write {better}"))
+}
+
+#[test]
+fn comments_are_no_wider_than_the_code() {
+    let mut settings = include_str!("../../../../.rustfmt.toml").lines();
+    let width: usize = settings.find_map(|line| line.strip_prefix("max_width = ")).unwrap().parse().unwrap();
+    let found = faults(|line, _| {
+        let columns = line.chars().count();
+        (line.trim_start().starts_with("//") && columns > width).then(|| format!("{columns} columns"))
+    });
+    assert!(found.is_empty(), "comments wider than {width} columns: {found:#?}");
+}
+
+#[test]
+fn retired_words_stay_out_of_comments_and_names() {
+    let found = faults(|line, is_alias| retired_word(line).filter(|_| !is_alias));
+    assert!(found.is_empty(), "{found:#?}");
+}
+
+#[test]
+fn retired_words_are_found_in_every_spelling_but_not_inside_others() {
+    for line in ["struct SecondCopy;", "const VIEW_PATIENCE: u64 = 48;", "run(); // As in the reference."] {
+        assert!(retired_word(line).is_some(), "{line}");
+    }
+    for line in
+        ["let watermarks = 1;", "table(\"marks\")", "if safety.second_copy {", "state.mark_submitted(id)"]
+    {
+        assert_eq!(retired_word(line), None, "{line}");
+    }
+}
