@@ -115,3 +115,12 @@ impl dry_run::DryRun {
     /// Earlier name of [`Self::DECISION_TIMEOUT_SLOTS`].
     pub const PATIENCE_SLOTS: u64 = Self::DECISION_TIMEOUT_SLOTS;
 }
+
+#[doc(hidden)]
+impl Conductor {
+    /// Earlier name of [`Self::duplicate_instance`].
+    #[must_use]
+    pub fn second_copy(&self) -> tokio::sync::watch::Receiver<Option<DuplicateInstance>> {
+        self.duplicate_instance()
+    }
+}
