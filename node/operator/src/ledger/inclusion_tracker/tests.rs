@@ -362,7 +362,7 @@ fn signed() -> BlockRecord {
 
 fn decide(ledger: &Ledger, block: BlockRecord) {
     ledger.update_record(Slot(102), (VALIDATOR, BeaconRole::Proposer), |record| {
-        record.block = Some(block.into())
+        record.block = Some(block.into());
     });
 }
 
