@@ -6,37 +6,29 @@ use std::fmt;
 
 use crate::step::End;
 
-/// The phase in which a duty failed, in chronological order. Records, metrics and documents call it `room`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum DutyPhase {
-    /// The duty was scheduled, but its runner never started or was stopped early.
-    Schedule,
-    /// Too few valid pre-consensus partial signatures arrived.
-    PreConsensus,
-    /// Our beacon node did not supply the input value for consensus.
-    Beacon,
-    /// The committee did not decide, or decided a value that this operator must not sign.
-    Consensus,
-    /// Our partial signature was refused or withheld.
-    Vault,
-    /// Too few valid post-consensus partial signatures arrived.
-    PostConsensus,
-    /// The beacon nodes did not accept the signed object.
-    Submission,
+types::named_enum! {
+    /// The phase in which a duty failed, in chronological order. Records, metrics and documents call it
+    /// `room`.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum DutyPhase {
+        /// The duty was scheduled, but its runner never started or was stopped early.
+        Schedule => "schedule",
+        /// Too few valid pre-consensus partial signatures arrived.
+        PreConsensus => "pre_consensus",
+        /// Our beacon node did not supply the input value for consensus.
+        Beacon => "beacon",
+        /// The committee did not decide, or decided a value that this operator must not sign.
+        Consensus => "consensus",
+        /// Our partial signature was refused or withheld.
+        Vault => "vault",
+        /// Too few valid post-consensus partial signatures arrived.
+        PostConsensus => "post_consensus",
+        /// The beacon nodes did not accept the signed object.
+        Submission => "submission",
+    }
 }
 
 impl DutyPhase {
-    /// Every phase, in order.
-    pub const ALL: [Self; 7] = [
-        Self::Schedule,
-        Self::PreConsensus,
-        Self::Beacon,
-        Self::Consensus,
-        Self::Vault,
-        Self::PostConsensus,
-        Self::Submission,
-    ];
-
     /// Returns a human-readable description of the phase.
     #[must_use]
     pub const fn meaning(self) -> &'static str {
@@ -52,114 +44,73 @@ impl DutyPhase {
             Self::Submission => "the signed object is submitted to the beacon nodes",
         }
     }
+}
 
-    /// The name used in records, metrics and documentation.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Schedule => "schedule",
-            Self::PreConsensus => "pre_consensus",
-            Self::Beacon => "beacon",
-            Self::Consensus => "consensus",
-            Self::Vault => "vault",
-            Self::PostConsensus => "post_consensus",
-            Self::Submission => "submission",
-        }
+types::named_enum! {
+    /// Why a duty failed.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum FailureReason {
+        /// The node stopped, or was too busy, before the duty started.
+        NeverStarted => "never_started",
+        /// The node was stopped or killed while the duty was running.
+        NodeStopped => "node_stopped",
+        /// The committee left the registry while the duty was running.
+        CommitteeLeft => "committee_left",
+        /// The validator was removed, or its exit was requested again, while the duty to exit was running.
+        ExitCancelled => "exit_cancelled",
+        /// Less than a quorum of partial signatures arrived before consensus, such as for a selection proof
+        /// or the RANDAO reveal.
+        PreSignaturesMissing => "pre_signatures_missing",
+        /// Enough operators signed, but not the same data. For a builder registration, the fee recipient, gas
+        /// limit or timestamp differs.
+        PreSignaturesDisagree => "pre_signatures_disagree",
+        /// A quorum of pre-consensus partial signatures arrived, but too many of them are invalid.
+        PreSignaturesInvalid => "pre_signatures_invalid",
+        /// No beacon node returned attestation data or payload attestation data in time.
+        NoAttestationData => "no_attestation_data",
+        /// No beacon node answered with a block, an aggregate or a contribution in time.
+        NoOwnValue => "no_own_value",
+        /// The value from our beacon node failed our QBFT value check: it is inconsistent, or conflicts with
+        /// our signing history.
+        OwnValueRefused => "own_value_refused",
+        /// No QBFT proposal was accepted before the duty expired.
+        NoProposal => "no_proposal",
+        /// A QBFT proposal was accepted, but the committee did not decide before the duty expired.
+        NotDecided => "not_decided",
+        /// The decided value fails our value check, so this operator does not sign it.
+        DecidedValueRefused => "decided_value_refused",
+        /// The decided value omits this validator, although it was selected to aggregate.
+        NotInDecidedValue => "not_in_decided_value",
+        /// The vault refused to sign: the message would be slashable, or the slashing protection database
+        /// could not be written.
+        SigningRefused => "signing_refused",
+        /// The remote signer refused to sign, or did not answer.
+        SignerFailed => "signer_failed",
+        /// Our signature was withheld: the validator was moved here from other operators, who may still be
+        /// signing on another branch of the chain.
+        HeldAfterMove => "held_after_move",
+        /// Our signature was withheld during the doppelganger check, because the validator may also be
+        /// running elsewhere.
+        Doppelganger => "doppelganger",
+        /// Our signature was withheld: our copy of the SSV registry is stale, so the validator may have moved
+        /// to other operators.
+        RegistryTooOld => "registry_too_old",
+        /// Our signature was withheld, because our beacon nodes have imported the head only optimistically.
+        HeadUnverified => "head_unverified",
+        /// Our signature was withheld, because a validator of the same owner was slashed.
+        SlashingBrake => "slashing_brake",
+        /// Less than a quorum of post-consensus partial signatures arrived.
+        PartialSignaturesMissing => "partial_signatures_missing",
+        /// A quorum of post-consensus partial signatures arrived, but too many of them are invalid.
+        PartialSignaturesInvalid => "partial_signatures_invalid",
+        /// Every beacon node refused the signed object.
+        SubmissionRefused => "submission_refused",
+        /// No beacon node answered the submission.
+        SubmissionUnanswered => "submission_unanswered",
     }
 }
 
-/// Why a duty failed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum FailureReason {
-    /// The node stopped, or was too busy, before the duty started.
-    NeverStarted,
-    /// The node was stopped or killed while the duty was running.
-    NodeStopped,
-    /// The committee left the registry while the duty was running.
-    CommitteeLeft,
-    /// The validator was removed, or its exit was requested again, while the duty to exit was running.
-    ExitCancelled,
-    /// Less than a quorum of partial signatures arrived before consensus, such as for a selection proof or
-    /// the RANDAO reveal.
-    PreSignaturesMissing,
-    /// Enough operators signed, but not the same data. For a builder registration, the fee recipient, gas
-    /// limit or timestamp differs.
-    PreSignaturesDisagree,
-    /// A quorum of pre-consensus partial signatures arrived, but too many of them are invalid.
-    PreSignaturesInvalid,
-    /// No beacon node returned attestation data or payload attestation data in time.
-    NoAttestationData,
-    /// No beacon node answered with a block, an aggregate or a contribution in time.
-    NoOwnValue,
-    /// The value from our beacon node failed our QBFT value check: it is inconsistent, or conflicts with our
-    /// signing history.
-    OwnValueRefused,
-    /// No QBFT proposal was accepted before the duty expired.
-    NoProposal,
-    /// A QBFT proposal was accepted, but the committee did not decide before the duty expired.
-    NotDecided,
-    /// The decided value fails our value check, so this operator does not sign it.
-    DecidedValueRefused,
-    /// The decided value omits this validator, although it was selected to aggregate.
-    NotInDecidedValue,
-    /// The vault refused to sign: the message would be slashable, or the slashing protection database could
-    /// not be written.
-    SigningRefused,
-    /// The remote signer refused to sign, or did not answer.
-    SignerFailed,
-    /// Our signature was withheld: the validator was moved here from other operators, who may still be
-    /// signing on another branch of the chain.
-    HeldAfterMove,
-    /// Our signature was withheld during the doppelganger check, because the validator may also be running
-    /// elsewhere.
-    Doppelganger,
-    /// Our signature was withheld: our copy of the SSV registry is stale, so the validator may have moved to
-    /// other operators.
-    RegistryTooOld,
-    /// Our signature was withheld, because our beacon nodes have imported the head only optimistically.
-    HeadUnverified,
-    /// Our signature was withheld, because a validator of the same owner was slashed.
-    SlashingBrake,
-    /// Less than a quorum of post-consensus partial signatures arrived.
-    PartialSignaturesMissing,
-    /// A quorum of post-consensus partial signatures arrived, but too many of them are invalid.
-    PartialSignaturesInvalid,
-    /// Every beacon node refused the signed object.
-    SubmissionRefused,
-    /// No beacon node answered the submission.
-    SubmissionUnanswered,
-}
-
 impl FailureReason {
-    /// All failure reasons, for generated documentation and tests.
-    pub const ALL: [Self; 25] = [
-        Self::NeverStarted,
-        Self::NodeStopped,
-        Self::CommitteeLeft,
-        Self::ExitCancelled,
-        Self::PreSignaturesMissing,
-        Self::PreSignaturesDisagree,
-        Self::PreSignaturesInvalid,
-        Self::NoAttestationData,
-        Self::NoOwnValue,
-        Self::OwnValueRefused,
-        Self::NoProposal,
-        Self::NotDecided,
-        Self::DecidedValueRefused,
-        Self::NotInDecidedValue,
-        Self::SigningRefused,
-        Self::SignerFailed,
-        Self::HeldAfterMove,
-        Self::Doppelganger,
-        Self::RegistryTooOld,
-        Self::HeadUnverified,
-        Self::SlashingBrake,
-        Self::PartialSignaturesMissing,
-        Self::PartialSignaturesInvalid,
-        Self::SubmissionRefused,
-        Self::SubmissionUnanswered,
-    ];
-
     /// Returns the phase in which a duty fails for this reason.
     #[must_use]
     pub const fn phase(self) -> DutyPhase {
@@ -193,38 +144,6 @@ impl FailureReason {
     pub const fn is_own(self) -> bool {
         matches!(self.phase(), DutyPhase::Beacon | DutyPhase::Vault | DutyPhase::Submission)
             || matches!(self, Self::NeverStarted | Self::OwnValueRefused | Self::DecidedValueRefused)
-    }
-
-    /// The name used in records, metrics and documentation.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::NeverStarted => "never_started",
-            Self::NodeStopped => "node_stopped",
-            Self::CommitteeLeft => "committee_left",
-            Self::ExitCancelled => "exit_cancelled",
-            Self::PreSignaturesMissing => "pre_signatures_missing",
-            Self::PreSignaturesDisagree => "pre_signatures_disagree",
-            Self::PreSignaturesInvalid => "pre_signatures_invalid",
-            Self::NoAttestationData => "no_attestation_data",
-            Self::NoOwnValue => "no_own_value",
-            Self::OwnValueRefused => "own_value_refused",
-            Self::NoProposal => "no_proposal",
-            Self::NotDecided => "not_decided",
-            Self::DecidedValueRefused => "decided_value_refused",
-            Self::NotInDecidedValue => "not_in_decided_value",
-            Self::SigningRefused => "signing_refused",
-            Self::SignerFailed => "signer_failed",
-            Self::HeldAfterMove => "held_after_move",
-            Self::Doppelganger => "doppelganger",
-            Self::RegistryTooOld => "registry_too_old",
-            Self::HeadUnverified => "head_unverified",
-            Self::SlashingBrake => "slashing_brake",
-            Self::PartialSignaturesMissing => "partial_signatures_missing",
-            Self::PartialSignaturesInvalid => "partial_signatures_invalid",
-            Self::SubmissionRefused => "submission_refused",
-            Self::SubmissionUnanswered => "submission_unanswered",
-        }
     }
 
     /// Returns a human-readable description of the failure.
@@ -370,12 +289,6 @@ impl FailureReason {
                 "Check that your beacon node is running and reachable. Add a fallback to beacon.urls for when it fails."
             }
         }
-    }
-
-    /// Parses a failure reason from the name used in records and metrics.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|reason| reason.name() == name)
     }
 }
 

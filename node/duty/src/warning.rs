@@ -3,62 +3,45 @@
 
 use std::fmt;
 
-/// Something that went wrong with a duty, whatever its outcome.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Warning {
-    /// The signed object was not included in any block by the end of the following epoch.
-    NotIncluded,
-    /// The attestation was included, but not in the earliest possible block.
-    IncludedLate,
-    /// The attestation's head is not the canonical block at its slot.
-    WrongHead,
-    /// The attestation's target is not the canonical block at the start of its epoch.
-    WrongTarget,
-    /// The slot after a sync committee message has no block, so the message cannot be included.
-    NoNextBlock,
-    /// The block was proposed, and is not in the canonical chain.
-    NotCanonical,
-    /// Inclusion is unknown, because not every block that could include the duty was checked.
-    NotChecked,
-    /// After a reorg, the validator has a different assignment on the canonical chain.
-    Reassigned,
-    /// This node withheld its signature, because the validator's doppelganger check had not finished.
-    UnderObservation,
-    /// This node withheld its signature, because the validator was recently moved here from other operators,
-    /// who may still be signing.
-    AfterMove,
-    /// This node withheld its signature, because its copy of the SSV registry was stale.
-    RegistryLag,
-    /// This node withheld its signature, because a validator of the same owner was slashed.
-    Braked,
-    /// This node's clock differed from its beacon nodes' clocks when the duty started.
-    ClockOff,
-    /// Our beacon node built a block with another fee recipient than the owner has set.
-    OtherFeeRecipient,
-    /// One of our messages for this duty could not be published to any peer.
-    NotPublished,
+types::named_enum! {
+    /// Something that went wrong with a duty, whatever its outcome.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+    pub enum Warning {
+        /// The signed object was not included in any block by the end of the following epoch.
+        NotIncluded => "not_included",
+        /// The attestation was included, but not in the earliest possible block.
+        IncludedLate => "included_late",
+        /// The attestation's head is not the canonical block at its slot.
+        WrongHead => "wrong_head",
+        /// The attestation's target is not the canonical block at the start of its epoch.
+        WrongTarget => "wrong_target",
+        /// The slot after a sync committee message has no block, so the message cannot be included.
+        NoNextBlock => "no_next_block",
+        /// The block was proposed, and is not in the canonical chain.
+        NotCanonical => "not_canonical",
+        /// Inclusion is unknown, because not every block that could include the duty was checked.
+        NotChecked => "not_checked",
+        /// After a reorg, the validator has a different assignment on the canonical chain.
+        Reassigned => "reassigned",
+        /// This node withheld its signature, because the validator's doppelganger check had not finished.
+        UnderObservation => "under_observation",
+        /// This node withheld its signature, because the validator was recently moved here from other
+        /// operators, who may still be signing.
+        AfterMove => "after_move",
+        /// This node withheld its signature, because its copy of the SSV registry was stale.
+        RegistryLag => "registry_lag",
+        /// This node withheld its signature, because a validator of the same owner was slashed.
+        Braked => "braked",
+        /// This node's clock differed from its beacon nodes' clocks when the duty started.
+        ClockOff => "clock_off",
+        /// Our beacon node built a block with another fee recipient than the owner has set.
+        OtherFeeRecipient => "other_fee_recipient",
+        /// One of our messages for this duty could not be published to any peer.
+        NotPublished => "not_published",
+    }
 }
 
 impl Warning {
-    /// All warnings, for generated documentation and tests.
-    pub const ALL: [Self; 15] = [
-        Self::NotIncluded,
-        Self::IncludedLate,
-        Self::WrongHead,
-        Self::WrongTarget,
-        Self::NoNextBlock,
-        Self::NotCanonical,
-        Self::NotChecked,
-        Self::Reassigned,
-        Self::UnderObservation,
-        Self::AfterMove,
-        Self::RegistryLag,
-        Self::Braked,
-        Self::ClockOff,
-        Self::OtherFeeRecipient,
-        Self::NotPublished,
-    ];
-
     /// Returns `true` for warnings that come from checking inclusion on the chain afterwards, and `false` for
     /// those that this node raises while the duty runs.
     #[must_use]
@@ -79,28 +62,6 @@ impl Warning {
             | Self::ClockOff
             | Self::OtherFeeRecipient
             | Self::NotPublished => false,
-        }
-    }
-
-    /// The name used in records, metrics and documentation.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::NotIncluded => "not_included",
-            Self::IncludedLate => "included_late",
-            Self::WrongHead => "wrong_head",
-            Self::WrongTarget => "wrong_target",
-            Self::NoNextBlock => "no_next_block",
-            Self::NotCanonical => "not_canonical",
-            Self::NotChecked => "not_checked",
-            Self::Reassigned => "reassigned",
-            Self::UnderObservation => "under_observation",
-            Self::AfterMove => "after_move",
-            Self::RegistryLag => "registry_lag",
-            Self::Braked => "braked",
-            Self::ClockOff => "clock_off",
-            Self::OtherFeeRecipient => "other_fee_recipient",
-            Self::NotPublished => "not_published",
         }
     }
 
@@ -200,12 +161,6 @@ impl Warning {
                 "Check this node's peers in /v1/peers and that its ports are reachable. If it has peers, `capstan duty` shows whether it waited for its remote signer or its CPU; if not, a connection may be too slow for the traffic."
             }
         }
-    }
-
-    /// Parses a warning from the name used in records and metrics.
-    #[must_use]
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|warning| warning.name() == name)
     }
 }
 

@@ -3,51 +3,27 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The reason why a message or a piece of work was dropped.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DropReason {
-    /// The mailbox of the message's committee is full.
-    MailboxFull,
-    /// Too many messages are buffered for duties that have not been prepared yet.
-    TooManyEarly,
-    /// A running duty has buffered too many messages that it cannot process yet.
-    TooManyWaiting,
-    /// The peer that forwarded the message has too many messages waiting for validation.
-    PeerShareFull,
-    /// Too many gossip messages are waiting for validation.
-    IntakeFull,
-    /// A block was not checked for our duties: the inclusion tracker fell too far behind, or the beacon node
-    /// did not return the block.
-    BlockNotSeen,
-    /// Too many outgoing messages are waiting to be signed.
-    OutboxFull,
-    /// An outgoing message was still waiting to be signed when its round or duty ended.
-    OutboxLate,
-}
-
-impl DropReason {
-    const ALL: [Self; 8] = [
-        Self::MailboxFull,
-        Self::TooManyEarly,
-        Self::TooManyWaiting,
-        Self::PeerShareFull,
-        Self::IntakeFull,
-        Self::BlockNotSeen,
-        Self::OutboxFull,
-        Self::OutboxLate,
-    ];
-
-    const fn name(self) -> &'static str {
-        match self {
-            Self::MailboxFull => "mailbox_full",
-            Self::TooManyEarly => "too_many_early",
-            Self::TooManyWaiting => "too_many_waiting",
-            Self::PeerShareFull => "peer_share_full",
-            Self::IntakeFull => "intake_full",
-            Self::BlockNotSeen => "block_not_seen",
-            Self::OutboxFull => "outbox_full",
-            Self::OutboxLate => "outbox_late",
-        }
+types::named_enum! {
+    /// The reason why a message or a piece of work was dropped.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+    pub(crate) enum DropReason {
+        /// The mailbox of the message's committee is full.
+        MailboxFull => "mailbox_full",
+        /// Too many messages are buffered for duties that have not been prepared yet.
+        TooManyEarly => "too_many_early",
+        /// A running duty has buffered too many messages that it cannot process yet.
+        TooManyWaiting => "too_many_waiting",
+        /// The peer that forwarded the message has too many messages waiting for validation.
+        PeerShareFull => "peer_share_full",
+        /// Too many gossip messages are waiting for validation.
+        IntakeFull => "intake_full",
+        /// A block was not checked for our duties: the inclusion tracker fell too far behind, or the beacon
+        /// node did not return the block.
+        BlockNotSeen => "block_not_seen",
+        /// Too many outgoing messages are waiting to be signed.
+        OutboxFull => "outbox_full",
+        /// An outgoing message was still waiting to be signed when its round or duty ended.
+        OutboxLate => "outbox_late",
     }
 }
 

@@ -20,45 +20,22 @@ const REMOVED_KEPT: usize = 1024;
 /// Maximum number of validators that one update logs individually. The rest are only counted.
 const MAX_LOGGED_VALIDATORS: usize = 32;
 
-/// Whether this node performs duties for a validator, and if not, the broad reason.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Condition {
-    /// The validator is active, and this node performs its duties.
-    Ready,
-    /// This operator's share of the validator cannot sign.
-    ShareUnusable,
-    /// Its cluster is liquidated.
-    Liquidated,
-    /// The validator is not activated yet, or no beacon node has reported its status.
-    NotYetActive,
-    /// The validator is exiting or has exited the beacon chain.
-    Exiting,
-    /// The validator was recently removed from this operator.
-    Removed,
-}
-
-impl Condition {
-    /// Every one.
-    pub const ALL: [Self; 6] = [
-        Self::Ready,
-        Self::ShareUnusable,
-        Self::Liquidated,
-        Self::NotYetActive,
-        Self::Exiting,
-        Self::Removed,
-    ];
-
-    /// Returns the condition's name in API responses and metrics.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Ready => "ready",
-            Self::ShareUnusable => "share_unusable",
-            Self::Liquidated => "liquidated",
-            Self::NotYetActive => "not_yet_active",
-            Self::Exiting => "exiting",
-            Self::Removed => "removed",
-        }
+types::named_enum! {
+    /// Whether this node performs duties for a validator, and if not, the broad reason.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Condition {
+        /// The validator is active, and this node performs its duties.
+        Ready => "ready",
+        /// This operator's share of the validator cannot sign.
+        ShareUnusable => "share_unusable",
+        /// Its cluster is liquidated.
+        Liquidated => "liquidated",
+        /// The validator is not activated yet, or no beacon node has reported its status.
+        NotYetActive => "not_yet_active",
+        /// The validator is exiting or has exited the beacon chain.
+        Exiting => "exiting",
+        /// The validator was recently removed from this operator.
+        Removed => "removed",
     }
 }
 

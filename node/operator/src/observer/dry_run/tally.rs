@@ -13,35 +13,20 @@ use types::{Slot, ValidatorIndex};
 /// Maximum length of a stored example message.
 const MAX_DETAIL_CHARS: usize = 400;
 
-/// The outcome that a duty would have had if the dry run had signed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Outcome {
-    /// The duty would have been signed in time.
-    Done,
-    /// The duty would have been signed, but this node got the data only after a QBFT round had ended.
-    Late,
-    /// A value check or a safety guard would have prevented signing.
-    Refused,
-    /// The other operators performed the duty, but this node lacked data for it.
-    Missed,
-    /// No operator could have performed the duty, or it is skipped by design.
-    Excused,
-}
-
-impl Outcome {
-    /// All outcomes, the best first.
-    pub const ALL: [Self; 5] = [Self::Done, Self::Late, Self::Refused, Self::Missed, Self::Excused];
-
-    /// Returns the outcome's name in reports.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Done => "done",
-            Self::Late => "late",
-            Self::Refused => "refused",
-            Self::Missed => "missed",
-            Self::Excused => "excused",
-        }
+types::named_enum! {
+    /// The outcome that a duty would have had if the dry run had signed.
+    #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+    pub enum Outcome {
+        /// The duty would have been signed in time.
+        Done => "done",
+        /// The duty would have been signed, but this node got the data only after a QBFT round had ended.
+        Late => "late",
+        /// A value check or a safety guard would have prevented signing.
+        Refused => "refused",
+        /// The other operators performed the duty, but this node lacked data for it.
+        Missed => "missed",
+        /// No operator could have performed the duty, or it is skipped by design.
+        Excused => "excused",
     }
 }
 
