@@ -54,10 +54,11 @@ pub struct ExitArgs {
 /// Runs `validator remove`.
 ///
 /// # Errors
-/// As [`leave`]; the beacon node shows a validator that has not exited.
+/// Wrong network or contract; validators that the account has not registered with these operators; the beacon
+/// node shows one that has not exited; the contract refuses; a transaction does not get into a block.
 pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_live: args.allow_live, ..args.of.leaving(Work::Remove)? };
-    let done = leave_with(leaving, &args.of, args.beacon_url.as_deref(), out).await?;
+    let done = leave(leaving, &args.of, args.beacon_url.as_deref(), out).await?;
     out.result(&done, &done)?;
     args.rounds.conclude(&done.bulk, out)
 }
@@ -65,20 +66,11 @@ pub async fn remove(args: &RemoveArgs, out: Output) -> anyhow::Result<()> {
 /// Runs `validator exit`.
 ///
 /// # Errors
-/// As [`leave`]; nodes ignore a registration.
+/// As [`remove`], without the check of the beacon node; nodes ignore a registration.
 pub async fn exit(args: &ExitArgs, out: Output) -> anyhow::Result<()> {
     let leaving = Leaving { allow_ignored: args.allow_ignored, ..args.of.leaving(Work::Exit)? };
-    let done = leave_with(leaving, &args.of, None, out).await?;
+    let done = leave(leaving, &args.of, None, out).await?;
     out.result(&done, &done)
-}
-
-/// Either command with every check, returning the result instead of printing it; `work` is [`Work::Remove`] or [`Work::Exit`].
-///
-/// # Errors
-/// Wrong network or contract; validators that the account has not registered with these operators; the contract refuses;
-/// a transaction does not get into a block.
-pub async fn leave(work: Work, args: &ValidatorRemoveArgs, out: Output) -> anyhow::Result<ValidatorsLeft> {
-    leave_with(args.leaving(work)?, args, None, out).await
 }
 
 impl ValidatorRemoveArgs {
@@ -88,7 +80,7 @@ impl ValidatorRemoveArgs {
     }
 }
 
-async fn leave_with(
+async fn leave(
     leaving: Leaving,
     args: &ValidatorRemoveArgs,
     beacon_url: Option<&str>,
