@@ -92,7 +92,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::Later) => &self.relayed_later,
         };
         let turn = about.map(|about| QueueKey::of(about, is_own));
-        let dropped = lane.backlog.lock().queue.push(&peer.to_vec(), &turn, data.len(), message);
+        let dropped = lane.backlog.lock().queue.push(&Arc::from(peer), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
         }
@@ -132,7 +132,7 @@ struct Lane<P: MessageHandler> {
 /// A lane's queued messages, and the number of jobs that are handling them.
 struct Backlog<T> {
     /// Keyed by the peer's id, then by the duty that the message claims to be for.
-    queue: FairQueue<Vec<u8>, Option<QueueKey>, T>,
+    queue: FairQueue<Arc<[u8]>, Option<QueueKey>, T>,
     /// The number of jobs that are draining the queue, at most one per thread.
     jobs: usize,
 }

@@ -10,6 +10,7 @@
 //! heaviest duty is dropped, from the peer that exceeds its limit or else from the heaviest peer. So a flood
 //! loses its own messages.
 
+use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
@@ -57,21 +58,21 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
 
     /// Returns the lane of `key`. A new lane joins the end of the rotation.
     fn lane(&mut self, key: &K) -> &mut L {
-        if !self.lanes.contains_key(key) {
+        self.lanes.entry(key.clone()).or_insert_with(|| {
             self.order.push_back(key.clone());
-        }
-        self.lanes.entry(key.clone()).or_default()
+            L::default()
+        })
     }
 
     /// Calls `take` on the next lane in the rotation, then moves that lane to the end, or removes it if
     /// empty.
     fn take<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
-        let key = self.order.pop_front()?;
-        let (taken, is_empty) = take(self.lanes.get_mut(&key)?);
+        let Entry::Occupied(mut lane) = self.lanes.entry(self.order.pop_front()?) else { return None };
+        let (taken, is_empty) = take(lane.get_mut());
         if is_empty {
-            self.lanes.remove(&key);
+            lane.remove();
         } else {
-            self.order.push_back(key);
+            self.order.push_back(lane.key().clone());
         }
         taken
     }
