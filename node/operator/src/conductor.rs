@@ -47,7 +47,7 @@ use crate::safety::identity::Identity;
 use crate::safety::lag;
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::Schedule;
-use crate::schedule::begun_preferences::{BegunPreferences, earlier_preferences};
+use crate::schedule::begun_preferences::{BegunPreferences, read_preference_records};
 use crate::schedule::fee_recipient_changes::FeeRecipientChanges;
 use crate::schedule::head_events::HeadEvents;
 use crate::schedule::ranking::Ranking;
@@ -294,7 +294,7 @@ fn start_context(
     let batch_waits = BatchWaits::of(slot_millis);
     let recombiner = Recombiner::start(worker.clone(), batch_delay);
     let batches = AttestationBatches::start(batch_waits, Arc::clone(clock), &signer, worker, beacon.clone());
-    let earlier = earlier_preferences(log, &clock.rules().network, clock.slot());
+    let earlier = read_preference_records(log, &clock.rules().network, clock.slot());
     let context = Arc::new(Context {
         clock: Arc::clone(clock),
         identity: identity.clone(),

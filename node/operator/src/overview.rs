@@ -151,13 +151,13 @@ impl Overview {
         // Only established clusters count: fetching a new validator's duties takes time, and anyone can
         // register a validator in every block.
         let order = self.rank_table();
-        let asked = self.statuses.own(&directory, |validator| {
+        let asked = self.statuses.own_indices(&directory, |validator| {
             validator.attests_in(epoch)
                 && order.of_validator(&directory, &validator.public_key) == Rank::Established
         });
         let (slot, signer) = (self.clock.slot(), self.signing.as_ref().map(|context| &context.signer));
         let (findings, unknown_validators) =
-            (**self.findings.load(), self.statuses.unknown(&directory, epoch));
+            (**self.findings.load(), self.statuses.unknown_count(&directory, epoch));
         let validators_failure = self.statuses.failure();
         // Unknown validators alone do not count: anyone can register one, and its first lookup takes time.
         let is_untold = unknown_validators > 0 && (asked.is_empty() || validators_failure.is_some());
@@ -291,7 +291,7 @@ impl Overview {
     #[must_use]
     pub fn validators(&self) -> Vec<Assigned> {
         let mut all =
-            condition::of_own_validators(&self.directory.load(), &self.statuses, &self.stopped_shares());
+            condition::own_conditions(&self.directory.load(), &self.statuses, &self.stopped_shares());
         for one in &mut all {
             one.observed = one.index.and_then(|index| self.guards.watch.observed(index));
         }

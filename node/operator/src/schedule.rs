@@ -193,12 +193,12 @@ impl Schedule {
         self.send_registrations(slot);
         self.begin_committee_duties(slot, prepared).await;
         self.routes.tick(slot).await;
-        self.add_last_preferences(slot).await;
+        self.send_late_preferences(slot).await;
     }
 
     /// In an epoch's last slot, sends proposer preferences for newly assigned proposals. That slot's block
     /// can cause a reorg that gives us the very next proposal, whose preferences cannot wait.
-    async fn add_last_preferences(&mut self, slot: Slot) {
+    async fn send_late_preferences(&mut self, slot: Slot) {
         let (clock, next) = (Arc::clone(&self.context.clock), slot.next());
         if self.epoch_of(next) == self.epoch_of(slot) || !clock.rules().forks_at(next).beacon.is_gloas() {
             return;
@@ -310,7 +310,7 @@ impl Schedule {
         for (committee, plan) in changes.into_iter().chain(self.plan_preferences(slot, &snapshot)) {
             plans.entry(committee).or_default().add(plan);
         }
-        exits::end_finished(&self.context, &self.routes).await;
+        exits::end_finished_exits(&self.context, &self.routes).await;
         self.add_exits(slot, &snapshot, &mut plans);
         self.dispatch(slot, plans, (&snapshot, &watermarks)).await
     }
@@ -406,7 +406,7 @@ impl Schedule {
 
     /// Plans validator registrations for the owners that have changed their fee recipient.
     fn plan_recipient_changes(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
-        let due = self.changes.due(self.context.clock.rules(), snapshot.directory.block, slot);
+        let due = self.changes.take_due(self.context.clock.rules(), snapshot.directory.block, slot);
         plan::plan_recipient_changes(&self.plan_inputs(snapshot), &due, slot)
     }
 
@@ -414,7 +414,7 @@ impl Schedule {
     /// changes. Skips proposals in a fork that this node does not support.
     fn plan_preferences(&mut self, slot: Slot, snapshot: &Snapshot) -> BTreeMap<CommitteeId, Plan> {
         let forks = self.context.beacon.fork_notices();
-        let mut proposals = self.preferences.due(slot, self.duty_cache.preferences_after(slot));
+        let mut proposals = self.preferences.unstarted(slot, self.duty_cache.proposals_after(slot));
         proposals.retain(|(_, duty)| !forks.iter().any(|fork| fork.forbids(self.epoch_of(duty.slot))));
         let plans = plan::plan_preferences(&self.plan_inputs(snapshot), &proposals);
         for (duty, preferences) in plans.values().flat_map(|plan| &plan.preferences) {
@@ -424,7 +424,7 @@ impl Schedule {
                 fee_recipient = %preferences.fee_recipient, follows_committee = self.context.proposals.gas_limit.is_none(),
                 "proposer preferences scheduled for builders"
             );
-            self.preferences.begun(duty.slot, duty.validator_index, preferences.dependent_root);
+            self.preferences.mark_started(duty.slot, duty.validator_index, preferences.dependent_root);
         }
         plans
     }
@@ -432,18 +432,18 @@ impl Schedule {
     /// Adds the voluntary exits that are due. An exit waits while the beacon chain does not know its
     /// validator.
     fn add_exits(&self, slot: Slot, snapshot: &Snapshot, plans: &mut BTreeMap<CommitteeId, Plan>) {
-        let due = self.context.exits.due(slot);
+        let due = self.context.exits.take_due(slot);
         for (exit, planned) in plan::plan_exits(&self.plan_inputs(snapshot), &due) {
             match planned {
                 Some((committee, plan)) => {
                     for (duty, _) in &plan.exits {
                         self.context
                             .exits
-                            .begun(exit, ExitDuty { committee, validator: duty.validator_index });
+                            .set_duty(exit, ExitDuty { committee, validator: duty.validator_index });
                     }
                     plans.entry(committee).or_default().add(plan);
                 }
-                None => self.context.exits.not_begun(exit),
+                None => self.context.exits.mark_unstarted(exit),
             }
         }
     }
@@ -476,7 +476,7 @@ impl Schedule {
         let network = &context.clock.rules().network;
         let ahead = self.epoch_of(slot).saturating_add(REGISTRATION_EPOCHS);
         let directory = context.directory.load_full();
-        let due = context.registrations.due(slot, network.slots_per_epoch(), |message| {
+        let due = context.registrations.to_resend(slot, network.slots_per_epoch(), |message| {
             is_current(&directory, message)
                 && known.get(&message.pubkey).is_some_and(|validator| validator.attests_in(ahead))
         });
@@ -566,7 +566,7 @@ impl Schedule {
             may_propose: &|share, slot| watermarks.highest_block(share) < slot,
             ..self.plan_inputs(snapshot)
         };
-        self.context.ledger.note_waiting(slot, plan::waiting(&known, slot));
+        self.context.ledger.note_waiting(slot, plan::withheld_duties(&known, slot));
         plan::plan(&known, slot)
     }
 

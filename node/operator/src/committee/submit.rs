@@ -100,7 +100,7 @@ async fn submit_objects(
             ShareObject::Contribution(message) => contributions.push(message.sign(signature)),
             ShareObject::Registration(message) => {
                 let signed = message.sign(signature);
-                context.registrations.hold(signed);
+                context.registrations.insert(signed);
                 registrations.push(signed);
             }
             ShareObject::PayloadAttestation(data) => {
@@ -112,7 +112,7 @@ async fn submit_objects(
             }
             ShareObject::Preferences(message) => {
                 let signed = message.sign(signature);
-                if context.preferences.hold(signed) {
+                if context.preferences.insert(signed) {
                     let duty = (validator, BeaconRole::ProposerPreferences);
                     context.ledger.update_record(slot, duty, |record| record.signed_preferences.push(signed));
                 }
@@ -149,7 +149,7 @@ async fn submit_objects(
     if !preferences.is_empty() {
         let done = context.beacon.submit_proposer_preferences(&preferences).await.map(|done| done.refused);
         if !done.as_ref().is_ok_and(|refused| refused.is_empty()) {
-            context.preferences.note_untaken();
+            context.preferences.mark_for_resubmission();
         }
         return done;
     }
@@ -164,7 +164,7 @@ async fn submit_objects(
 /// cancelled request is not submitted, because it could not be undone.
 async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) -> Result<(), BeaconError> {
     let validator = exit.message.validator_index;
-    let request = context.exits.request_of(slot, validator);
+    let request = context.exits.request_for_duty(slot, validator);
     loop {
         // This wait can take minutes if a beacon node hangs, so the request is checked after it.
         let turn = context.exits.offers.acquire().await;
@@ -187,7 +187,7 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
                 continue;
             }
         }
-        context.exits.done(request).await;
+        context.exits.complete(request).await;
         return Ok(());
     }
 }

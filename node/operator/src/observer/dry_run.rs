@@ -182,7 +182,7 @@ impl DryRunTask {
             may_propose: &|_, _| true,
         };
         let mut plans = plan::plan(&known, slot);
-        let mut proposals = node.duty_cache.preferences_after(slot.saturating_sub(1));
+        let mut proposals = node.duty_cache.proposals_after(slot.saturating_sub(1));
         proposals.retain(|(_, duty)| duty.slot == slot);
         for (committee, plan) in plan::plan_preferences(&known, &proposals) {
             plans.entry(committee).or_default().add(plan);

@@ -222,7 +222,7 @@ impl Monitors {
     /// Updates the status of each of our validators, and logs the changes.
     fn check_conditions(&self) {
         let directory = self.directory.load();
-        let now = condition::of_own_validators(&directory, &self.statuses, &(self.stopped)());
+        let now = condition::own_conditions(&directory, &self.statuses, &(self.stopped)());
         self.guards.conditions.update(now, directory.operator.is_none() && !directory.is_observer);
     }
 
@@ -246,7 +246,7 @@ impl Monitors {
         }
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(slot);
-        let own = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let own = self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
         let tick = Tick { epoch, is_last_slot: network.epoch_of(slot.next()) != epoch };
         if let Some(query) = watch.tick(tick, &own) {
             self.query_liveness(slot, query).await;

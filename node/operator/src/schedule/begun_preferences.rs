@@ -19,7 +19,7 @@ pub(crate) struct BegunPreferences(BTreeMap<(Slot, ValidatorIndex), Option<Root>
 
 /// Reads from the journal the proposer preferences duties that an earlier run started for proposals after
 /// `now`.
-pub(crate) fn earlier_preferences(log: &DutyLog, network: &NetworkRules, now: Slot) -> Vec<DutyRecord> {
+pub(crate) fn read_preference_records(log: &DutyLog, network: &NetworkRules, now: Slot) -> Vec<DutyRecord> {
     let mut all = Vec::new();
     let end = network.first_slot(network.epoch_of(now).saturating_add(2));
     let mut slot = now.next();
@@ -35,13 +35,13 @@ pub(crate) fn earlier_preferences(log: &DutyLog, network: &NetworkRules, now: Sl
 }
 
 impl BegunPreferences {
-    /// Restores the state from the records returned by [`earlier_preferences`].
+    /// Restores the state from the records returned by [`read_preference_records`].
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         Self(records.iter().map(|record| ((record.slot, record.validator_index), None)).collect())
     }
 
     /// Filters `proposals` down to those whose preferences have not been started with that dependent root.
-    pub(crate) fn due(
+    pub(crate) fn unstarted(
         &mut self,
         now: Slot,
         mut proposals: Vec<(Root, ProposerDuty)>,
@@ -55,7 +55,7 @@ impl BegunPreferences {
     }
 
     /// Records that the preferences for this proposal were started with this dependent root.
-    pub(crate) fn begun(&mut self, proposal: Slot, validator: ValidatorIndex, root: Root) {
+    pub(crate) fn mark_started(&mut self, proposal: Slot, validator: ValidatorIndex, root: Root) {
         self.0.insert((proposal, validator), Some(root));
     }
 }
@@ -73,14 +73,14 @@ mod tests {
     }
 
     fn due(preferences: &mut BegunPreferences, now: u64, proposals: Vec<(Root, ProposerDuty)>) -> Vec<u64> {
-        preferences.due(Slot(now), proposals).iter().map(|(_, duty)| duty.slot.get()).collect()
+        preferences.unstarted(Slot(now), proposals).iter().map(|(_, duty)| duty.slot.get()).collect()
     }
 
     #[test]
     fn wishes_begin_once_and_anew_when_their_root_changes() {
         let mut preferences = BegunPreferences::default();
         assert_eq!(due(&mut preferences, 10, vec![proposal(1, 20), proposal(1, 21)]), [20, 21]);
-        preferences.begun(Slot(20), ValidatorIndex(7), Root::repeat_byte(1));
+        preferences.mark_started(Slot(20), ValidatorIndex(7), Root::repeat_byte(1));
         assert_eq!(due(&mut preferences, 11, vec![proposal(1, 20), proposal(1, 21)]), [21]);
         assert_eq!(due(&mut preferences, 11, vec![proposal(2, 20)]), [20]);
         assert_eq!(due(&mut preferences, 20, Vec::new()), [0; 0]);
@@ -102,7 +102,8 @@ mod tests {
         };
         log.write(&[record(BeaconRole::ProposerPreferences, 95), record(BeaconRole::Proposer, 94)]).unwrap();
         let network = NetworkRules::builtin("mainnet").unwrap();
-        let mut preferences = BegunPreferences::of_records(&earlier_preferences(&log, &network, Slot(40)));
+        let mut preferences =
+            BegunPreferences::of_records(&read_preference_records(&log, &network, Slot(40)));
         assert_eq!(due(&mut preferences, 41, vec![proposal(1, 94), proposal(1, 95)]), [94]);
         assert_eq!(due(&mut preferences, 42, vec![proposal(2, 95)]), [95], "the chain has changed since");
     }

@@ -15,7 +15,7 @@ use crate::state::exits::ExitDuty;
 
 /// Ends the duties of cancelled exit requests and of exits that are on chain. The returned task removes the
 /// latter's requests from the slashing protection database; the schedule does not wait for it.
-pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
+pub(crate) async fn end_finished_exits(context: &Arc<Context>, routes: &Routes) -> Option<JoinHandle<()>> {
     for (exit, duty) in context.exits.drop_cancelled().await {
         let is_on_chain = context.statuses.has_exit_epoch(duty.validator);
         let end = if is_on_chain { End::Submitted } else { End::Failed(FailureReason::ExitCancelled) };
@@ -33,7 +33,7 @@ pub(crate) async fn end_finished(context: &Arc<Context>, routes: &Routes) -> Opt
         done.push(exit);
     }
     let exits = Arc::clone(&context.exits);
-    (!done.is_empty()).then(|| tokio::spawn(async move { exits.erase(done).await }))
+    (!done.is_empty()).then(|| tokio::spawn(async move { exits.delete_stored(done).await }))
 }
 
 async fn end_duty(context: &Context, routes: &Routes, (exit, duty): (PendingExit, ExitDuty), end: End) {

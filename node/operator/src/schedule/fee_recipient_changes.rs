@@ -51,7 +51,7 @@ impl FeeRecipientChanges {
 
     /// Returns the owners whose validators must be registered now, each with the duty's slot, and records
     /// them as started. `block` is the last execution block applied to the registry snapshot.
-    pub(crate) fn due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
+    pub(crate) fn take_due(&mut self, rules: &ChainRules, block: u64, now: Slot) -> BTreeMap<Address, Slot> {
         self.drain_events(rules);
         let is_over = |slot| deadlines::is_over(&rules.network, RunnerRole::ValidatorRegistration, slot, now);
         self.begun.retain(|_, slot| !is_over(*slot));
@@ -124,20 +124,26 @@ mod tests {
     fn a_change_is_due_once_four_slots_after_its_block() {
         let (rules, tell, mut changes) = changes();
         tell.send(change(&rules, OWNER, 500, 70)).unwrap();
-        assert!(changes.due(&rules, 70, Slot(503)).is_empty());
-        assert_eq!(changes.due(&rules, 70, Slot(504)), BTreeMap::from([(OWNER, Slot(504))]));
-        assert!(changes.due(&rules, 70, Slot(505)).is_empty());
+        assert!(changes.take_due(&rules, 70, Slot(503)).is_empty());
+        assert_eq!(changes.take_due(&rules, 70, Slot(504)), BTreeMap::from([(OWNER, Slot(504))]));
+        assert!(changes.take_due(&rules, 70, Slot(505)).is_empty());
     }
 
     #[test]
     fn a_change_waits_for_the_directory_and_keeps_its_slot() {
         let (rules, tell, mut changes) = changes();
         tell.send(change(&rules, OWNER, 500, 70)).unwrap();
-        assert!(changes.due(&rules, 69, Slot(508)).is_empty(), "the recipient of before would be signed");
-        assert_eq!(changes.due(&rules, 71, Slot(509)), BTreeMap::from([(OWNER, Slot(504))]));
+        assert!(
+            changes.take_due(&rules, 69, Slot(508)).is_empty(),
+            "the recipient of before would be signed"
+        );
+        assert_eq!(changes.take_due(&rules, 71, Slot(509)), BTreeMap::from([(OWNER, Slot(504))]));
         tell.send(change(&rules, OWNER, 600, 80)).unwrap();
-        assert!(changes.due(&rules, 79, Slot(636)).is_empty());
-        assert!(changes.due(&rules, 80, Slot(637)).is_empty(), "an epoch later nobody registers with us");
+        assert!(changes.take_due(&rules, 79, Slot(636)).is_empty());
+        assert!(
+            changes.take_due(&rules, 80, Slot(637)).is_empty(),
+            "an epoch later nobody registers with us"
+        );
     }
 
     #[test]
@@ -147,13 +153,13 @@ mod tests {
         tell.send(change(&rules, OWNER, 500, 70)).unwrap();
         let other = Address::repeat_byte(2);
         tell.send(change(&rules, other, 500, 70)).unwrap();
-        let due = changes.due(&rules, 71, Slot(508));
+        let due = changes.take_due(&rules, 71, Slot(508));
         assert_eq!(due, BTreeMap::from([(OWNER, Slot(505)), (other, Slot(504))]));
         tell.send(change(&rules, OWNER, 501, 71)).unwrap();
         tell.send(change(&rules, OWNER, 500, 71)).unwrap();
-        assert!(changes.due(&rules, 71, Slot(509)).is_empty(), "a chain that went back and came again");
+        assert!(changes.take_due(&rules, 71, Slot(509)).is_empty(), "a chain that went back and came again");
         tell.send(change(&rules, OWNER, 502, 72)).unwrap();
-        assert_eq!(changes.due(&rules, 72, Slot(509)), BTreeMap::from([(OWNER, Slot(506))]));
+        assert_eq!(changes.take_due(&rules, 72, Slot(509)), BTreeMap::from([(OWNER, Slot(506))]));
     }
 
     #[test]
@@ -162,7 +168,7 @@ mod tests {
         for number in 0..=MAX_PENDING_CHANGES as u64 {
             tell.send(change(&rules, OWNER, 500 + number, 70 + number)).unwrap();
         }
-        assert!(changes.due(&rules, 0, Slot(504)).is_empty());
+        assert!(changes.take_due(&rules, 0, Slot(504)).is_empty());
         assert_eq!(changes.waiting.len(), MAX_PENDING_CHANGES);
         assert_eq!(changes.waiting.first().map(|waiting| waiting.block), Some(71));
     }

@@ -47,7 +47,7 @@ impl HeadEvents {
                         first_byte_unix_micros: event.first_byte_unix_micros,
                         head_source: Some(event.node),
                     };
-                    self.guards.heads.note(RecentHead {
+                    self.guards.heads.insert(RecentHead {
                         slot: seen.slot,
                         root: seen.block,
                         is_timely: self.is_timely(&seen),
@@ -68,7 +68,7 @@ impl HeadEvents {
                 }
                 EventKind::Reorg(reorg) => {
                     tracing::info!(slot = %reorg.slot, depth = reorg.depth, "chain reorg");
-                    self.guards.heads.return_to(reorg.new_head_block);
+                    self.guards.heads.rewind_to(reorg.new_head_block);
                 }
                 EventKind::Finalized(finalized) => tracing::info!(epoch = %finalized.epoch, "finalized"),
             }

@@ -130,6 +130,6 @@ impl Schedule {
             self.plan_recipient_changes(slot, &snapshot);
             self.plan_preferences(slot, &snapshot);
         }
-        exits::end_finished(&self.context, &self.routes).await;
+        exits::end_finished_exits(&self.context, &self.routes).await;
     }
 }

@@ -161,7 +161,7 @@ pub(crate) fn signing_shares(
 }
 
 /// Returns the attestations and proposals of `slot` that are skipped because their shares may not sign yet.
-pub(crate) fn waiting(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
+pub(crate) fn withheld_duties(known: &PlanInputs<'_>, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
     let epoch = known.epoch_of(slot);
     let share = |key: &PublicKeyBytes| Some(known.own_attester(key, epoch)?.share);
     let attestations = known.duty_cache.attesters(epoch, slot).into_iter();
@@ -211,7 +211,7 @@ pub(crate) fn plan_recipient_changes(
     }
     for (own, index) in known.registrants(now) {
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
-        let turn_came = known.slots_since_turn(index, now) <= now.checked_since(slot);
+        let turn_came = known.registration_age(index, now) <= now.checked_since(slot);
         if !turn_came {
             known.register(own, index, slot, now, &mut plans);
         }
@@ -251,7 +251,7 @@ impl PlanInputs<'_> {
                 continue;
             };
             let may_attest = (self.may_attest)(own.share, epoch);
-            if may_attest || !self.whole_committee_waits(own, slot) {
+            if may_attest || !self.no_operator_attests(own, slot) {
                 let plan = plans.for_validator(own, duty.validator_index);
                 let attestation = ValidatorDuty::from(&duty);
                 plan.candidates.push(ValidatorDuty { role: BeaconRole::Aggregator, ..attestation.clone() });
@@ -263,7 +263,7 @@ impl PlanInputs<'_> {
     /// Returns `true` if no operator attests for the validator: in epoch 0, or in its waiting period. The
     /// watermarks reveal that period even after a restart, because it also forbids blocks
     /// ([`vault::Floor::assigned`]), which a restore or takeover does for one slot only.
-    fn whole_committee_waits(&self, own: &OwnValidator, slot: Slot) -> bool {
+    fn no_operator_attests(&self, own: &OwnValidator, slot: Slot) -> bool {
         self.epoch_of(slot) == Epoch(0) || !(self.may_propose)(own.share, slot)
     }
 
@@ -325,7 +325,7 @@ impl PlanInputs<'_> {
     /// of the Go node).
     fn registrations(&self, slot: Slot, plans: &mut Plans) {
         for (own, index) in self.registrants(slot) {
-            if self.slots_since_turn(index, slot) == Some(0) {
+            if self.registration_age(index, slot) == Some(0) {
                 self.register(own, index, slot, slot, plans);
             }
         }
@@ -343,7 +343,7 @@ impl PlanInputs<'_> {
     }
 
     /// Returns the number of slots since the validator's last periodic registration slot.
-    fn slots_since_turn(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
+    fn registration_age(&self, index: ValidatorIndex, now: Slot) -> Option<u64> {
         let cycle = self.rules.network.slots_per_epoch().saturating_mul(REGISTRATION_EPOCHS);
         let turn = index.get().checked_rem(cycle)?;
         now.get().saturating_add(cycle).saturating_sub(turn).checked_rem(cycle)

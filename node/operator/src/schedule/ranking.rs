@@ -37,15 +37,15 @@ impl Ranking {
             self.score_slot(context, &directory, now);
         }
         if before.is_some_and(|before| network.epoch_of(before) != network.epoch_of(now))
-            && let count @ 1.. = context.ranks.renew_warnings()
+            && let count @ 1.. = context.ranks.reset_warning_budget()
         {
             tracing::warn!(
                 count,
                 "more warnings about clusters that are not established: see `capstan status`"
             );
         }
-        context.ranks.set(self.records.order(&directory, &self.serve_last.borrow()));
-        let preferred = preferred(context, &directory, now);
+        context.ranks.set(self.records.compute_ranks(&directory, &self.serve_last.borrow()));
+        let preferred = preferred_subnets(context, &directory, now);
         // An error needs no handling here: if the network has stopped, the node shuts down.
         if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {
             self.preferred = preferred;
@@ -79,7 +79,7 @@ impl Ranking {
 
 /// Returns the subnets on which established clusters attest. Empty if that is all of our subnets, since there
 /// is then nothing to prioritise.
-pub(crate) fn preferred(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
+pub(crate) fn preferred_subnets(context: &Context, directory: &Directory, now: Slot) -> BTreeSet<SubnetId> {
     if !directory.has_several_owners {
         return BTreeSet::new();
     }

@@ -39,18 +39,18 @@ impl Reminders {
                 continue;
             }
             let (count, slot) = (*uninformed.borrow(), clock.slot());
-            let is_forgotten =
-                (std::mem::replace(&mut known, count) != count) | self.context.preferences.take_untaken();
+            let is_forgotten = (std::mem::replace(&mut known, count) != count)
+                | self.context.preferences.take_resubmit_flag();
             if is_forgotten || reminded != Some(slot) {
                 reminded = Some(slot);
-                self.remind(slot, is_forgotten);
+                self.spawn_reminders(slot, is_forgotten);
             }
         }
     }
 
     /// Resends the data for the next slot's proposal, or the preferences of all upcoming proposals if
     /// `of_all`. Runs in the background, so that a hanging beacon node does not delay the next check.
-    fn remind(&self, now: Slot, of_all: bool) {
+    fn spawn_reminders(&self, now: Slot, of_all: bool) {
         let (context, slot) = (Arc::clone(&self.context), now.next());
         let (directory, epoch) = (context.directory.load(), context.clock.epoch_of(slot));
         let recipient = |duty: beacon::ProposerDuty| {
@@ -59,18 +59,18 @@ impl Reminders {
         };
         let recipients: Vec<_> =
             self.duty_cache.proposers(epoch, slot).into_iter().filter_map(recipient).collect();
-        let mut preferences = context.preferences.from(now);
+        let mut preferences = context.preferences.upcoming(now);
         preferences
             .retain(|one| one.message.proposal_slot == slot || (of_all && one.message.proposal_slot > slot));
         if !recipients.is_empty() || !preferences.is_empty() {
-            tokio::spawn(async move { context.remind(&recipients, &preferences).await });
+            tokio::spawn(async move { context.send_reminders(&recipients, &preferences).await });
         }
     }
 }
 
 impl Context {
     /// Sends these fee recipients and proposer preferences to the beacon nodes.
-    pub(crate) async fn remind(
+    pub(crate) async fn send_reminders(
         &self,
         recipients: &[(ValidatorIndex, Address)],
         preferences: &[SignedProposerPreferences],
@@ -89,7 +89,7 @@ impl Context {
                 tracing::debug!(%error, count = preferences.len(), "proposer preferences not taken again");
                 // Do not retry a refusal: a beacon node may refuse preferences that it already has.
                 if !error.is_refused() {
-                    self.preferences.note_untaken();
+                    self.preferences.mark_for_resubmission();
                 }
             }
         };

@@ -200,7 +200,7 @@ impl Assigned {
 }
 
 /// Returns the condition of each of our validators, ordered by public key.
-pub(crate) fn of_own_validators(
+pub(crate) fn own_conditions(
     directory: &Directory,
     statuses: &ValidatorStatuses,
     stopped: &HashSet<PublicKeyBytes>,

@@ -164,7 +164,7 @@ impl Directory {
 #[cfg(test)]
 impl Directory {
     /// A directory with one validator of ours, owned by [`Self::PAYING_OWNER`], with this fee recipient.
-    pub(crate) fn paying(fee_recipient: Address) -> Self {
+    pub(crate) fn with_recipient(fee_recipient: Address) -> Self {
         let key = crypto::bls::SecretKey::from_be_bytes(&[1; 32]).unwrap().public_key().to_bytes();
         let own = OwnValidator {
             public_key: key,

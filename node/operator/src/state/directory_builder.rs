@@ -46,7 +46,7 @@ impl DirectoryBuilder {
             block: set.block.number,
             operator: self.selection.operator(set),
             is_observer: self.selection.is_observer(),
-            validators: self.follow_rows(set),
+            validators: self.apply_row_changes(set),
             ..Directory::default()
         };
         directory.operators = self.usable_operators().collect();
@@ -63,7 +63,7 @@ impl DirectoryBuilder {
                 None => {}
             }
         }
-        self.warn_of_keys(&ours);
+        self.warn_of_invalid_keys(&ours);
         for (id, (members, validators)) in &self.sizes {
             let (validators, ours) = (*validators, ours.contains(id));
             let committee = match self.last.committee(*id).filter(|_| !has_other_keys) {
@@ -78,7 +78,7 @@ impl DirectoryBuilder {
     }
 
     /// Updates the committee sizes for the changed validators, and returns all registered validators.
-    fn follow_rows(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
+    fn apply_row_changes(&mut self, set: &ValidatorSet) -> SharedMap<PublicKeyBytes, Registered> {
         let mut validators = self.last.validators.clone();
         for (key, _, row) in self.rows.changes_to(set.validators()) {
             let before = match row {
@@ -121,7 +121,7 @@ impl DirectoryBuilder {
 
     /// Warns once about each member of our committees whose key is invalid, so that its messages cannot be
     /// verified.
-    fn warn_of_keys(&mut self, ours: &HashSet<CommitteeId>) {
+    fn warn_of_invalid_keys(&mut self, ours: &HashSet<CommitteeId>) {
         self.warned.retain(|id| self.operator_keys.contains_key(id));
         for id in
             ours.iter().filter_map(|committee| self.sizes.get(committee)).flat_map(|(members, _)| members)

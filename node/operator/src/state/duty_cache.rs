@@ -208,7 +208,7 @@ impl DutyCache {
     }
 
     /// Returns the proposals after `slot`, each with the dependent root that its preferences must name.
-    pub(crate) fn preferences_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
+    pub(crate) fn proposals_after(&self, slot: Slot) -> Vec<(Root, ProposerDuty)> {
         let cached = self.read();
         let of = |page: &EpochEntry<Vec<ProposerDuty>>| {
             let root = page.dependent_root;

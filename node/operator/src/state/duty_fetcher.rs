@@ -89,10 +89,10 @@ impl DutyFetcher {
         let due = Wakeups::default();
         tokio::join!(
             self.trigger_updates(&due),
-            self.trigger_quiet_updates(&due),
-            self.keep_own_statuses(&due),
-            self.keep_foreign_statuses(&due),
-            self.keep_sync_members(&due),
+            self.wake_at_slot_end(&due),
+            self.own_status_loop(&due),
+            self.foreign_status_loop(&due),
+            self.sync_member_loop(&due),
             self.keep_updated(&due, RequestKind::Attesters),
             self.keep_updated(&due, RequestKind::Proposers),
             self.keep_updated(&due, RequestKind::SyncCommittees),
@@ -257,7 +257,7 @@ impl DutyFetcher {
             };
             own.map(subscription).collect::<Vec<_>>()
         };
-        period_epochs(network, epoch).into_iter().flat_map(of_period).collect()
+        sync_request_epochs(network, epoch).into_iter().flat_map(of_period).collect()
     }
 
     /// Fetches the attester duties of `epoch` and, in its second half, of the next epoch.
@@ -273,14 +273,14 @@ impl DutyFetcher {
     async fn proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_proposers(epoch).await?;
         if self.is_in_second_half(epoch) {
-            self.coming_proposers(epoch.saturating_add(1)).await;
+            self.prefetch_proposers(epoch.saturating_add(1)).await;
         }
         Ok(())
     }
 
     /// Fetches the sync committee duties of the current period, and of the next one when it is near.
     async fn sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        for epoch in period_epochs(&self.clock.rules().network, epoch) {
+        for epoch in sync_request_epochs(&self.clock.rules().network, epoch) {
             self.fetch_period_if_missing(epoch).await?;
         }
         Ok(())
@@ -308,7 +308,8 @@ impl DutyFetcher {
     }
 
     async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let asked =
+            self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
         if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
             return Ok(());
         }
@@ -350,14 +351,15 @@ impl DutyFetcher {
 
     /// Prefetches the next epoch's proposers, so that its first slot needs no request. Not every beacon node
     /// serves them in advance, and a premature response becomes stale with the epoch's first head event.
-    async fn coming_proposers(&self, epoch: Epoch) {
+    async fn prefetch_proposers(&self, epoch: Epoch) {
         if let Err(error) = self.fetch_proposers(epoch).await {
             tracing::debug!(%epoch, %error, "the proposers of the next epoch are not known yet");
         }
     }
 
     async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let asked = self.statuses.own(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let asked =
+            self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
         let is_known = self.duty_cache.has_attesters(epoch, &asked, self.coverage());
         if asked.is_empty() || (is_known && self.duty_cache.has_attester_duty_for_each(epoch, &attesters)) {
@@ -374,7 +376,7 @@ impl DutyFetcher {
     /// Returns our validators that are eligible for the sync committee of `epoch`.
     fn sync_committee_candidates(&self, epoch: Epoch) -> IndexSet {
         let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
-        self.statuses.own(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
+        self.statuses.own_indices(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
     }
 
     async fn fetch_period_if_missing(&self, epoch: Epoch) -> Result<(), BeaconError> {
@@ -429,7 +431,7 @@ fn recipients(directory: &Directory, known: &Statuses, epoch: Epoch) -> Vec<(Val
 /// Returns the epochs for which to request sync committee duties: the current one, and one in the next period
 /// when that is near. One epoch per period, so that a period is not fetched alternately for two different
 /// validator sets. The next period's members already sign in the last slot before it.
-fn period_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
+fn sync_request_epochs(network: &NetworkRules, epoch: Epoch) -> Vec<Epoch> {
     let ahead = epoch.saturating_add(PERIOD_AHEAD_EPOCHS);
     let next = (network.sync_period_of(ahead) != network.sync_period_of(epoch)).then_some(ahead);
     std::iter::once(epoch).chain(next).collect()

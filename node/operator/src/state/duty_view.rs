@@ -32,7 +32,7 @@ impl DutyView for DutyCacheView<'_> {
     }
 
     fn exits(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
-        self.exits.map_or(0, |exits| exits.announced(slot, validator))
+        self.exits.map_or(0, |exits| exits.request_count(slot, validator))
     }
 }
 

@@ -118,7 +118,7 @@ impl Exits {
     }
 
     pub(crate) async fn on_request(self: &Arc<Self>, request: ExitRequest) {
-        let exit = pending(&self.clock, &request);
+        let exit = pending_exit(&self.clock, &request);
         self.requests.lock().announce(exit);
         if request.own {
             self.load_pending(move |vault| Ok(Vec::from_iter(vault.holds_exit(exit)?.then_some(exit)))).await;
@@ -143,17 +143,17 @@ impl Exits {
     }
 
     /// Returns our requests that are due and have not been started in this run, and records them as started.
-    pub(crate) fn due(&self, now: Slot) -> Vec<PendingExit> {
+    pub(crate) fn take_due(&self, now: Slot) -> Vec<PendingExit> {
         let mut requests = self.requests.lock();
         let due = requests.pending.iter().take_while(|exit| exit.slot <= now);
         let fresh: Vec<_> = due.filter(|exit| !requests.begun.contains_key(exit)).copied().collect();
         requests.begun.extend(fresh.iter().map(|exit| (*exit, None)));
-        requests.forget(now);
+        requests.prune(now);
         fresh
     }
 
     /// Records the duty that was planned for a due request.
-    pub(crate) fn begun(&self, exit: PendingExit, duty: ExitDuty) {
+    pub(crate) fn set_duty(&self, exit: PendingExit, duty: ExitDuty) {
         if let Some(noted) = self.requests.lock().begun.get_mut(&exit) {
             *noted = Some(duty);
         }
@@ -161,7 +161,7 @@ impl Exits {
 
     /// Makes a request due again, after its duty could not be planned because the chain does not know the
     /// validator yet.
-    pub(crate) fn not_begun(&self, exit: PendingExit) {
+    pub(crate) fn mark_unstarted(&self, exit: PendingExit) {
         self.requests.lock().begun.remove(&exit);
     }
 
@@ -171,7 +171,7 @@ impl Exits {
     }
 
     /// Returns the pending exit request for which this duty was started.
-    pub(crate) fn request_of(&self, slot: Slot, validator: ValidatorIndex) -> Option<PendingExit> {
+    pub(crate) fn request_for_duty(&self, slot: Slot, validator: ValidatorIndex) -> Option<PendingExit> {
         let requests = self.requests.lock();
         let mut begun = requests.begun.iter();
         let found = begun
@@ -184,7 +184,7 @@ impl Exits {
     }
 
     /// Returns `true` if a partial signature may be resent now, and if so, restarts the interval.
-    pub(crate) fn claim_repetition(&self) -> bool {
+    pub(crate) fn try_claim_resend(&self) -> bool {
         let (mut requests, now) = (self.requests.lock(), Instant::now());
         let is_time = requests.last_repetition.is_none_or(|last| last + BETWEEN_REPETITIONS <= now);
         if is_time {
@@ -214,9 +214,9 @@ impl Exits {
     }
 
     /// Removes a request after its duty has submitted the exit. The caller ends the duty itself.
-    pub(crate) async fn done(self: &Arc<Self>, exit: PendingExit) {
+    pub(crate) async fn complete(self: &Arc<Self>, exit: PendingExit) {
         let _duty = self.forget(exit);
-        self.erase(vec![exit]).await;
+        self.delete_stored(vec![exit]).await;
     }
 
     /// Removes a request from memory, and returns its duty if one was started.
@@ -228,7 +228,7 @@ impl Exits {
 
     /// Deletes requests from the slashing protection database, in one batch with all that arrive while an
     /// earlier deletion is running.
-    pub(crate) async fn erase(self: &Arc<Self>, done: Vec<PendingExit>) {
+    pub(crate) async fn delete_stored(self: &Arc<Self>, done: Vec<PendingExit>) {
         self.requests.lock().to_erase.extend(done);
         let _turn = self.erasing.acquire().await;
         let batch = std::mem::take(&mut self.requests.lock().to_erase);
@@ -242,7 +242,7 @@ impl Exits {
     }
 
     /// Returns how many times the validator's exit was requested for this duty slot.
-    pub(crate) fn announced(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
+    pub(crate) fn request_count(&self, slot: Slot, validator: &PublicKeyBytes) -> u64 {
         let requests = self.requests.lock();
         // The announcement of our own exit may have been lost in a burst, or evicted by other validators'
         // exits.
@@ -261,7 +261,7 @@ impl Requests {
     }
 
     /// Drops old announcements, except those of our pending exits.
-    fn forget(&mut self, now: Slot) {
+    fn prune(&mut self, now: Slot) {
         let before = now.saturating_sub(KEPT_SLOTS);
         let pending = &self.pending;
         self.announced.retain(|(slot, validator), _| {
@@ -271,7 +271,7 @@ impl Requests {
 }
 
 /// Converts a contract event's exit request to a pending exit with its duty slot.
-pub(crate) fn pending(clock: &SlotClock, request: &ExitRequest) -> PendingExit {
+pub(crate) fn pending_exit(clock: &SlotClock, request: &ExitRequest) -> PendingExit {
     PendingExit { slot: duty_slot_of_event(clock.rules(), request.timestamp), validator: request.validator }
 }
 

@@ -16,7 +16,7 @@ use types::beacon::gloas::preferences::SignedProposerPreferences;
 pub(crate) struct Preferences {
     held: Mutex<Vec<SignedProposerPreferences>>,
     /// Set when preferences were submitted and no beacon node accepted them.
-    are_untaken: AtomicBool,
+    needs_resubmit: AtomicBool,
 }
 
 impl Preferences {
@@ -25,12 +25,12 @@ impl Preferences {
     pub(crate) fn of_records(records: &[DutyRecord]) -> Self {
         let held: Vec<_> =
             records.iter().flat_map(|record| record.signed_preferences.iter().copied()).collect();
-        Self { are_untaken: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
+        Self { needs_resubmit: AtomicBool::new(!held.is_empty()), held: Mutex::new(held) }
     }
 
     /// Stores preferences, and returns `true` if they are new. Other versions for the same proposal are kept,
     /// because after a reorg only the beacon nodes know which one is valid.
-    pub(crate) fn hold(&self, preferences: SignedProposerPreferences) -> bool {
+    pub(crate) fn insert(&self, preferences: SignedProposerPreferences) -> bool {
         let mut held = self.held.lock();
         let is_new = held.iter().all(|known| known.message != preferences.message);
         if is_new {
@@ -40,19 +40,19 @@ impl Preferences {
     }
 
     /// Drops the preferences for earlier slots, and returns those for `slot` and later.
-    pub(crate) fn from(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
+    pub(crate) fn upcoming(&self, slot: Slot) -> Vec<SignedProposerPreferences> {
         let mut held = self.held.lock();
         held.retain(|one| one.message.proposal_slot >= slot);
         held.clone()
     }
 
     /// Flags the preferences to be submitted to the beacon nodes again.
-    pub(crate) fn note_untaken(&self) {
-        self.are_untaken.store(true, Ordering::Relaxed);
+    pub(crate) fn mark_for_resubmission(&self) {
+        self.needs_resubmit.store(true, Ordering::Relaxed);
     }
 
-    /// Returns `true` if the preferences were flagged by [`Self::note_untaken`], and clears the flag.
-    pub(crate) fn take_untaken(&self) -> bool {
-        self.are_untaken.swap(false, Ordering::Relaxed)
+    /// Returns `true` if the preferences were flagged by [`Self::mark_for_resubmission`], and clears the flag.
+    pub(crate) fn take_resubmit_flag(&self) -> bool {
+        self.needs_resubmit.swap(false, Ordering::Relaxed)
     }
 }

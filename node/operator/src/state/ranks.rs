@@ -107,7 +107,7 @@ impl RankTable {
 
     /// Returns `true` if this node serves several owners and a committee duty succeeded after `slot`. A
     /// cluster that has been failing since `slot` is then no sign of a fault in this node.
-    pub(crate) fn has_worked_after(&self, slot: Slot) -> bool {
+    pub(crate) fn any_succeeded_after(&self, slot: Slot) -> bool {
         self.is_ranked && self.last_completed > Some(slot)
     }
 }
@@ -167,7 +167,11 @@ impl TrackRecords {
 
     /// Computes the ranks of the directory's clusters. Removed clusters are forgotten, so one that registers
     /// again starts as new.
-    pub(crate) fn order(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
+    pub(crate) fn compute_ranks(
+        &mut self,
+        directory: &Directory,
+        serve_last: &BTreeSet<Address>,
+    ) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();
@@ -206,12 +210,12 @@ impl Ranks {
 
     /// Returns `true` if a warning about work of this rank may be logged. Lower ranks are rate limited, or
     /// hundreds of dead committees would bury the other warnings.
-    pub(crate) fn may_warn(&self, rank: Rank) -> bool {
+    pub(crate) fn try_claim_warning(&self, rank: Rank) -> bool {
         rank == Rank::Established || self.warnings.fetch_add(1, Ordering::Relaxed) < MAX_WARNINGS
     }
 
     /// Renews the budget of warnings, and returns how many were suppressed.
-    pub(crate) fn renew_warnings(&self) -> u64 {
+    pub(crate) fn reset_warning_budget(&self) -> u64 {
         self.warnings.swap(0, Ordering::Relaxed).saturating_sub(MAX_WARNINGS)
     }
 }

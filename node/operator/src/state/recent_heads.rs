@@ -28,7 +28,7 @@ pub(crate) struct RecentHead {
 
 /// The result of checking a proposed block's parent against our recent heads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Parent {
+pub(crate) enum ParentCheck {
     /// Our recent heads give no reason to reject the parent.
     Plausible,
     /// The parent is outdated: one timely block, or any two blocks, have been built after it.
@@ -45,7 +45,7 @@ pub(crate) struct RecentHeads(Mutex<VecDeque<RecentHead>>);
 impl RecentHeads {
     /// Adds a head, replacing those of the same and later slots. A known or much older head is ignored, since
     /// it comes from a beacon node that is catching up.
-    pub(crate) fn note(&self, head: RecentHead) {
+    pub(crate) fn insert(&self, head: RecentHead) {
         let mut heads = self.0.lock();
         if heads
             .iter()
@@ -62,7 +62,7 @@ impl RecentHeads {
 
     /// Handles a reorg to `root` by dropping the heads after it. No new head event is sent for a block that
     /// was the head before.
-    pub(crate) fn return_to(&self, root: Root) {
+    pub(crate) fn rewind_to(&self, root: Root) {
         let mut heads = self.0.lock();
         if let Some(place) = heads.iter().position(|head| head.root == root) {
             heads.truncate(place.saturating_add(1));
@@ -75,17 +75,19 @@ impl RecentHeads {
     }
 
     /// Checks the parent of a block proposed for `slot` against our recent heads.
-    pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> Parent {
+    pub(crate) fn check_parent(&self, parent: Root, slot: Slot) -> ParentCheck {
         let heads = self.0.lock();
         let newest_first = || heads.iter().rev().filter(|head| head.slot < slot);
         // Besides the head, a proposer may only build on the parent of a late head.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
-            Some(newer) if newer > 1 || newest_first().take(newer).any(|head| head.is_timely) => Parent::Old,
-            None if newest_first().any(|head| head.slot.next() == slot && (head.is_timely || has_two)) => {
-                Parent::Unknown
+            Some(newer) if newer > 1 || newest_first().take(newer).any(|head| head.is_timely) => {
+                ParentCheck::Old
             }
-            Some(_) | None => Parent::Plausible,
+            None if newest_first().any(|head| head.slot.next() == slot && (head.is_timely || has_two)) => {
+                ParentCheck::Unknown
+            }
+            Some(_) | None => ParentCheck::Plausible,
         }
     }
 }
@@ -98,45 +100,49 @@ mod tests {
     fn heads(all: &[(u8, bool)]) -> RecentHeads {
         let heads = RecentHeads::default();
         for (number, is_timely) in all.iter().copied() {
-            heads.note(RecentHead { slot: Slot(number.into()), root: Root::repeat_byte(number), is_timely });
+            heads.insert(RecentHead {
+                slot: Slot(number.into()),
+                root: Root::repeat_byte(number),
+                is_timely,
+            });
         }
         heads
     }
 
-    fn check_parent(all: &[(u8, bool)], parent: u8) -> Parent {
+    fn check_parent(all: &[(u8, bool)], parent: u8) -> ParentCheck {
         heads(all).check_parent(Root::repeat_byte(parent), Slot(10))
     }
 
     #[test]
     fn only_one_late_block_may_be_left_out() {
-        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 9), Parent::Plausible);
-        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 8), Parent::Old);
-        assert_eq!(check_parent(&[(7, true), (8, true), (9, false)], 8), Parent::Plausible);
-        assert_eq!(check_parent(&[(7, true), (8, false), (9, false)], 7), Parent::Old);
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 9), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, true)], 8), ParentCheck::Old);
+        assert_eq!(check_parent(&[(7, true), (8, true), (9, false)], 8), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(7, true), (8, false), (9, false)], 7), ParentCheck::Old);
         assert_eq!(
             check_parent(&[(9, true), (10, true)], 9),
-            Parent::Plausible,
+            ParentCheck::Plausible,
             "the block itself has come first"
         );
     }
 
     #[test]
     fn an_unknown_parent_may_be_a_block_that_this_node_lacks() {
-        assert_eq!(check_parent(&[], 9), Parent::Plausible);
-        assert_eq!(check_parent(&[(8, true)], 9), Parent::Plausible);
-        assert_eq!(check_parent(&[(9, false)], 1), Parent::Plausible);
-        assert_eq!(check_parent(&[(9, true)], 1), Parent::Unknown);
-        assert_eq!(check_parent(&[(8, false), (9, false)], 1), Parent::Unknown);
+        assert_eq!(check_parent(&[], 9), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(8, true)], 9), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(9, false)], 1), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(9, true)], 1), ParentCheck::Unknown);
+        assert_eq!(check_parent(&[(8, false), (9, false)], 1), ParentCheck::Unknown);
     }
 
     #[test]
     fn a_reorg_displaces_heads_and_a_node_that_catches_up_does_not() {
-        assert_eq!(check_parent(&[(6, true), (9, true), (8, true)], 8), Parent::Plausible);
-        assert_eq!(check_parent(&[(8, true), (9, true), (8, true)], 8), Parent::Old);
+        assert_eq!(check_parent(&[(6, true), (9, true), (8, true)], 8), ParentCheck::Plausible);
+        assert_eq!(check_parent(&[(8, true), (9, true), (8, true)], 8), ParentCheck::Old);
         let far_behind = heads(&[(18, true), (19, true), (1, true)]);
-        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Old);
-        far_behind.return_to(Root::repeat_byte(18));
-        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), Parent::Plausible);
+        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), ParentCheck::Old);
+        far_behind.rewind_to(Root::repeat_byte(18));
+        assert_eq!(far_behind.check_parent(Root::repeat_byte(18), Slot(20)), ParentCheck::Plausible);
         let many: Vec<_> = (0..200).map(|number| (number, true)).collect();
         assert_eq!(heads(&many).0.lock().len(), MAX_HEADS);
     }

@@ -19,7 +19,7 @@ pub(crate) struct Registrations(Mutex<BTreeMap<PublicKeyBytes, SignedValidatorRe
 
 impl Registrations {
     /// Stores a registration, unless a newer one of the same validator is stored.
-    pub(crate) fn hold(&self, registration: SignedValidatorRegistration) {
+    pub(crate) fn insert(&self, registration: SignedValidatorRegistration) {
         let key = registration.message.pubkey;
         let mut held = self.0.lock();
         let newer = held.get(&key).is_none_or(|old| old.message.timestamp <= registration.message.timestamp);
@@ -30,7 +30,7 @@ impl Registrations {
 
     /// Returns the registrations to resend in `slot`, so that each is sent once per epoch. Drops those that
     /// are no longer `wanted`.
-    pub(crate) fn due(
+    pub(crate) fn to_resend(
         &self,
         slot: Slot,
         slots_per_epoch: u64,
@@ -78,11 +78,11 @@ mod tests {
     #[test]
     fn the_newest_of_each_validator_is_sent_once_in_an_epoch() {
         let held = Registrations::default();
-        held.hold(registration(1, 20));
-        held.hold(registration(1, 10));
-        held.hold(registration(2, 10));
+        held.insert(registration(1, 20));
+        held.insert(registration(1, 10));
+        held.insert(registration(2, 10));
         let sent = |wanted: fn(&ValidatorRegistration) -> bool| {
-            (0..8).flat_map(|slot| held.due(Slot(slot), 8, wanted)).collect::<Vec<_>>()
+            (0..8).flat_map(|slot| held.to_resend(Slot(slot), 8, wanted)).collect::<Vec<_>>()
         };
         let all = sent(|_| true);
         assert_eq!(all.len(), 2);
@@ -93,14 +93,14 @@ mod tests {
 
     #[test]
     fn what_pays_another_than_the_owner_wishes_now_is_not_sent_again() {
-        let paying = Directory::paying;
+        let paying = Directory::with_recipient;
         let key = *paying(Address::ZERO).own.keys().next().unwrap();
         let message = ValidatorRegistration { pubkey: key, ..registration(1, 10).message };
         let held = Registrations::default();
-        held.hold(message.sign(SignatureBytes([1; 96])));
+        held.insert(message.sign(SignatureBytes([1; 96])));
         let sent = |directory: &Directory| {
             let wanted = |message: &ValidatorRegistration| is_current(directory, message);
-            (0..8).flat_map(|slot| held.due(Slot(slot), 8, wanted)).count()
+            (0..8).flat_map(|slot| held.to_resend(Slot(slot), 8, wanted)).count()
         };
         assert_eq!(sent(&paying(Address::ZERO)), 1);
         assert_eq!(sent(&paying(Address::repeat_byte(9))), 0, "the owner has changed the recipient");

@@ -53,7 +53,7 @@ fn directory(validators: u32, own: u64) -> Directory {
     directory.committees.insert(id, Arc::new(Committee { id, members, keys, validators, ours: true }));
     let registered = Registered { committee: id, liquidated: false };
     directory.validators.extend((0..validators.into()).map(|number| (key(number), registered)));
-    let model = Directory::paying(Address::ZERO).own.into_values().next().unwrap();
+    let model = Directory::with_recipient(Address::ZERO).own.into_values().next().unwrap();
     let own_validator =
         |key| (key, Arc::new(OwnValidator { public_key: key, ..OwnValidator::clone(&model) }));
     directory.own.extend((0..own).map(key).map(own_validator));

@@ -57,7 +57,7 @@ pub(crate) struct ValidatorStatuses {
 
 impl ValidatorStatuses {
     /// Records the result of a status request for our validators; `None` means success.
-    pub(crate) fn note_failure(&self, epoch: Epoch, failure: Option<String>) {
+    pub(crate) fn record_result(&self, epoch: Epoch, failure: Option<String>) {
         let since = self.failure.load().as_deref().map_or(epoch, |(since, _)| epoch.min(*since));
         self.failure.store(failure.map(|failure| Arc::new((since, failure))));
     }
@@ -69,7 +69,7 @@ impl ValidatorStatuses {
 
     /// Counts our validators that may have duties which we do not fetch: their status was never reported, or
     /// they were not yet active and status requests have since failed for more than an epoch.
-    pub(crate) fn unknown(&self, directory: &Directory, epoch: Epoch) -> usize {
+    pub(crate) fn unknown_count(&self, directory: &Directory, epoch: Epoch) -> usize {
         let KnownStatuses { found, absent, .. } = &**self.answers.load();
         let is_outdated = self.failure.load().as_deref().is_some_and(|(since, _)| since.next() < epoch);
         let is_unknown = |key: &PublicKeyBytes| match found.get(key) {
@@ -149,7 +149,7 @@ impl ValidatorStatuses {
     }
 
     /// Returns the indices of our non-liquidated validators whose status satisfies `takes_part`.
-    pub(crate) fn own(
+    pub(crate) fn own_indices(
         &self,
         directory: &Directory,
         takes_part: impl Fn(&Validator) -> bool,
@@ -163,6 +163,6 @@ impl ValidatorStatuses {
     /// explicitly: a validator may still be reported as exiting in it, because it is looked up when the head
     /// is still in the epoch before.
     pub(crate) fn attesters(&self, directory: &Directory, epoch: Epoch) -> BTreeSet<ValidatorIndex> {
-        self.own(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
+        self.own_indices(directory, |validator| validator.attests_in(epoch) && epoch < validator.exit_epoch)
     }
 }

@@ -16,7 +16,7 @@ use crate::committee::attestations::decided::DecidedAttestations;
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
 use crate::safety::clock_check::TimeEvidence;
 use crate::state::directory::OwnValidator;
-use crate::state::recent_heads::Parent;
+use crate::state::recent_heads::ParentCheck;
 
 /// Epochs for which a former fee recipient is still accepted. Relays keep a registration until the next one.
 const FORMER_RECIPIENT_EPOCHS: u64 = REGISTRATION_EPOCHS + 2;
@@ -97,9 +97,9 @@ impl Context {
     /// Checks the parent of a block of `slot` against the heads that our beacon nodes have reported.
     pub(crate) fn parent_objection(&self, parent: Root, slot: Slot) -> Option<Objection> {
         match self.guards.heads.check_parent(parent, slot) {
-            Parent::Plausible => None,
-            Parent::Old => Some(Objection::OldParent),
-            Parent::Unknown => Some(Objection::UnknownParent),
+            ParentCheck::Plausible => None,
+            ParentCheck::Old => Some(Objection::OldParent),
+            ParentCheck::Unknown => Some(Objection::UnknownParent),
         }
     }
 

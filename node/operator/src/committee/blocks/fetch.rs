@@ -99,12 +99,15 @@ impl BlockFetch<'_> {
         }
         on_retry();
         let second = async {
-            let mut preferences = context.preferences.from(slot);
+            let mut preferences = context.preferences.upcoming(slot);
             preferences.retain(|one| one.message.proposal_slot == slot);
             let recipients = [(validator, own.fee_recipient)];
             // The timeout keeps a fallback beacon node that hangs from delaying the request.
-            let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
-                .await;
+            let _ = timeout(
+                Duration::from_millis(times.hops(2)),
+                context.send_reminders(&recipients, &preferences),
+            )
+            .await;
             self.best_block(Some(own.fee_recipient)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))

@@ -57,13 +57,13 @@ impl Context {
     /// two epochs.
     pub(crate) fn counts_as_node_failure(&self, rank: Rank, slot: Slot) -> bool {
         let lately = slot.saturating_sub(self.clock.rules().network.slots_per_epoch().saturating_mul(2));
-        rank == Rank::Established || !self.ranks.now().has_worked_after(lately)
+        rank == Rank::Established || !self.ranks.now().any_succeeded_after(lately)
     }
 
     /// Returns `true` if a warning about this committee may be logged. Warnings about lower ranks are
     /// rate-limited.
     pub(crate) fn may_warn_about(&self, committee: CommitteeId) -> bool {
-        self.ranks.may_warn(self.ranks.now().of_committee(committee))
+        self.ranks.try_claim_warning(self.ranks.now().of_committee(committee))
     }
 
     /// Reports to the health checks how a committee duty ended, or why it is overdue.

@@ -90,7 +90,7 @@ impl Committee {
             self.runs.contains_key(id) && self.context.exits.is_pending(request)
         };
         if let Some((id, message)) = self.interpreter.exits.next_due(is_wanted)
-            && self.context.exits.claim_repetition()
+            && self.context.exits.try_claim_resend()
         {
             self.interpreter.exits.sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {

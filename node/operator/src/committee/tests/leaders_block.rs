@@ -41,7 +41,11 @@ impl Scene {
         context.directory.store(Arc::new(directory));
         world.registry.send_modify(|status| status.block_time = Some(context.clock.start_of(slot) / 1_000));
         for (back, root) in [(2, BEFORE_HEAD), (1, HEAD)] {
-            context.guards.heads.note(RecentHead { slot: slot.saturating_sub(back), root, is_timely: true });
+            context.guards.heads.insert(RecentHead {
+                slot: slot.saturating_sub(back),
+                root,
+                is_timely: true,
+            });
         }
         let duty = ValidatorDuty::without_committee(BeaconRole::Proposer, public(50), VALIDATOR, slot);
         context.ledger.schedule(context.clock.rules().network.epoch_of(slot), id(), &[duty]);

@@ -85,7 +85,7 @@ async fn an_exit_that_the_chain_knows_of_is_done() {
     assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (1, 1));
 
     says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
-    exits::end_finished(&world.context, &schedule.routes).await.unwrap().await.unwrap();
+    exits::end_finished_exits(&world.context, &schedule.routes).await.unwrap().await.unwrap();
     open_all(&mut world).await;
     let balance = world.context.ledger.balance();
     assert_eq!((world.committee.runs.len(), balance.running, balance.submitted), (0, 0, 1));
@@ -125,7 +125,7 @@ async fn a_refused_exit_is_not_offered_again_after_its_request_was_cancelled() {
     let (world, mut schedule) = asked().await;
     says(&world, ValidatorStatus::ActiveOngoing, Epoch::FAR_FUTURE);
     schedule.prepare(world.slot).await;
-    let cancel = async { world.context.exits.done(world.context.exits.pending()[0]).await };
+    let cancel = async { world.context.exits.complete(world.context.exits.pending()[0]).await };
     // No beacon node answers here, so only the cancellation can end it.
     assert!(!is_taken(&world, cancel).await);
 }
@@ -143,7 +143,7 @@ async fn an_exit_that_is_cancelled_while_it_waits_for_its_turn_is_not_offered() 
         let turns: Vec<_> = std::iter::from_fn(|| exits.offers.try_acquire().ok()).collect();
         let meanwhile = async {
             if is_cancelled {
-                exits.done(exits.pending()[0]).await;
+                exits.complete(exits.pending()[0]).await;
             }
             drop(turns);
         };
@@ -158,7 +158,7 @@ async fn an_exit_that_reached_the_chain_before_its_request_was_cancelled_is_subm
     schedule.prepare(world.slot).await;
     says(&world, ValidatorStatus::ActiveExiting, Epoch(9_000));
     world.vault.remove_exits(&[public(50)]).unwrap();
-    exits::end_finished(&world.context, &schedule.routes).await;
+    exits::end_finished_exits(&world.context, &schedule.routes).await;
     assert_eq!(world.context.ledger.balance().submitted, 1);
 }
 
@@ -180,7 +180,7 @@ async fn a_running_exit_ends_when_its_request_is_replaced_or_its_validator_remov
             let newer = vault::PendingExit { slot: world.slot.saturating_add(32), validator: public(50) };
             world.vault.put_exit(newer).unwrap();
         }
-        exits::end_finished(&world.context, &schedule.routes).await;
+        exits::end_finished_exits(&world.context, &schedule.routes).await;
         open_all(&mut world).await;
         assert_eq!((world.committee.runs.len(), world.context.ledger.balance().running), (0, 0));
         let records = world.context.ledger.of_slot(world.slot).unwrap();

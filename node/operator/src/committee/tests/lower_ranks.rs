@@ -176,7 +176,7 @@ impl Joined {
 async fn the_ledger_and_the_setting_give_ranks_subnets_and_costs() {
     let mut joined = Joined::new().await;
     let (context, slot) = (Arc::clone(&joined.world.context), joined.world.slot);
-    let subnets = || preferred(&context, &context.directory.load(), slot);
+    let subnets = || preferred_subnets(&context, &context.directory.load(), slot);
     let ours = SubnetId::of(context.clock.rules().network.fork_at(slot), &members());
     joined.attested(9, [true, false]).await;
     joined.attested(8, [true, true]).await;

@@ -54,6 +54,9 @@ async fn preferences_are_offered_until_they_are_taken_and_again_to_a_node_that_m
     let log = DutyLog::open(data_dir.path()).unwrap();
     log.write(&world.context.ledger.of_slot(slot).unwrap()).unwrap();
     let restarted = Preferences::of_records(&log.of_slot(slot).unwrap());
-    assert!(restarted.take_untaken());
-    assert_eq!((restarted.from(slot).len(), restarted.from(slot)), (1, world.context.preferences.from(slot)));
+    assert!(restarted.take_resubmit_flag());
+    assert_eq!(
+        (restarted.upcoming(slot).len(), restarted.upcoming(slot)),
+        (1, world.context.preferences.upcoming(slot))
+    );
 }

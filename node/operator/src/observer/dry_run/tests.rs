@@ -142,7 +142,7 @@ impl World {
         let _ = rustls::crypto::aws_lc_rs::default_provider().install_default();
         let (rules, folder) = (chain(), tempfile::tempdir().unwrap());
         let clock = Arc::new(SlotClock::new(Arc::clone(&rules)));
-        let mut directory = Directory::paying(Address::repeat_byte(1));
+        let mut directory = Directory::with_recipient(Address::repeat_byte(1));
         let key = directory.own_validators().next().unwrap().public_key;
         let keys = Arc::new(qbft::CommitteeKeys::new(Default::default()));
         let members = (1..=4).map(OperatorId).collect();

@@ -9,7 +9,7 @@ fn directory() -> (Directory, CommitteeId) {
     let members: Vec<_> = (1..=4).map(OperatorId).collect();
     let (id, keys) = (CommitteeId::of(&members), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
     let committee = Committee { id, members, keys, validators: 3, ours: true };
-    let mut directory = Directory { operator: Some(OWN), ..Directory::paying(types::Address::ZERO) };
+    let mut directory = Directory { operator: Some(OWN), ..Directory::with_recipient(types::Address::ZERO) };
     directory.committees.insert(id, Arc::new(committee));
     change_own(&mut directory, |own| own.committee = id);
     (directory, id)

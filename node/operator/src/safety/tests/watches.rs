@@ -19,14 +19,15 @@ use crate::state::directory::{Committee, Directory};
 
 const BLOCK: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
 const OWN: ValidatorIndex = ValidatorIndex(7);
-/// That of [`Directory::paying`].
+/// That of [`Directory::with_recipient`].
 pub(crate) const COMMITTEE: CommitteeId = CommitteeId([3; 32]);
 
 /// Operator 1 of four, with one validator.
 pub(crate) fn directory() -> Directory {
     let (members, keys) = ((1..=4).map(OperatorId).collect(), Arc::new(qbft::CommitteeKeys::new(Vec::new())));
     let committee = Committee { id: COMMITTEE, members, keys, validators: 1, ours: true };
-    let mut directory = Directory { operator: Some(OperatorId(1)), ..Directory::paying(Address::ZERO) };
+    let mut directory =
+        Directory { operator: Some(OperatorId(1)), ..Directory::with_recipient(Address::ZERO) };
     directory.committees.insert(COMMITTEE, Arc::new(committee));
     directory
 }

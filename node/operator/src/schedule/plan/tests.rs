@@ -177,8 +177,8 @@ fn a_validator_whose_whole_committee_waits_neither_attests_nor_aggregates() {
 fn the_attestations_that_are_left_out_for_a_waiting_share_are_known() {
     let slot = Slot(100);
     let world = World::new(slot, &[1, 2]);
-    assert_eq!(waiting(&world.plan_inputs(), slot), []);
-    let left_out = waiting(&PlanInputs { may_attest: &|_, _| false, ..world.plan_inputs() }, slot);
+    assert_eq!(withheld_duties(&world.plan_inputs(), slot), []);
+    let left_out = withheld_duties(&PlanInputs { may_attest: &|_, _| false, ..world.plan_inputs() }, slot);
     assert_eq!(left_out, [1, 2].map(|number| (index(number), DutyRole::Attester)));
 }
 
@@ -236,7 +236,7 @@ fn at_gloas_payloads_are_attested_and_builders_are_told_ahead() {
         |number, slot| ProposerDuty { public_key: key(number), validator_index: index(number), slot };
     let duties = vec![proposal(7, slot), proposal(7, next), proposal(9, next)];
     world.duty_cache.put_preferences(epoch, ProposerDuties { dependent_root, execution_optimistic, duties });
-    let mut plans = plan_preferences(&world.plan_inputs(), &world.duty_cache.preferences_after(slot));
+    let mut plans = plan_preferences(&world.plan_inputs(), &world.duty_cache.proposals_after(slot));
     let [(duty, preferences)] = &plans.remove(&COMMITTEE).unwrap().preferences[..] else {
         panic!("one proposal to come")
     };

@@ -26,7 +26,7 @@ fn nobody_deposited() -> ValidatorStatuses {
 
 /// Validators 1 to 6 of ours, the second liquidated, and 7 with a share that does not decrypt.
 fn directory() -> Directory {
-    let mut directory = Directory::paying(Address::ZERO);
+    let mut directory = Directory::with_recipient(Address::ZERO);
     let sample = Arc::clone(directory.own_validators().next().unwrap());
     directory.own.clear();
     for number in 1..=6 {
@@ -54,7 +54,7 @@ fn every_validator_has_its_condition_and_its_cause() {
         known(7, ValidatorStatus::ActiveOngoing),
     ];
     statuses.apply_response(&[key(4)], &chain);
-    let all = of_own_validators(&directory(), &statuses, &HashSet::from([key(106)]));
+    let all = own_conditions(&directory(), &statuses, &HashSet::from([key(106)]));
     let causes: Vec<_> = all.iter().map(|one| one.cause).collect();
     let expected = [
         Cause::Active,
@@ -84,7 +84,7 @@ fn every_validator_has_its_condition_and_its_cause() {
 #[test]
 fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
     let (conditions, all) =
-        (Conditions::default(), of_own_validators(&directory(), &nobody_deposited(), &HashSet::new()));
+        (Conditions::default(), own_conditions(&directory(), &nobody_deposited(), &HashSet::new()));
     conditions.update(all.clone(), false);
     assert!(conditions.removed().is_empty());
     conditions.update(all[1..].to_vec(), false);
@@ -111,11 +111,11 @@ fn removed_validators_are_remembered_up_to_the_bound_and_until_they_are_back() {
 #[test]
 fn nothing_is_told_of_validators_that_no_beacon_node_was_asked_about() {
     let conditions = Conditions::default();
-    let unasked = of_own_validators(&directory(), &ValidatorStatuses::default(), &HashSet::new());
+    let unasked = own_conditions(&directory(), &ValidatorStatuses::default(), &HashSet::new());
     assert_eq!(unasked[0].cause, Cause::NotAsked);
     conditions.update(unasked.clone(), false);
     assert_eq!(conditions.0.lock().last.len(), 2, "the liquidated one and the share that does not decrypt");
-    conditions.update(of_own_validators(&directory(), &nobody_deposited(), &HashSet::new()), false);
+    conditions.update(own_conditions(&directory(), &nobody_deposited(), &HashSet::new()), false);
     conditions.update(unasked, false);
     assert_eq!(conditions.0.lock().last.len(), 7);
     assert!(conditions.removed().is_empty());
@@ -126,7 +126,7 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
     let (conditions, statuses) = (Conditions::default(), ValidatorStatuses::default());
     let look = |chain: &[Validator]| {
         statuses.add(chain);
-        let now = of_own_validators(&directory(), &statuses, &HashSet::new());
+        let now = own_conditions(&directory(), &statuses, &HashSet::new());
         let news: Vec<_> = conditions.0.lock().newly_slashed(&now).iter().map(|one| one.public_key).collect();
         conditions.update(now, false);
         news
@@ -149,7 +149,7 @@ fn a_slashing_is_news_once_whatever_else_is_wrong_with_the_validator() {
 fn a_validator_under_observation_is_not_said_to_sign() {
     let statuses = ValidatorStatuses::default();
     statuses.add(&[known(1, ValidatorStatus::ActiveOngoing)]);
-    let one = of_own_validators(&directory(), &statuses, &HashSet::new())[0];
+    let one = own_conditions(&directory(), &statuses, &HashSet::new())[0];
     let because = |observed| Assigned { observed, ..one }.because();
     assert_eq!(because(None), "the validator is active");
     assert!(

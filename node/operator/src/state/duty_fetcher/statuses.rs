@@ -36,7 +36,7 @@ impl DutyFetcher {
     }
 
     /// Wakes the deferrable requests near the end of each slot, when its duties are done.
-    pub(super) async fn trigger_quiet_updates(&self, due: &Wakeups) {
+    pub(super) async fn wake_at_slot_end(&self, due: &Wakeups) {
         loop {
             let now = self.now();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
@@ -47,7 +47,7 @@ impl DutyFetcher {
         }
     }
 
-    pub(super) async fn keep_own_statuses(&self, due: &Wakeups) {
+    pub(super) async fn own_status_loop(&self, due: &Wakeups) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
             let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
@@ -74,7 +74,7 @@ impl DutyFetcher {
         let keys = refresh.due(&self.directory.load(), &self.statuses.all(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
             let found = self.beacon.validators(keys).await;
-            self.statuses.note_failure(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
+            self.statuses.record_result(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
             let is_news = self.statuses.apply_response(keys, &found?);
             refresh.note(keys, now.epoch);
             if is_news {
@@ -86,7 +86,7 @@ impl DutyFetcher {
         Ok(())
     }
 
-    pub(super) async fn keep_foreign_statuses(&self, due: &Wakeups) {
+    pub(super) async fn foreign_status_loop(&self, due: &Wakeups) {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
             due.foreign.notified().await;
@@ -130,7 +130,7 @@ impl DutyFetcher {
         }
     }
 
-    pub(super) async fn keep_sync_members(&self, due: &Wakeups) {
+    pub(super) async fn sync_member_loop(&self, due: &Wakeups) {
         let (mut seats, mut checked) = (SyncMembership::default(), None);
         loop {
             due.seats.notified().await;

@@ -352,7 +352,7 @@ async fn seats_that_an_answer_has_left_out_are_found() {
 fn the_next_period_is_asked_for_before_its_border_and_each_period_once() {
     let network = NetworkRules::builtin("mainnet").unwrap();
     let asked = |epoch: u64| {
-        period_epochs(&network, Epoch(epoch))
+        sync_request_epochs(&network, Epoch(epoch))
             .into_iter()
             .map(|e| network.sync_period_of(e))
             .collect::<Vec<_>>()

@@ -58,22 +58,22 @@ async fn an_exit_survives_a_restart_until_it_is_done() {
     let asked = request(&clock, Slot(500), 1, true);
     door(&vault, &clock).keep_exits(&[asked]).unwrap();
     exits.on_request(asked).await;
-    assert!(exits.due(Slot(503)).is_empty(), "its slot is the fourth after the block's");
-    assert_eq!(exits.due(Slot(504)), [exit(504, 1)]);
-    assert!(exits.due(Slot(505)).is_empty(), "it is begun once");
-    exits.not_begun(exit(504, 1));
-    assert_eq!(exits.due(Slot(505)), [exit(504, 1)], "unless that was not possible");
+    assert!(exits.take_due(Slot(503)).is_empty(), "its slot is the fourth after the block's");
+    assert_eq!(exits.take_due(Slot(504)), [exit(504, 1)]);
+    assert!(exits.take_due(Slot(505)).is_empty(), "it is begun once");
+    exits.mark_unstarted(exit(504, 1));
+    assert_eq!(exits.take_due(Slot(505)), [exit(504, 1)], "unless that was not possible");
 
     let exits = open();
     assert_eq!(
-        exits.announced(Slot(504), &exit(504, 1).validator),
+        exits.request_count(Slot(504), &exit(504, 1).validator),
         1,
         "others' messages for it are believed"
     );
-    assert_eq!(exits.due(Slot(900)), [exit(504, 1)], "however long the node was away");
-    assert_eq!(exits.announced(Slot(504), &exit(504, 1).validator), 1);
-    exits.done(exit(504, 1)).await;
-    assert!(exits.due(Slot(901)).is_empty() && exits.pending().is_empty());
+    assert_eq!(exits.take_due(Slot(900)), [exit(504, 1)], "however long the node was away");
+    assert_eq!(exits.request_count(Slot(504), &exit(504, 1).validator), 1);
+    exits.complete(exit(504, 1)).await;
+    assert!(exits.take_due(Slot(901)).is_empty() && exits.pending().is_empty());
     assert!(open().pending().is_empty(), "and it does not come back");
 }
 
@@ -112,7 +112,7 @@ async fn an_exit_ends_with_the_registration_of_its_validator() {
     }
     door(&vault, &clock).remove_exits(&[exit(504, 1).validator]).unwrap();
     assert!(exits.drop_cancelled().await.is_empty(), "no duty was begun");
-    assert_eq!(exits.due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
+    assert_eq!(exits.take_due(Slot(504)), [exit(504, 2)], "no duty begins for the other");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -122,10 +122,10 @@ async fn foreign_exits_are_announced_for_a_while_and_never_run() {
     exits.on_request(request(&clock, Slot(500), 2, false)).await;
     exits.on_request(request(&clock, Slot(500), 2, false)).await;
     let key = exit(504, 2).validator;
-    assert_eq!(exits.announced(Slot(504), &key), 2);
-    assert!(exits.due(Slot(536)).is_empty() && exits.announced(Slot(504), &key) == 2);
-    assert!(exits.due(Slot(537)).is_empty());
-    assert_eq!(exits.announced(Slot(504), &key), 0);
+    assert_eq!(exits.request_count(Slot(504), &key), 2);
+    assert!(exits.take_due(Slot(536)).is_empty() && exits.request_count(Slot(504), &key) == 2);
+    assert!(exits.take_due(Slot(537)).is_empty());
+    assert_eq!(exits.request_count(Slot(504), &key), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -140,7 +140,7 @@ async fn the_signatures_for_an_own_exit_are_accepted_though_its_event_was_lost_i
     registry.send(foreign).unwrap();
     drop(registry);
     Arc::clone(&exits).run(requests).await;
-    assert_eq!((exits.pending(), exits.announced(Slot(504), &own.validator)), (vec![exit(504, 1)], 1));
+    assert_eq!((exits.pending(), exits.request_count(Slot(504), &own.validator)), (vec![exit(504, 1)], 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -156,7 +156,7 @@ async fn a_bulk_exit_takes_few_commits_of_the_history() {
     let exits = Arc::new(Exits::open(Arc::clone(&vault), Arc::clone(&clock)).unwrap());
     // All finish while another erasure runs.
     let running = exits.erasing.acquire().await.unwrap();
-    let mut all = futures::future::join_all(exits.pending().into_iter().map(|exit| exits.done(exit)));
+    let mut all = futures::future::join_all(exits.pending().into_iter().map(|exit| exits.complete(exit)));
     assert!(futures::poll!(tokio::task::unconstrained(&mut all)).is_pending());
     drop(running);
     all.await;

@@ -21,7 +21,7 @@ pub(crate) fn key(place: u8) -> PublicKeyBytes {
 
 /// One validator for each of these clusters, with the [`key`] of its place.
 pub(crate) fn directory(clusters: &[(u64, Address)]) -> Directory {
-    let mut directory = Directory::paying(OLD);
+    let mut directory = Directory::with_recipient(OLD);
     let model = OwnValidator::clone(&directory.own.drain().next().unwrap().1);
     for (place, (number, owner)) in (0..).zip(clusters.iter().copied()) {
         let (public_key, joined) = (key(place), (owner != OLD).then_some(1));
@@ -48,7 +48,7 @@ impl Node {
     }
 
     fn order(&mut self) -> RankTable {
-        self.records.order(&directory(&self.clusters), &self.serve_last)
+        self.records.compute_ranks(&directory(&self.clusters), &self.serve_last)
     }
 
     fn names(&self) -> Vec<Cluster> {
@@ -100,8 +100,8 @@ fn an_outage_of_this_node_costs_nobody_a_rank() {
     for _ in 0..100 {
         assert_eq!(node.after(&[false, false]), [Established, Unproven]);
     }
-    assert!(node.order().has_worked_after(worked.saturating_sub(1)));
-    assert!(!node.order().has_worked_after(worked));
+    assert!(node.order().any_succeeded_after(worked.saturating_sub(1)));
+    assert!(!node.order().any_succeeded_after(worked));
 }
 
 #[test]
@@ -152,14 +152,14 @@ fn with_one_owner_nothing_is_ranked() {
     for _ in 0..3 {
         assert_eq!(node.after(&[true, false]), [Established; 2]);
     }
-    assert!(!node.order().has_worked_after(Slot(0)));
+    assert!(!node.order().any_succeeded_after(Slot(0)));
 }
 
 #[test]
 fn only_the_warnings_about_lower_ranks_have_a_budget() {
     let ranks = Ranks::default();
-    let told = |rank| (0..500).filter(|_| ranks.may_warn(rank)).count();
+    let told = |rank| (0..500).filter(|_| ranks.try_claim_warning(rank)).count();
     assert_eq!([told(Unproven), told(Last), told(Established)], [32, 0, 500]);
-    assert_eq!(ranks.renew_warnings(), 968);
+    assert_eq!(ranks.reset_warning_budget(), 968);
     assert_eq!(told(Last), 32);
 }
