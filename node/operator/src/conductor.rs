@@ -38,9 +38,9 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
-use crate::safety::clock_check::{TimeEvidence, reach};
+use crate::safety::clock_check::{TimeEvidence, max_plausible_slot};
 use crate::safety::doppelganger::DoppelgangerWatch;
-use crate::safety::duplicate_instance::{DuplicateInstance, Presence};
+use crate::safety::duplicate_instance::{DuplicateInstance, SearchStage};
 use crate::safety::freshness::Freshness;
 use crate::safety::guards::{Guards, Monitors};
 use crate::safety::identity::Identity;
@@ -249,7 +249,8 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
     let status = beacon.status();
     let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
     // Consensus slots that were recorded while our clock was far ahead are ignored.
-    let spoken = vault.last_consensus_within(reach(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
+    let spoken =
+        vault.last_consensus_within(max_plausible_slot(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
     let used = if identity.own_slots().is_some() {
         UsedSlots::default()
     } else {
@@ -260,8 +261,9 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
         identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
         // No instance is active before genesis. In a standby group, only the lease holder searches.
         if clock.now().is_some() && identity.own_slots().is_none() {
-            let presence = if stranger.is_some() { Presence::Hidden { peers: 0 } } else { Presence::Silent };
-            identity.duplicate_detector().set_presence(presence);
+            let presence =
+                if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
+            identity.duplicate_detector().set_search_stage(presence);
         }
     }
     Ok((spoken, used))
@@ -391,7 +393,7 @@ impl Overview {
     /// Returns the task that measures how long work waits for the processor.
     pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
         let slot_millis = self.clock.slot_millis();
-        lag::measure(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
+        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }
 }
 
@@ -407,7 +409,7 @@ async fn follow_registry(
     let clock = &context.clock;
     let mut forks = ForkLifecycle::new(Arc::clone(&clock.rules().network), clock.slot());
     let watch = forks.watch();
-    let mut presence = context.identity.duplicate_detector().presence();
+    let mut presence = context.identity.duplicate_detector().search_stage();
     let mut is_new = true;
     let mut joined = None;
     loop {
@@ -420,7 +422,7 @@ async fn follow_registry(
         ranking.update(&context, clock.slot()).await;
         forks.advance(clock.slot());
         let subscriptions = Subscriptions::now(&watch);
-        let is_hidden = matches!(*presence.borrow_and_update(), Presence::Hidden { .. });
+        let is_hidden = matches!(*presence.borrow_and_update(), SearchStage::Hidden { .. });
         if is_hidden {
             // A duplicate instance may be using our peer id, so stay off the network while checking for one.
             if joined.take().is_some()

@@ -41,7 +41,7 @@ use crate::drops::DropReason;
 use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::Verdicts;
 use crate::pool::CryptoPool;
-use crate::safety::duplicate_instance::{Presence, earliest_send_slot};
+use crate::safety::duplicate_instance::{SearchStage, earliest_send_slot};
 use crate::state::costs::Cost;
 use crate::state::directory::Directory;
 use crate::state::duty_cache::DutyCache;
@@ -101,7 +101,7 @@ impl Intake {
         let (slot, role, detector) =
             (candidate.slot(), message.ssv_message.msg_id.role(), identity.duplicate_detector());
         let question = Probe::parse(&message.ssv_message).filter(|probe| probe.kind == ProbeKind::Question);
-        if let Some(own) = identity.own_slots().filter(|own| !own.is_exclusive(role, slot)) {
+        if let Some(own) = identity.own_slots().filter(|own| !own.is_sole_sender(role, slot)) {
             if question.is_some() {
                 own.record_probe(slot);
             }
@@ -110,10 +110,10 @@ impl Intake {
         let rules = self.context.clock.rules();
         // In a standby group, slot claims decide which instance owns a slot, so clock jumps need no
         // allowance.
-        let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_gained(rules) };
+        let gained = if identity.own_slots().is_some() { 0 } else { detector.clock_jump_slots(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
-            && *detector.presence().borrow() == Presence::Active
+            && *detector.search_stage().borrow() == SearchStage::Active
         {
             if detector.is_foreign(&message.ssv_message, since) {
                 self.answer_question(question, candidate.committee, from);
@@ -168,7 +168,7 @@ impl Intake {
                     .filter(|id| *id != self.context.identity.id);
                 own.record_committee_message(committee, Thresholds::of_size(size), others, slot);
             }
-            if !own.needs(slot) {
+            if !own.needs_messages_for(slot) {
                 return;
             }
         }

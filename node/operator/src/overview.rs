@@ -23,7 +23,7 @@ use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Balance, Ledger};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::doppelganger::DoppelgangerStatus;
-use crate::safety::duplicate_instance::Presence;
+use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::freshness::{Freshness, RegistryAge};
 use crate::safety::guards::Guards;
 use crate::safety::lag::Lag;
@@ -143,10 +143,10 @@ impl Overview {
     pub fn status(&self) -> Status {
         let (directory, epoch, guards) = (self.directory.load(), self.clock.epoch(), &self.guards);
         let detector = self.signing.as_ref().map(|context| context.identity.duplicate_detector());
-        let searching = detector.and_then(|detector| match *detector.presence().borrow() {
-            Presence::Hidden { peers } => Some(peers),
-            Presence::Silent => Some(0),
-            Presence::Active => None,
+        let searching = detector.and_then(|detector| match *detector.search_stage().borrow() {
+            SearchStage::Hidden { peers } => Some(peers),
+            SearchStage::Silent => Some(0),
+            SearchStage::Active => None,
         });
         // Only established clusters count: fetching a new validator's duties takes time, and anyone can
         // register a validator in every block.
@@ -166,7 +166,7 @@ impl Overview {
             own_validators: directory.own_validators().count(),
             searching,
             searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
-            has_worked: detector.is_some_and(|detector| detector.has_worked()),
+            has_worked: detector.is_some_and(|detector| detector.has_searched()),
             ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_shares()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),
@@ -178,12 +178,12 @@ impl Overview {
             journal_writes_left_out: self.journal.dropped_writes(),
             refusals: self.verdicts.refusals(),
             drops: self.drops.all(),
-            observation: guards.watch.observation(),
+            observation: guards.watch.status(),
             registry_age: self.freshness.age(),
             clock: guards.clock(),
             disagreements: guards.disagreements.all(),
             strange_blocks: guards.wrong_recipient_blocks(),
-            results: guards.results.at(slot, self.clock.slots_per_epoch()),
+            results: guards.results.summarise(slot, self.clock.slots_per_epoch()),
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
             open_sources: signer.map_or(0, |signer| signer.shares_awaiting_source()),
@@ -293,7 +293,7 @@ impl Overview {
         let mut all =
             condition::own_conditions(&self.directory.load(), &self.statuses, &self.stopped_shares());
         for one in &mut all {
-            one.observed = one.index.and_then(|index| self.guards.watch.observed(index));
+            one.observed = one.index.and_then(|index| self.guards.watch.uncleared_liveness(index));
         }
         all.extend(self.guards.conditions.removed());
         all

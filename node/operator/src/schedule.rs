@@ -280,7 +280,9 @@ impl Schedule {
     /// Skips aggregates and contributions while committee duties are failing for lack of processor time.
     fn shed_load(&self, slot: Slot, plans: &mut BTreeMap<CommitteeId, Plan>) {
         let (guards, network) = (&self.context.guards, &self.context.clock.rules().network);
-        if guards.lag().is_starved && guards.results.at(slot, network.slots_per_epoch()).failed_here > 0 {
+        if guards.lag().is_starved
+            && guards.results.summarise(slot, network.slots_per_epoch()).failed_here > 0
+        {
             for (committee, plan) in plans.iter_mut().filter(|(_, plan)| !plan.candidates.is_empty()) {
                 self.fail_duties(slot, *committee, &std::mem::take(&mut plan.candidates), Some(OVERLOADED));
             }
@@ -372,7 +374,10 @@ impl Schedule {
     /// Delays the slot's first messages if our clock is ahead. They are sent only once, and peers drop
     /// messages that are early by their own clocks.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().lead_millis()).await;
+        self.context
+            .clock
+            .sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_millis())
+            .await;
     }
 
     /// Persists in one write, before the slot's first message, that the slot is used and which consensus

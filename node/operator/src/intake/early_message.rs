@@ -15,7 +15,7 @@ const MAX_MESSAGE_BYTES: usize = 2_048;
 /// while that operator has sent no timely messages.
 pub(super) fn note(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified_signer(context, data) {
-        context.guards.quorums.record_early(committee, operator, slot);
+        context.guards.quorums.record_early_message(committee, operator, slot);
     }
 }
 
@@ -32,7 +32,8 @@ fn verified_signer(context: &Context, data: &[u8]) -> Option<(CommitteeId, Opera
         return None;
     }
     let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
-    let is_evidence = context.guards.quorums.wants_early(committee.id, *signer, slot, context.clock.slot())
-        && committee.keys.verify(*signer, &signed.signed_digest(), signature);
+    let is_evidence =
+        context.guards.quorums.is_new_early_message(committee.id, *signer, slot, context.clock.slot())
+            && committee.keys.verify(*signer, &signed.signed_digest(), signature);
     is_evidence.then_some((committee.id, *signer, slot))
 }

@@ -13,7 +13,7 @@ impl Status {
     /// Returns every readiness reason, blocking or informational, given the number of connected peers.
     #[must_use]
     pub fn reasons(&self, peers: usize) -> Vec<Reason> {
-        let mut reasons = self.share_reasons();
+        let mut reasons = self.key_share_problems();
         reasons.extend(self.unknown_state_reasons());
         reasons.extend(self.clock_reasons());
         reasons.extend(self.registry_age.reason());
@@ -21,12 +21,12 @@ impl Status {
         reasons.extend(self.network_reasons(peers));
         reasons.extend(self.slow_service_reason());
         reasons.extend(self.failing_duties_reason());
-        reasons.extend(self.held_up_duties_reason());
+        reasons.extend(self.failures_by_others_reason());
         reasons.extend(self.committee_reasons());
         reasons
     }
 
-    fn share_reasons(&self) -> Vec<Reason> {
+    fn key_share_problems(&self) -> Vec<Reason> {
         let DoppelgangerStatus { watched, alive, is_unanswered } = self.observation.unwrap_or_default();
         let is_checking = watched > self.watched_newcomers;
         let (waiting, blocked) = (self.waiting_shares, self.blocked_shares);
@@ -139,7 +139,7 @@ impl Status {
         })
     }
 
-    fn held_up_duties_reason(&self) -> Option<Reason> {
+    fn failures_by_others_reason(&self) -> Option<Reason> {
         let failures = self.failures(self.results.failed_elsewhere, self.results.reason_elsewhere?);
         Some(if self.results.missing.is_empty() {
             Reason::DutiesHeldUp { failures }
@@ -268,14 +268,14 @@ mod tests {
 
     #[test]
     fn what_other_operators_or_owners_cause_is_a_note() {
-        let held_up_duties_reason = |missing| {
+        let failures_by_others_reason = |missing| {
             let results =
                 Results { reason_elsewhere: Some(FailureReason::NoProposal), missing, ..Results::default() };
             Status { results, ..ready() }
         };
         for (status, code) in [
-            (held_up_duties_reason(vec![OperatorId(3)]), Code::OthersHoldUpDuties),
-            (held_up_duties_reason(Vec::new()), Code::DutiesHeldUp),
+            (failures_by_others_reason(vec![OperatorId(3)]), Code::OthersHoldUpDuties),
+            (failures_by_others_reason(Vec::new()), Code::DutiesHeldUp),
             (Status { watched_newcomers: 3, ..watching(3, false) }, Code::DoppelgangerNewcomers),
             (Status { watched_newcomers: 3, ..watching(3, true) }, Code::NewcomersLivenessUnknown),
             (Status { held_after_moves: 1, ..ready() }, Code::MovedValidatorsWait),

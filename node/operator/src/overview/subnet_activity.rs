@@ -68,7 +68,8 @@ impl Overview {
             active
         };
         let order = self.rank_table();
-        let mut due = without_last_ranked(self.guards.quorums.due(now), |id| order.of_committee(id));
+        let mut due =
+            without_last_ranked(self.guards.quorums.expected_message_slots(now), |id| order.of_committee(id));
         // A committee that the operator has acknowledged as dead is expected to be silent.
         let (_, committees) = self.committees();
         due.retain(|id, _| committees.get(*id).is_none_or(|one| !one.is_excused()));

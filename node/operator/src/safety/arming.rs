@@ -17,7 +17,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
+use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible_block_time};
 use crate::state::exits;
 
 /// Sentinel for an unknown justified epoch.
@@ -172,13 +172,14 @@ impl ShareArmer {
     /// Returns the provisional watermark floor of a share that must wait until the clock is confirmed.
     /// Returns `None` for a newly assigned share whose block timestamp is missing or implausible, as its
     /// waiting period cannot be computed.
-    fn waiting_floor(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
+    fn floor_before_clock_check(&self, since: Option<u64>, arming: Arming) -> Option<Floor> {
         let rules = self.clock.rules();
         let since = match arming {
             Arming::Resume => None,
             Arming::Anew => {
-                let time =
-                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.evidence)()))?;
+                let time = since.filter(|time| {
+                    is_plausible_block_time(rules, unix_millis(), *time, &(self.evidence)())
+                })?;
                 rules.epoch_at(time.saturating_mul(1_000))
             }
         };
@@ -239,7 +240,7 @@ impl Armer for ShareArmer {
             let SharePlace { validator, share } = place;
             let floor = match now {
                 Ok(now) => self.floor(now, since, arming),
-                Err(doubt) => self.waiting_floor(since, arming).ok_or(doubt)?,
+                Err(doubt) => self.floor_before_clock_check(since, arming).ok_or(doubt)?,
             };
             match secret {
                 ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),

@@ -74,13 +74,13 @@ impl TimeEvidence {
         // A beacon node has a score only once it is known to be on our chain.
         let nodes = status.nodes.iter().filter(|node| node.score.is_some());
         let heads = nodes.clone().filter_map(|node| Some((node.head_slot?, node.syncing)));
-        Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::of_heads(&heads) }
+        Self { clocks: nodes.filter_map(|node| node.clock).collect(), ..Self::from_heads(&heads) }
     }
 
     /// Takes each beacon node's head slot and whether it is syncing (`None` if it does not respond). An
     /// unresponsive node cannot correct a wrong head, so it does not count for the newest block if any node
     /// is synced.
-    fn of_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
+    fn from_heads(heads: &(impl Iterator<Item = (Slot, Option<bool>)> + Clone)) -> Self {
         let is_any_synced = heads.clone().any(|(_, syncing)| syncing == Some(false));
         let heard = heads.clone().filter(|(_, syncing)| syncing.is_some() || !is_any_synced);
         Self {
@@ -118,14 +118,19 @@ pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEviden
 
 /// Returns the highest recorded slot that is not treated as the result of a wrong clock: [`REACH_EPOCHS`]
 /// after the latest slot that our clock or a beacon node reports.
-pub(crate) fn reach(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
+pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
     let told = slot_by_clocks(rules, now, evidence).max(evidence.newest_block.unwrap_or_default());
     told.saturating_add(REACH_EPOCHS.saturating_mul(rules.network.slots_per_epoch()))
 }
 
 /// Returns `true` if `block_time` (Unix seconds) is at most one slot after our clock or the beacon nodes'
 /// newest block, whichever is later.
-pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
+pub(crate) fn is_plausible_block_time(
+    rules: &ChainRules,
+    now: u64,
+    block_time: u64,
+    evidence: &TimeEvidence,
+) -> bool {
     let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }

@@ -184,7 +184,7 @@ impl Doppelganger {
 
     /// Clears a validator because a quorum of its committee signed an attestation or block for it. Returns
     /// `true` if it was not cleared before.
-    pub(crate) fn saw_quorum(&mut self, index: ValidatorIndex) -> bool {
+    pub(crate) fn clear_by_quorum(&mut self, index: ValidatorIndex) -> bool {
         let Some(watched) = self.validators.get_mut(&index) else { return false };
         let was_safe = watched.is_safe();
         watched.saw_quorum = true;
@@ -243,24 +243,24 @@ impl DoppelgangerWatch {
     }
 
     /// Clears a validator because a quorum of its committee signed an attestation or block for it.
-    pub(crate) fn saw_quorum(&self, index: ValidatorIndex) {
-        if self.rules().is_some_and(|mut rules| rules.saw_quorum(index)) {
+    pub(crate) fn clear_by_quorum(&self, index: ValidatorIndex) {
+        if self.rules().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
 
     /// Clears the validators whose attestation signatures were recombined. Sync committee messages do not
     /// count.
-    pub(crate) fn saw_attestations(&self, submission: &duty::CommitteeSubmission) {
+    pub(crate) fn clear_attesters(&self, submission: &duty::CommitteeSubmission) {
         for object in submission.objects.iter().filter(|object| object.duty.role == BeaconRole::Attester) {
-            self.saw_quorum(object.duty.validator_index);
+            self.clear_by_quorum(object.duty.validator_index);
         }
     }
 
     /// Clears the proposer of a block whose signature was recombined.
-    pub(crate) fn saw_block(&self, submission: &duty::runner::Submission) {
+    pub(crate) fn clear_proposer(&self, submission: &duty::runner::Submission) {
         if let duty::runner::Submission::Block { id: slot, .. } = submission {
-            self.saw_quorum(slot.validator);
+            self.clear_by_quorum(slot.validator);
         }
     }
 
@@ -346,7 +346,7 @@ mod tests {
         };
         let (active, same, more) = (watching(1), watching(1), watching(2));
         assert_eq!([active.cleared(), DoppelgangerWatch::new(false).cleared()], [None, None]);
-        active.saw_quorum(ValidatorIndex(0));
+        active.clear_by_quorum(ValidatorIndex(0));
         same.inherit(active.cleared().unwrap());
         more.inherit(active.cleared().unwrap());
         assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
@@ -412,14 +412,14 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A, B]));
         assert!(rules.tick(first(10), &own).is_some());
         answer(&mut rules, 9, &[A, B]);
-        assert!(rules.saw_quorum(A));
-        assert!(!rules.saw_quorum(A), "told once");
+        assert!(rules.clear_by_quorum(A));
+        assert!(!rules.clear_by_quorum(A), "told once");
         assert!(rules.is_safe(A) && !rules.is_safe(B));
         assert_eq!(rules.tick(last(11), &own), question(10, &[B]), "who is safe is not asked about");
         // The machine sleeps: whoever was only silent starts again, a quorum counts on.
         assert_eq!(rules.tick(last(20), &own), question(19, &[B]));
         assert!(rules.is_safe(A));
-        assert!(!rules.saw_quorum(ValidatorIndex(1)), "nobody's validator");
+        assert!(!rules.clear_by_quorum(ValidatorIndex(1)), "nobody's validator");
     }
 
     #[test]

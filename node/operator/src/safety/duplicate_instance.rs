@@ -134,7 +134,7 @@ pub(crate) fn earliest_send_slot(rules: &ChainRules, role: RunnerRole, slot: Slo
 
 /// This node's stage in the search for a duplicate instance, which precedes its duties.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Presence {
+pub(crate) enum SearchStage {
     /// Searching under a temporary peer id, with this many peers.
     Hidden { peers: usize },
     /// Connected under its permanent peer id, but not performing duties yet.
@@ -149,7 +149,7 @@ pub(crate) enum Presence {
 pub(crate) struct DuplicateDetector {
     sent: Arc<Mutex<SentMessages>>,
     detected: Arc<watch::Sender<Option<DuplicateInstance>>>,
-    presence: Arc<watch::Sender<Presence>>,
+    presence: Arc<watch::Sender<SearchStage>>,
     is_overdue: Arc<AtomicBool>,
     has_worked: Arc<AtomicBool>,
 }
@@ -159,7 +159,7 @@ impl Default for DuplicateDetector {
         Self {
             sent: Arc::new(Mutex::new(SentMessages::with_bound(MAX_SENT_MESSAGES))),
             detected: Arc::new(watch::Sender::new(None)),
-            presence: Arc::new(watch::Sender::new(Presence::Active)),
+            presence: Arc::new(watch::Sender::new(SearchStage::Active)),
             is_overdue: Arc::default(),
             has_worked: Arc::default(),
         }
@@ -178,7 +178,7 @@ impl DuplicateDetector {
     /// Returns the number of slots by which the wall clock has jumped forward since [`Self::detect_after`],
     /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
     /// earlier process may be for that many more slots.
-    pub(crate) fn slots_gained(&self, rules: &ChainRules) -> u64 {
+    pub(crate) fn clock_jump_slots(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
@@ -186,18 +186,18 @@ impl DuplicateDetector {
     }
 
     /// Publishes this node's stage in the search for a duplicate instance.
-    pub(crate) fn set_presence(&self, presence: Presence) {
-        self.has_worked.fetch_or(presence == Presence::Active, Ordering::Relaxed);
+    pub(crate) fn set_search_stage(&self, presence: SearchStage) {
+        self.has_worked.fetch_or(presence == SearchStage::Active, Ordering::Relaxed);
         self.presence.send_replace(presence);
     }
 
     /// Returns `true` if a search for a duplicate instance has finished since this process started.
-    pub(crate) fn has_worked(&self) -> bool {
+    pub(crate) fn has_searched(&self) -> bool {
         self.has_worked.load(Ordering::Relaxed)
     }
 
     /// Subscribes to this node's stage in the search for a duplicate instance.
-    pub(crate) fn presence(&self) -> watch::Receiver<Presence> {
+    pub(crate) fn search_stage(&self) -> watch::Receiver<SearchStage> {
         self.presence.subscribe()
     }
 
@@ -332,12 +332,12 @@ mod tests {
         let slot = rules.network.slot_millis();
         let gained = |millis| {
             detector.sent.lock().begun = Some((Instant::now(), unix_millis() - millis));
-            detector.slots_gained(&rules)
+            detector.clock_jump_slots(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
         assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
         detector.detect_after(Slot(110));
-        assert_eq!(detector.slots_gained(&rules), 0);
+        assert_eq!(detector.clock_jump_slots(&rules), 0);
     }
 
     #[test]

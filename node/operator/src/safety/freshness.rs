@@ -95,7 +95,7 @@ impl Freshness {
     }
 
     /// Returns the (owner, fee recipient) updates in execution blocks that are read but not applied yet.
-    pub(crate) fn coming_recipients(&self) -> Vec<(Address, Address)> {
+    pub(crate) fn pending_recipients(&self) -> Vec<(Address, Address)> {
         self.registry.borrow().tip.iter().flat_map(|tip| &tip.recipients).copied().collect()
     }
 
@@ -122,7 +122,7 @@ impl Freshness {
             return by_cursor;
         };
         let read = cursor.max(tip.block_time);
-        let until = cursor.saturating_add(limit).max(self.covered_by_tip(tip.block_time));
+        let until = cursor.saturating_add(limit).max(self.signable_until(tip.block_time));
         match until.checked_sub(read) {
             Some(limit) => Coverage { read: Some(read), limit, ..by_cursor },
             // With a follow distance of more than an epoch, the unapplied blocks do not even cover their own
@@ -133,7 +133,7 @@ impl Freshness {
 
     /// Returns the latest slot start, in Unix seconds, for which signing is allowed by an unapplied execution
     /// block with the timestamp `time`.
-    fn covered_by_tip(&self, time: u64) -> u64 {
+    fn signable_until(&self, time: u64) -> u64 {
         let (network, limit) = (&self.clock.rules().network, self.limit.as_secs());
         let settled = self.slot_of(time).saturating_sub(network.follow_distance);
         let last = network.last_slot(network.epoch_of(settled).next());

@@ -30,7 +30,7 @@ use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::recipients::Recipients;
 use crate::safety::registration_mismatch::{Disagreements, MismatchSearch};
-use crate::safety::results::ResultWatch;
+use crate::safety::results::OutcomeTracker;
 use crate::state::condition::{self, Conditions};
 use crate::state::directory::{Directory, OwnValidator};
 use crate::state::recent_heads::RecentHeads;
@@ -50,7 +50,7 @@ pub(crate) struct Guards {
     pub quorums: QuorumWatch,
     pub committees: CommitteeWatch,
     pub conditions: Conditions,
-    pub results: ResultWatch,
+    pub results: OutcomeTracker,
     clock: ArcSwap<ClockState>,
     lag: ArcSwap<Lag>,
     wrong_recipient_blocks: AtomicU64,
@@ -76,7 +76,7 @@ impl Guards {
 
     /// Handles an operator's builder registration whose signing root differs from ours: finds the differing
     /// field, counts the mismatch and logs it.
-    pub(crate) fn note_registration(
+    pub(crate) fn report_registration_mismatch(
         &self,
         rules: &ChainRules,
         directory: &Directory,
@@ -97,7 +97,7 @@ impl Guards {
 
     /// Handles an operator's proposer preferences whose signing root differs from ours: finds the differing
     /// field, counts the mismatch and logs it.
-    pub(crate) fn note_preferences(
+    pub(crate) fn report_preferences_mismatch(
         &self,
         rules: &ChainRules,
         directory: &Directory,
@@ -126,7 +126,7 @@ impl Guards {
         slot: Slot,
     ) -> MismatchSearch {
         let owner = own.map(|own| own.owner);
-        let former = owner.map(|owner| self.recipients.since(owner, Slot(0))).unwrap_or_default();
+        let former = owner.map(|owner| self.recipients.used_since(owner, Slot(0))).unwrap_or_default();
         let network = &rules.network;
         MismatchSearch {
             recipients: former.into_iter().chain(owner).chain([types::Address::ZERO]).collect(),
@@ -136,7 +136,7 @@ impl Guards {
     }
 
     /// Counts and logs a block from our beacon node whose fee recipient is not the owner's.
-    pub(crate) fn note_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
+    pub(crate) fn report_wrong_recipient(&self, own: &OwnValidator, slot: Slot, paid: types::Address) {
         self.wrong_recipient_blocks.fetch_add(1, Ordering::Relaxed);
         tracing::error!(
             %slot, validator = %own.public_key, wanted = %own.fee_recipient, %paid,
@@ -171,9 +171,9 @@ impl Monitors {
         loop {
             self.check_clock();
             was_too_old = self.check_registry(was_too_old);
-            self.guards.recipients.notice(
+            self.guards.recipients.update(
                 &self.directory.load(),
-                &self.freshness.coming_recipients(),
+                &self.freshness.pending_recipients(),
                 self.clock.slot(),
             );
             self.check_conditions();
@@ -235,7 +235,7 @@ impl Monitors {
             quorums: &self.guards.quorums,
             ledger: &self.ledger,
         };
-        self.guards.committees.look(sources, self.clock.slot());
+        self.guards.committees.evaluate(sources, self.clock.slot());
     }
 
     /// Advances doppelganger protection by one slot, and sends the liveness query if one is due.

@@ -125,7 +125,7 @@ enum Stage {
 ///
 /// **Bound**: one entry for each move that the registry lists.
 #[derive(Default)]
-struct MoveTable {
+struct MovedValidators {
     /// The registry's validator moves for which `stages` was last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
     stages: BTreeMap<PublicKeyBytes, Stage>,
@@ -133,7 +133,7 @@ struct MoveTable {
     is_logged: bool,
 }
 
-impl MoveTable {
+impl MovedValidators {
     /// Drops the entries of validators that were removed, or have moved again, since the last call.
     fn drop_outdated(&mut self, moves: &Arc<BTreeMap<PublicKeyBytes, Move>>) {
         if !Arc::ptr_eq(&self.moves, moves) {
@@ -167,7 +167,7 @@ pub(crate) struct Handovers {
     /// `None` if `safety.registry_max_age_s` exceeds an epoch: the operator then accepts that a moved
     /// validator's old and new committees may sign at the same time.
     registry: Option<watch::Receiver<RegistryStatus>>,
-    table: Arc<Mutex<MoveTable>>,
+    table: Arc<Mutex<MovedValidators>>,
 }
 
 impl Handovers {

@@ -8,7 +8,7 @@ use types::{ByteList, OperatorId, RsaSignature, SignedSsvMessage, SsvMessage};
 
 use crate::pool::{CryptoPool, PoolClosed, Priority};
 use crate::safety::duplicate_instance::DuplicateDetector;
-use crate::safety::lease::{Lease, OwnSlots};
+use crate::safety::lease::{ClaimedSlots, Lease};
 
 /// A remote signer that holds the operator's RSA key.
 pub trait MessageSigner: Send + Sync {
@@ -56,7 +56,7 @@ pub struct Identity {
     pub id: OperatorId,
     key: OperatorKey,
     detector: DuplicateDetector,
-    own_slots: Option<Arc<OwnSlots>>,
+    own_slots: Option<Arc<ClaimedSlots>>,
 }
 
 /// Why a message was not signed.
@@ -87,11 +87,11 @@ impl Identity {
     /// claims.
     #[must_use]
     pub fn with_lease(self, lease: Option<Arc<dyn Lease>>) -> Self {
-        Self { own_slots: lease.map(|lease| Arc::new(OwnSlots::new(lease))), ..self }
+        Self { own_slots: lease.map(|lease| Arc::new(ClaimedSlots::new(lease))), ..self }
     }
 
     /// Returns the slots that this node has claimed in its standby group, or `None` if it is in no group.
-    pub(crate) const fn own_slots(&self) -> Option<&Arc<OwnSlots>> {
+    pub(crate) const fn own_slots(&self) -> Option<&Arc<ClaimedSlots>> {
         self.own_slots.as_ref()
     }
 

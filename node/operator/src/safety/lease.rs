@@ -50,7 +50,7 @@ pub trait Lease: Send + Sync {
 }
 
 /// The slots in which this process is the active member of its standby group.
-pub(crate) struct OwnSlots {
+pub(crate) struct ClaimedSlots {
     pub lease: Arc<dyn Lease>,
     claimed: Mutex<Claimed>,
 }
@@ -72,7 +72,7 @@ struct Claimed {
     senders: BTreeMap<CommitteeId, BTreeMap<OperatorId, Slot>>,
 }
 
-impl OwnSlots {
+impl ClaimedSlots {
     pub(crate) fn new(lease: Arc<dyn Lease>) -> Self {
         Self { lease, claimed: Mutex::default() }
     }
@@ -134,7 +134,7 @@ impl OwnSlots {
 
     /// Returns `true` if `claim` rules out a duplicate instance outside the standby group, and no instance
     /// has probed for duplicates since. A failed lease holder may have left such a probe unanswered.
-    pub(crate) fn is_alone_after(&self, claim: SlotClaim) -> bool {
+    pub(crate) fn rules_out_duplicate(&self, claim: SlotClaim) -> bool {
         claim.is_alone && self.claimed.lock().last_probe < Some(claim.slot)
     }
 
@@ -149,7 +149,7 @@ impl OwnSlots {
     /// Returns `true` if no other member of the standby group can have sent a message for this role and slot.
     /// That holds only for committee duties: a successor restarts exits, registrations and proposer
     /// preferences under their original slots.
-    pub(crate) fn is_exclusive(&self, role: RunnerRole, slot: Slot) -> bool {
+    pub(crate) fn is_sole_sender(&self, role: RunnerRole, slot: Slot) -> bool {
         let claimed = self.claimed.lock();
         role == RunnerRole::Committee && Some(slot) > claimed.last_consensus && claimed.slots.contains(&slot)
     }

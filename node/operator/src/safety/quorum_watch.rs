@@ -170,7 +170,7 @@ impl QuorumWatch {
 
     /// Returns `true` if the last leader skip succeeded without a message from the operator `silent`, which
     /// shows that enough other operators skip offline leaders too.
-    pub(crate) fn others_skip(&self, committee: CommitteeId, silent: OperatorId) -> bool {
+    pub(crate) fn do_others_skip_leaders(&self, committee: CommitteeId, silent: OperatorId) -> bool {
         let last_sent = |activity: &Activity| activity.last_sent.get(&silent).copied().max(activity.probed);
         self.0.lock().get(&committee).is_some_and(|activity| activity.skipped_together > last_sent(activity))
     }
@@ -233,7 +233,7 @@ impl QuorumWatch {
 
     /// Returns `true` if this operator's message for a future slot is new evidence that our clock is behind.
     /// It is not if the operator's messages also arrive on time.
-    pub(crate) fn wants_early(
+    pub(crate) fn is_new_early_message(
         &self,
         committee: CommitteeId,
         operator: OperatorId,
@@ -247,7 +247,7 @@ impl QuorumWatch {
     }
 
     /// Records that an operator signed a message for a slot that is in the future by our clock.
-    pub(crate) fn record_early(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
+    pub(crate) fn record_early_message(&self, committee: CommitteeId, operator: OperatorId, slot: Slot) {
         self.update(committee, |activity| {
             activity.early.insert(operator, slot);
         });

@@ -57,20 +57,20 @@ mod tests {
     fn the_last_recipients_of_an_owner_are_remembered_while_it_has_a_validator_of_ours() {
         let recipients = Recipients::default();
         for (slot, recipient) in (0..).zip([5, 6, 7, 7, 8, 6, 9]) {
-            recipients.notice(&Directory::with_recipient(Address::repeat_byte(recipient)), &[], Slot(slot));
+            recipients.update(&Directory::with_recipient(Address::repeat_byte(recipient)), &[], Slot(slot));
         }
         let owner = Directory::PAYING_OWNER;
-        assert_eq!(recipients.since(owner, Slot(0)), [7, 8, 6, 9].map(Address::repeat_byte));
-        assert_eq!(recipients.since(owner, Slot(5)), [6, 9].map(Address::repeat_byte));
-        recipients.notice(&Directory::default(), &[], Slot(7));
-        assert!(recipients.since(owner, Slot(0)).is_empty());
+        assert_eq!(recipients.used_since(owner, Slot(0)), [7, 8, 6, 9].map(Address::repeat_byte));
+        assert_eq!(recipients.used_since(owner, Slot(5)), [6, 9].map(Address::repeat_byte));
+        recipients.update(&Directory::default(), &[], Slot(7));
+        assert!(recipients.used_since(owner, Slot(0)).is_empty());
     }
 
     #[test]
     fn a_recipient_counts_before_it_is_applied() {
         let (recipients, owner) = (Recipients::default(), Directory::PAYING_OWNER);
         let [present, coming] = [1, 2].map(Address::repeat_byte);
-        recipients.notice(&Directory::with_recipient(present), &[(owner, coming)], Slot(3));
-        assert_eq!(recipients.since(owner, Slot(3)), [coming, present]);
+        recipients.update(&Directory::with_recipient(present), &[(owner, coming)], Slot(3));
+        assert_eq!(recipients.used_since(owner, Slot(3)), [coming, present]);
     }
 }

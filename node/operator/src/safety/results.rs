@@ -85,9 +85,9 @@ type Outcomes = BTreeMap<Slot, BTreeMap<CommitteeId, Option<Failure>>>;
 
 /// Collects the outcomes of the latest committee duties.
 #[derive(Debug, Default)]
-pub(crate) struct ResultWatch(Mutex<Outcomes>);
+pub(crate) struct OutcomeTracker(Mutex<Outcomes>);
 
-impl ResultWatch {
+impl OutcomeTracker {
     /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
     /// submitted later, and a failure of this node replaces one of other operators.
     pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
@@ -186,8 +186,8 @@ mod tests {
 
     const COMMITTEE: CommitteeId = CommitteeId([1; 32]);
 
-    fn watch(verdicts: impl IntoIterator<Item = (u64, Option<FailureReason>)>) -> ResultWatch {
-        let watch = ResultWatch::default();
+    fn watch(verdicts: impl IntoIterator<Item = (u64, Option<FailureReason>)>) -> OutcomeTracker {
+        let watch = OutcomeTracker::default();
         for (slot, reason) in verdicts {
             let failure = reason.map(|reason| Failure {
                 reason,
@@ -275,7 +275,7 @@ mod tests {
 
     #[test]
     fn a_node_whose_every_duty_is_refused_blames_no_leader() {
-        let watch = ResultWatch::default();
+        let watch = OutcomeTracker::default();
         let failure = Failure {
             reason: FailureReason::SubmissionRefused,
             is_own: false,

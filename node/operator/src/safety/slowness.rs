@@ -88,7 +88,7 @@ impl SigningTimes {
             remote_signer: longest(&self.remote_signer),
             // Time spent in etcd is subtracted: a database transaction stays open during the etcd write, and
             // later ones queue behind it.
-            disk: self.history.longest_without(&self.etcd, time).map(micros),
+            disk: self.history.longest_excluding(&self.etcd, time).map(micros),
             etcd: longest(&self.etcd),
             cpu: Some(lag.millis.saturating_mul(1_000)),
         }
@@ -129,7 +129,7 @@ mod tests {
         tokio::time::sleep(Duration::from_secs(3)).await;
         SlowParty::of(
             NotDecided,
-            times.within(Duration::from_secs(12), Lag::default()),
+            times.longest_waits(Duration::from_secs(12), Lag::default()),
             Lag::default(),
             12_000,
         )
@@ -154,7 +154,7 @@ mod tests {
                 tokio::time::sleep(Duration::from_millis(millis)).await;
                 drop((fence, write));
             }
-            let waited = times.within(Duration::from_secs(12), Lag::default());
+            let waited = times.longest_waits(Duration::from_secs(12), Lag::default());
             let slow = SlowParty::of(NotDecided, waited, Lag::default(), 12_000);
             assert_eq!((slow.map(|slow| slow.party), waited.disk), (named, Some(0)));
         }

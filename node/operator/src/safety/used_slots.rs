@@ -49,7 +49,7 @@ impl UsedSlots {
 
     /// Returns the last slot in which messages may have been sent. `now` is the current slot.
     pub(crate) fn last(&self, now: Slot) -> Option<Slot> {
-        *self.within_reach(now)
+        *self.lock_last_used(now)
     }
 
     /// Returns `true` if messages may already have been sent in the current slot `now` or later.
@@ -59,13 +59,13 @@ impl UsedSlots {
 
     /// Records that messages are sent in the current slot `now`.
     pub(crate) fn add(&self, now: Slot) {
-        let mut last = self.within_reach(now);
+        let mut last = self.lock_last_used(now);
         *last = (*last).max(Some(now));
     }
 
     /// Locks the last used slot. If it is more than [`REACH_EPOCHS`] after `now` it is dropped permanently,
     /// or the node would pause its duties when that slot comes within range.
-    fn within_reach(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
+    fn lock_last_used(&self, now: Slot) -> MutexGuard<'_, Option<Slot>> {
         let mut last = self.last.lock();
         last.take_if(|last| *last > now.saturating_add(self.reach));
         last

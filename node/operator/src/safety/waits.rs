@@ -49,14 +49,14 @@ impl CallTimer {
 
     /// Returns how long the oldest running call has taken so far, minus the time during which a call of
     /// `inner` was running.
-    pub(crate) fn oldest_without(&self, inner: &Self) -> Duration {
+    pub(crate) fn oldest_excluding(&self, inner: &Self) -> Duration {
         let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
         since.map(|since| without((since, now), &inner.spans(now))).unwrap_or_default()
     }
 
     /// Like [`Self::longest`], but subtracts from each call the time during which a call of `inner` was
     /// running, whether nested in it or ahead of it in a queue. Calls of `inner` must not overlap.
-    pub(crate) fn longest_without(&self, inner: &Self, within: Duration) -> Option<Duration> {
+    pub(crate) fn longest_excluding(&self, inner: &Self, within: Duration) -> Option<Duration> {
         let now = Instant::now();
         let inner = inner.spans(now);
         let recent =
@@ -111,8 +111,8 @@ mod tests {
         tokio::time::sleep(second * 2).await;
         let _own = inner.begin();
         tokio::time::sleep(second * 3).await;
-        assert_eq!(outer.oldest_without(&inner), second * 2);
-        assert_eq!(outer.longest_without(&inner, second), Some(second * 2));
+        assert_eq!(outer.oldest_excluding(&inner), second * 2);
+        assert_eq!(outer.longest_excluding(&inner, second), Some(second * 2));
     }
 
     #[tokio::test(start_paused = true)]

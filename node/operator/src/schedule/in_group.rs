@@ -9,8 +9,8 @@ use types::Slot;
 use super::{DuplicateRisk, MAX_ABSENCE_SLOTS, SEARCHING, Schedule, exits};
 use crate::clock::unix_millis;
 use crate::intake::duplicate_search::{DuplicateSearcher, MAX_MESH_WAIT_SLOTS, SearchOutcome};
-use crate::safety::duplicate_instance::Presence;
-use crate::safety::lease::{OwnSlots, SlotClaim};
+use crate::safety::duplicate_instance::SearchStage;
+use crate::safety::lease::{ClaimedSlots, SlotClaim};
 
 /// How many times per slot a standby instance checks whether it has obtained the lease.
 const LOOKS: u64 = 96;
@@ -23,7 +23,7 @@ fn is_recent(claim: &SlotClaim, slot: Slot) -> bool {
 
 impl Schedule {
     /// Runs the task forever, one iteration per slot.
-    pub(super) async fn run_in_group(mut self, own: &OwnSlots) {
+    pub(super) async fn run_in_group(mut self, own: &ClaimedSlots) {
         let clock = Arc::clone(&self.context.clock);
         let (mut last, mut risk) = (clock.now(), DuplicateRisk::default());
         // The slot in which this instance's last search found no duplicate.
@@ -39,7 +39,7 @@ impl Schedule {
             let is_held = self.wait_for_lease(own, slot).await;
             let recent = own.lease.last_claim().filter(|claim| is_recent(claim, slot));
             if let Some(digest) = recent.and_then(|claim| claim.cleared) {
-                self.context.guards.watch.inherit(digest);
+                self.context.guards.watch.inherit_clearance(digest);
             }
             let is_cut_off = risk.needs_search(0, *self.context.network.connected().borrow(), false);
             if is_held && !own.contains(slot.saturating_sub(1)) {
@@ -47,7 +47,7 @@ impl Schedule {
             }
             let has_searched = silent.take().map(Slot::next) == Some(slot);
             let is_alone =
-                has_searched || (!is_cut_off && recent.is_some_and(|claim| own.is_alone_after(claim)));
+                has_searched || (!is_cut_off && recent.is_some_and(|claim| own.rules_out_duplicate(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(searcher) = self.searcher.as_ref().filter(|_| is_held && has_committee && !is_alone) {
                 silent = self.search(searcher, own).await;
@@ -55,7 +55,9 @@ impl Schedule {
                 continue;
             }
             if is_held
-                && own.claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared() }).await
+                && own
+                    .claim(SlotClaim { slot, is_alone, cleared: self.context.guards.watch.cleared_digest() })
+                    .await
             {
                 self.run_slot(slot).await;
             } else {
@@ -67,7 +69,7 @@ impl Schedule {
 
     /// Waits for the lease until attestations are due, a third into the slot. Returns `true` if this instance
     /// holds it in time.
-    async fn wait_for_lease(&self, own: &OwnSlots, slot: Slot) -> bool {
+    async fn wait_for_lease(&self, own: &ClaimedSlots, slot: Slot) -> bool {
         let clock = &self.context.clock;
         let (start, slot_millis) = (clock.start_of(slot), clock.slot_millis());
         while !own.lease.is_held() {
@@ -88,7 +90,7 @@ impl Schedule {
 
     /// Searches for a duplicate instance outside the standby group, for as long as this instance can claim
     /// slots to probe in. Returns the slot in which the search found none.
-    async fn search(&self, searcher: &DuplicateSearcher, own: &OwnSlots) -> Option<Slot> {
+    async fn search(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();
@@ -117,14 +119,14 @@ impl Schedule {
         }
         search.end();
         detector.set_search_overdue(false);
-        detector.set_presence(Presence::Active);
+        detector.set_search_stage(SearchStage::Active);
         silent
     }
 
     /// Spends a slot as standby. Discards the registrations and preferences that the active instance has
     /// started, so that a takeover does not send them again.
     async fn stand_by(&mut self, slot: Slot, recent: Option<SlotClaim>) {
-        self.context.guards.results.stand_by(slot);
+        self.context.guards.results.expire_on_standby(slot);
         if recent.is_some_and(|claim| claim.slot == slot && (claim.is_alone || self.searcher.is_none())) {
             let snapshot = self.snapshot();
             self.plan_recipient_changes(slot, &snapshot);

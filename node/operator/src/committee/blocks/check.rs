@@ -81,8 +81,8 @@ impl Context {
     /// recent and upcoming ones, which other operators may still or already use.
     pub(crate) fn accepted_fee_recipients(&self, own: &OwnValidator, slot: Slot) -> Vec<Address> {
         let window = self.clock.rules().network.slots_per_epoch().saturating_mul(FORMER_RECIPIENT_EPOCHS);
-        let former = self.guards.recipients.since(own.owner, slot.saturating_sub(window));
-        let coming = self.freshness.coming_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
+        let former = self.guards.recipients.used_since(own.owner, slot.saturating_sub(window));
+        let coming = self.freshness.pending_recipients().into_iter().filter(|(owner, _)| *owner == own.owner);
         let mut others: BTreeSet<_> = coming.map(|(_, recipient)| recipient).chain(former).collect();
         others.remove(&own.fee_recipient);
         std::iter::once(own.fee_recipient).chain(others).collect()

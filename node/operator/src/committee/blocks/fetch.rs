@@ -78,7 +78,7 @@ impl BlockFetch<'_> {
         let paid = BlockSummary::of_fetched(&first)
             .and_then(|block| block.unexpected_payee(&context.accepted_fee_recipients(own, slot)));
         let Some(paid) = paid else { return Some(first) };
-        context.guards.note_wrong_recipient(own, slot, paid);
+        context.guards.report_wrong_recipient(own, slot, paid);
         context.note_warning(scope, Warning::OtherFeeRecipient);
         context.beacon.tell_again();
 

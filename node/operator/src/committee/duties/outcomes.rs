@@ -92,7 +92,7 @@ impl Context {
             End::Submitted => None,
             End::Failed(reason) => Some(self.attribute_failure(reason, slot, committee)),
         };
-        self.guards.results.note(slot, committee, failure);
+        self.guards.results.record(slot, committee, failure);
     }
 
     /// Determines whether this node, a slow dependency, the leader or missing operators caused a failure.
@@ -142,7 +142,7 @@ impl Context {
         lacks_quorum: bool,
     ) -> Option<SlowParty> {
         let (now, lag) = (self.micros_since(slot), self.guards.lag());
-        let mut waited = self.signer.times.within(Duration::from_micros(now), lag);
+        let mut waited = self.signer.times.longest_waits(Duration::from_micros(now), lag);
         // A beacon node that answered with an error is failing rather than slow.
         if let Some(record) =
             record.filter(|record| record.beacon_answer.is_none() || record.micros.data.is_some())

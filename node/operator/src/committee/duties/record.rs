@@ -99,10 +99,10 @@ impl Context {
         tracing::warn!(%slot, %committee, %operator, %validator, %root, "pre-consensus root mismatch with another operator");
         let (directory, rules) = (self.directory.load(), self.clock.rules());
         if let Some(ours) = run.duty.runner.registration() {
-            self.guards.note_registration(rules, &directory, slot, (operator, root), ours);
+            self.guards.report_registration_mismatch(rules, &directory, slot, (operator, root), ours);
         } else if let Some(ours) = run.duty.runner.preferences() {
             let validator = run.id.message_id.validator_key();
-            self.guards.note_preferences(rules, &directory, validator, (operator, root), ours);
+            self.guards.report_preferences_mismatch(rules, &directory, validator, (operator, root), ours);
         }
     }
 
@@ -124,7 +124,7 @@ impl Context {
     /// Records the recent latency of the disk, etcd, the remote signer and the CPU. Duties share these calls,
     /// so the values are those of the whole node during the last `within`.
     pub(crate) fn note_signing_times(&self, scope: Scope, within: Duration) {
-        let waited = self.signer.times.within(within, self.guards.lag());
+        let waited = self.signer.times.longest_waits(within, self.guards.lag());
         self.ledger.update_records(scope, |record| waited.all().for_each(|wait| record.waits.note(wait)));
     }
 }

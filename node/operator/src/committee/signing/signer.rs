@@ -112,7 +112,7 @@ impl Signer {
     /// Returns the latest slot for which a recorded consensus start is believed. Later ones stem from a wrong
     /// clock.
     pub(crate) fn latest_plausible_slot(&self) -> Slot {
-        clock_check::reach(self.clock.rules(), unix_millis(), &self.time_evidence())
+        clock_check::max_plausible_slot(self.clock.rules(), unix_millis(), &self.time_evidence())
     }
 
     /// Returns `true` if the chain confirms that `slot` has begun or is near, so it is not due to a wrong
@@ -132,7 +132,7 @@ impl Signer {
     /// another branch. `source` is the source epoch of an attestation, and `None` for a block.
     fn is_handed_over(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_target(share).ok().flatten();
-        signer.is_none_or(|signer| self.handovers.allow(signer, (slot, source), last_target))
+        signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
     }
 
     /// Returns how many shares are armed for signing.
@@ -153,7 +153,7 @@ impl Signer {
 
     /// Returns how many validators that moved here from other operators must still wait before they sign.
     pub(crate) fn held_after_moves(&self) -> usize {
-        self.handovers.held()
+        self.handovers.waiting_count()
     }
 
     /// Returns the shares that stopped signing because their watermarks could not be written.
@@ -168,8 +168,10 @@ impl Signer {
 
     /// Describes a database write that has been running for more than a slot. A hung disk reports no error.
     pub(crate) fn stalled_write(&self) -> Option<String> {
-        let waited =
-            self.waits.oldest_without(&self.times.etcd).saturating_sub(self.times.remote_signer.oldest());
+        let waited = self
+            .waits
+            .oldest_excluding(&self.times.etcd)
+            .saturating_sub(self.times.remote_signer.oldest_call_age());
         (waited > Duration::from_millis(self.clock.rules().network.slot_millis())).then(|| {
             format!("a write to the slashing protection database has been stuck for {} s", waited.as_secs())
         })

@@ -20,7 +20,7 @@ fn results(world: &World, reason: FailureReason) -> Results {
     let (context, next) = (&world.context, world.slot.next());
     context.record_committee_duty_result(world.slot, id(), End::Failed(reason));
     context.record_committee_duty_result(next, id(), End::Failed(FailureReason::OwnValueRefused));
-    context.guards.results.at(next, 8)
+    context.guards.results.summarise(next, 8)
 }
 
 fn slow(world: &World, reason: FailureReason) -> Option<Party> {

@@ -46,7 +46,7 @@ async fn the_books_say_why_and_the_node_has_not_failed() {
     let world = braked().await;
     let (context, slot) = (Arc::clone(&world.context), world.slot);
     assert_withheld(world, Withheld::SlashingBrake, "slashing_brake", "braked").await;
-    assert_eq!(context.guards.results.at(slot, 8).failed_here, 0);
+    assert_eq!(context.guards.results.summarise(slot, 8).failed_here, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

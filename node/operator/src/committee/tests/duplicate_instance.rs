@@ -14,7 +14,7 @@ use crate::intake::probe::tests::question;
 use crate::intake::probe::{Probe, ProbeKind};
 use crate::intake::verdicts::Verdicts;
 use crate::intake::{Intake, MessageHandler};
-use crate::safety::duplicate_instance::Presence;
+use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::identity::SignError;
 use crate::safety::lease::{Lease, SlotClaim};
 use crate::state::directory::Registered;
@@ -248,7 +248,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     let intake = intake(&world);
     let identity = world.context.identity.clone();
     identity.duplicate_detector().detect_after(world.slot.saturating_sub(1));
-    identity.duplicate_detector().set_presence(Presence::Silent);
+    identity.duplicate_detector().set_search_stage(SearchStage::Silent);
     let asked = || question(world.id().message_id, world.slot, Round(1));
     let (own, theirs) = (identity.sign(asked()).unwrap(), made_elsewhere(&world, asked()));
     bring(&mut world, &other, &intake, &theirs).await;
@@ -289,7 +289,7 @@ async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     assert_eq!(found, SearchOutcome::NoDuplicate);
     let questions = [1, 3].map(|round| Probe { kind: ProbeKind::Question, slot, round: Round(round) });
     assert_eq!(asked.await.unwrap(), questions);
-    assert_eq!(*world.context.identity.duplicate_detector().presence().borrow(), Presence::Active);
+    assert_eq!(*world.context.identity.duplicate_detector().search_stage().borrow(), SearchStage::Active);
     assert!(!world.context.identity.duplicate_detector().has_detected(), "its own words are no other copy's");
     // The clock may turn out to have been ahead: what is written down for a slot to come silences the
     // committee until then.
@@ -333,8 +333,8 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
     for _ in 0..2 {
         assert_eq!(search.search_next_slot().await.1, SearchOutcome::Inconclusive);
         assert_eq!(
-            *world.context.identity.duplicate_detector().presence().borrow(),
-            Presence::Hidden { peers: 0 }
+            *world.context.identity.duplicate_detector().search_stage().borrow(),
+            SearchStage::Hidden { peers: 0 }
         );
     }
 }
@@ -352,7 +352,7 @@ async fn a_newcomer_ends_at_an_answer() {
     other.handle.publish(topic(), answer).await.unwrap();
     let detector = world.context.identity.duplicate_detector();
     detector.subscribe().wait_for(Option::is_some).await.unwrap();
-    assert!(!searching.is_finished() && *detector.presence().borrow() != Presence::Active);
+    assert!(!searching.is_finished() && *detector.search_stage().borrow() != SearchStage::Active);
     searching.abort();
 }
 

@@ -172,7 +172,7 @@ async fn a_late_change_of_the_fee_recipient_is_no_fault() {
         // It was the owner's an epoch ago.
         |scene| {
             let (context, former) = (&scene.world.context, [(Address::repeat_byte(2), WRONG_RECIPIENT)]);
-            context.guards.recipients.notice(
+            context.guards.recipients.update(
                 &context.directory.load(),
                 &former,
                 scene.scope.slot.saturating_sub(8),

@@ -136,14 +136,14 @@ impl Joined {
     /// The codes of the committees' reasons, so many slots ago.
     fn judged(&self, ago: u64) -> Vec<health::Code> {
         let context = &self.world.context;
-        let sources = crate::safety::committee_watch::Sources {
+        let sources = crate::safety::committee_watch::HealthInputs {
             rules: &context.clock.rules().network,
             directory: &context.directory.load(),
             statuses: &context.statuses,
             quorums: &context.guards.quorums,
             ledger: &context.ledger,
         };
-        context.guards.committees.look(sources, self.world.slot.saturating_sub(ago));
+        context.guards.committees.evaluate(sources, self.world.slot.saturating_sub(ago));
         self.overview().status().committee_reasons().iter().map(health::Reason::code).collect()
     }
 
@@ -202,7 +202,7 @@ async fn a_dead_committee_is_a_note_while_another_works_also_one_that_seldom_att
     assert_eq!(joined.judged(9), [CommitteeNoQuorum]);
     assert_eq!(joined.overview().committees().1.get(joined.theirs).unwrap().owners, [STRANGER]);
     context.record_committee_duty_result(now, joined.theirs, End::Failed(FailureReason::NoProposal));
-    assert_eq!(context.guards.results.at(now, 8).judged, 0, "its failures say nothing of the node");
+    assert_eq!(context.guards.results.summarise(now, 8).judged, 0, "its failures say nothing of the node");
     for ago in [9, 8] {
         joined.attested(ago, [false, false]).await;
     }
@@ -222,7 +222,7 @@ async fn acknowledged_committees_make_no_obstacle_no_verdict_and_no_silent_subne
     joined.overview().acknowledge(Arc::new([id(), joined.theirs].into()));
     assert_eq!((joined.judged(0), is_due()), (vec![health::Code::CommitteeAcknowledged; 2], false));
     context.record_committee_duty_result(now, id(), End::Failed(FailureReason::NoProposal));
-    assert_eq!(context.guards.results.at(now, 8).judged, 0);
+    assert_eq!(context.guards.results.summarise(now, 8).judged, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -235,7 +235,7 @@ async fn the_failures_of_lower_ranks_count_only_while_nothing_is_completed() {
         world
             .context
             .record_run_result(&Run::new(joined.theirs, duty), End::Failed(FailureReason::NoProposal));
-        assert_eq!(world.context.guards.results.at(world.slot, 8).judged, u64::from(!is_working));
+        assert_eq!(world.context.guards.results.summarise(world.slot, 8).judged, u64::from(!is_working));
     }
 }
 
@@ -310,7 +310,7 @@ async fn a_signature_withheld_from_a_lower_rank_says_nothing_of_a_node_that_work
             .carry_out(&mut run, Effect::SignCommitteeDuty(request), Origin::default())
             .await;
         world.inbox.recv().await.unwrap();
-        let failed = world.context.guards.results.at(world.slot, 8).failed_here;
+        let failed = world.context.guards.results.summarise(world.slot, 8).failed_here;
         assert_eq!(failed, u64::from(rank == Rank::Established), "{rank:?}");
     }
 }
@@ -323,7 +323,7 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
         for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
             let watch = DoppelgangerWatch::new(true);
             watch.tick(Tick { epoch: Epoch(100), is_last_slot: false }, &[7, 8].map(ValidatorIndex).into());
-            cleared.into_iter().for_each(|index| watch.saw_quorum(ValidatorIndex(index)));
+            cleared.into_iter().for_each(|index| watch.clear_by_quorum(ValidatorIndex(index)));
             let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
             let report = health::judge(status.reasons(3), health::Role::Operator);
             assert_eq!(

@@ -15,7 +15,7 @@ async fn results(world: &mut World) -> Results {
     let next = world.slot.next();
     world.committee.open(CommitteeEvent::Tick { slot: next }).await;
     assert_eq!(world.context.ledger.balance().failed, 0, "the duty still runs");
-    world.context.guards.results.at(next, 8)
+    world.context.guards.results.summarise(next, 8)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -34,7 +34,7 @@ async fn a_validator_that_leaves_does_not_hide_that_the_data_were_missing() {
     let now = world.context.clock.slot();
     let leaves = duty::End::Failed(duty::FailureReason::RegistryTooOld);
     world.context.record_committee_duty_result(now.saturating_sub(1), world.committee.id, leaves);
-    assert_eq!(world.context.guards.results.at(now, 8).failed_here, 1);
+    assert_eq!(world.context.guards.results.summarise(now, 8).failed_here, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]

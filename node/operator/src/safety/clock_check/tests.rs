@@ -127,7 +127,7 @@ fn a_block_of_the_future_that_only_some_nodes_have_gives_no_time() {
     let rules = crate::schedule::plan::tests::chain();
     let (synced, syncing, lost) = (Some(false), Some(true), None);
     let slot = |heads: [(u64, Option<bool>); 2]| {
-        let evidence = TimeEvidence::of_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
+        let evidence = TimeEvidence::from_heads(&heads.into_iter().map(|(head, state)| (Slot(head), state)));
         current_slot(&rules, rules.slot_start_millis(Slot(1_000)), None, &evidence, 0).map(Slot::get)
     };
     let disputed = Err(ClockDoubt::Disputed { now: Slot(1_000), reported: Slot(1_200) });

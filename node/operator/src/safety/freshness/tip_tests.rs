@@ -263,5 +263,5 @@ fn the_recipients_of_the_tip_are_coming() {
     let (node, named) = (Node::new("mainnet", 8, None), (Address::repeat_byte(1), Address::repeat_byte(2)));
     let tip = Tip { recipients: [named].into_iter().collect(), ..Tip::default() };
     node.registry.send_modify(|status| status.tip = Some(Arc::new(tip)));
-    assert_eq!(node.freshness.coming_recipients(), [named]);
+    assert_eq!(node.freshness.pending_recipients(), [named]);
 }

@@ -66,7 +66,7 @@ async fn the_first_look_comes_at_once_and_finds_a_wrong_clock() {
     let guards = Arc::clone(&monitors.guards);
     assert_eq!(monitors.run().now_or_never(), None);
     assert!(guards.clock().exceeds_gossip_disparity());
-    assert_eq!(guards.recipients.since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
+    assert_eq!(guards.recipients.used_since(Directory::PAYING_OWNER, Slot(100)), [Address::ZERO]);
 }
 
 #[tokio::test]

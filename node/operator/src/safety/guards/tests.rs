@@ -69,11 +69,11 @@ fn paying(recipient: u8) -> Directory {
 fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
     let guards = Guards::default();
     for recipient in [8, 9, 1] {
-        guards.recipients.notice(&paying(recipient), &[], Slot(1));
+        guards.recipients.update(&paying(recipient), &[], Slot(1));
     }
     let named = |number: u64, recipient| {
         let theirs = (OperatorId(number), root_paying(recipient, registration()));
-        guards.note_registration(&rules(), &paying(1), Slot(500), theirs, &registration());
+        guards.report_registration_mismatch(&rules(), &paying(1), Slot(500), theirs, &registration());
         guards.disagreements.all().into_iter().find(|one| one.operator == theirs.0).unwrap().difference
     };
     assert_eq!(named(3, 9).fee_recipient, Some(Address::repeat_byte(9)));
@@ -85,7 +85,13 @@ fn an_operator_that_still_registers_the_recipient_of_before_is_named() {
 #[test]
 fn an_operator_that_still_registers_the_owner_is_named() {
     let (guards, root) = (Guards::default(), root_paying(2, registration()));
-    guards.note_registration(&rules(), &paying(1), Slot(500), (OperatorId(3), root), &registration());
+    guards.report_registration_mismatch(
+        &rules(),
+        &paying(1),
+        Slot(500),
+        (OperatorId(3), root),
+        &registration(),
+    );
     let [named] = guards.disagreements.all().try_into().unwrap();
     assert_eq!(
         (named.operator, named.slot, named.validator, named.count),
@@ -107,7 +113,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
     let theirs = ProposerPreferences { fee_recipient: owner, target_gas_limit: 60_000_000, ..ours };
     let domain = rules().beacon.domain(BeaconDomainType::ProposerPreferences, types::Epoch(15));
     let (guards, root) = (Guards::default(), signing_root(theirs.tree_hash_root(), domain));
-    guards.note_preferences(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
+    guards.report_preferences_mismatch(&rules(), &paying(1), KEY, (OperatorId(3), root), &ours);
     let [named] = guards.disagreements.all().try_into().unwrap();
     assert_eq!((named.difference.fee_recipient, named.difference.gas_limit), (Some(owner), Some(60_000_000)));
 }
@@ -116,7 +122,7 @@ fn what_differs_in_an_operators_preferences_is_named() {
 fn blocks_that_pay_a_stranger_are_counted() {
     let guards = Guards::default();
     (0..2).for_each(|slot| {
-        guards.note_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9));
+        guards.report_wrong_recipient(&own(Address::ZERO), Slot(slot), Address::repeat_byte(9));
     });
     assert_eq!(guards.wrong_recipient_blocks(), 2);
 }

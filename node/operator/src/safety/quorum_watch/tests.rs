@@ -149,18 +149,21 @@ fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_t
     let ((directory, id), watch) = (directory(), QuorumWatch::default());
     let ahead = |now| watch.slot_of_peers_ahead(&directory, Slot(now), |_| true);
     watch.record_duty(id, Slot(10));
-    watch.record_early(id, OperatorId(2), Slot(900));
+    watch.record_early_message(id, OperatorId(2), Slot(900));
     assert_eq!(ahead(12), None, "one may lie");
-    watch.record_early(id, OperatorId(3), Slot(17));
+    watch.record_early_message(id, OperatorId(3), Slot(17));
     assert_eq!((ahead(12), ahead(15), ahead(16)), (Some(Slot(17)), Some(Slot(17)), None));
     let other = CommitteeId([9; 32]);
     watch.record_duty(other, Slot(11));
     watch.record_decision(other, Slot(11));
     assert_eq!((ahead(13), ahead(14)), (None, Some(Slot(17))), "another committee has this node's time");
-    assert!(watch.wants_early(id, OperatorId(3), Slot(18), Slot(14)));
+    assert!(watch.is_new_early_message(id, OperatorId(3), Slot(18), Slot(14)));
     watch.hear(id, &[OperatorId(3)], Slot(10));
     assert_eq!(ahead(14), None, "its early message was a replay");
-    assert!(!watch.wants_early(id, OperatorId(3), Slot(18), Slot(14)), "a forgery costs nothing now");
+    assert!(
+        !watch.is_new_early_message(id, OperatorId(3), Slot(18), Slot(14)),
+        "a forgery costs nothing now"
+    );
 }
 
 #[test]
@@ -196,17 +199,17 @@ fn an_operator_is_left_out_while_the_others_decide_without_it_and_no_longer_once
 fn a_skip_that_the_silent_operator_had_a_part_in_shows_nothing_of_the_others() {
     let ((_, id), watch, silent) = (directory(), QuorumWatch::default(), OperatorId(4));
     watch.record_duty(id, Slot(10));
-    assert!(!watch.others_skip(id, silent));
+    assert!(!watch.do_others_skip_leaders(id, silent));
     watch.record_leader_skip(id, Slot(10), true);
-    assert!(watch.others_skip(id, silent));
+    assert!(watch.do_others_skip_leaders(id, silent));
     watch.hear(id, &[silent], Slot(10));
-    assert!(!watch.others_skip(id, silent));
+    assert!(!watch.do_others_skip_leaders(id, silent));
     watch.record_probe(id, Slot(18));
     watch.record_leader_skip(id, Slot(18), true);
-    assert!(!watch.others_skip(id, silent), "nor does one beside a probe");
+    assert!(!watch.do_others_skip_leaders(id, silent), "nor does one beside a probe");
     watch.record_leader_skip(id, Slot(22), true);
     watch.record_leader_skip(id, Slot(26), false);
-    assert!(!watch.others_skip(id, silent), "the last time counts");
+    assert!(!watch.do_others_skip_leaders(id, silent), "the last time counts");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use types::{
 };
 
 use super::lease::Group;
-use crate::safety::duplicate_instance::{DuplicateDetector, Presence, earliest_send_slot};
+use crate::safety::duplicate_instance::{DuplicateDetector, SearchStage, earliest_send_slot};
 use crate::safety::identity::{Identity, MessageSigner, OperatorKey, SignError};
 use crate::schedule::plan::tests::gloas_chain;
 
@@ -87,9 +87,9 @@ fn preferences_can_be_said_an_epoch_ahead_and_committee_messages_cannot() {
 fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
     let searcher = DuplicateDetector::default();
     let other = searcher.clone();
-    for (presence, is_overdue) in [(Presence::Hidden { peers: 3 }, true), (Presence::Active, false)] {
-        searcher.set_presence(presence);
+    for (presence, is_overdue) in [(SearchStage::Hidden { peers: 3 }, true), (SearchStage::Active, false)] {
+        searcher.set_search_stage(presence);
         searcher.set_search_overdue(is_overdue);
-        assert_eq!((*other.presence().borrow(), other.is_search_overdue()), (presence, is_overdue));
+        assert_eq!((*other.search_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }
 }

@@ -68,7 +68,7 @@ impl Node {
     fn signs(&self, number: u8, epoch: u64, source: Option<u64>) -> bool {
         self.read(epoch);
         let (signer, duty) = (signer(number), (Slot(epoch * 32), source.map(Epoch)));
-        let signs = self.handovers.allow(&signer, duty, |share| self.targets.borrow().get(share).copied());
+        let signs = self.handovers.may_sign(&signer, duty, |share| self.targets.borrow().get(share).copied());
         if signs && source.is_some() {
             self.targets.borrow_mut().insert(signer.share, Epoch(epoch));
         }
@@ -79,7 +79,7 @@ impl Node {
 #[test]
 fn only_a_moved_validator_waits_and_none_if_the_operator_has_accepted_an_overlap() {
     let node = Node::new(EPOCH);
-    let unread = |number| node.handovers.allow(&signer(number), (Slot(102 * 32), None), |_| None);
+    let unread = |number| node.handovers.may_sign(&signer(number), (Slot(102 * 32), None), |_| None);
     assert_eq!([unread(1), unread(3)], [false, true]);
     assert_eq!([node.signs(1, 102, Some(90)), node.signs(3, 102, Some(90))], [false, true]);
     assert!(Node::new(EPOCH + Duration::from_secs(1)).signs(1, 102, Some(90)));
@@ -97,7 +97,7 @@ fn a_restart_knows_by_the_last_attestation_whether_the_wait_was_over() {
     let signs = [None, Some(101), Some(102)].map(|last_target| {
         let node = Node::new(EPOCH);
         node.read(105);
-        node.handovers.allow(&signer(1), (Slot(105 * 32), Some(Epoch(101))), |_| last_target.map(Epoch))
+        node.handovers.may_sign(&signer(1), (Slot(105 * 32), Some(Epoch(101))), |_| last_target.map(Epoch))
     });
     assert_eq!(signs, [false, false, true]);
 }
@@ -108,9 +108,9 @@ fn a_validator_that_moves_again_waits_again_and_the_others_do_not() {
     assert!(node.signs(1, 102, Some(101)) && node.signs(2, 102, Some(101)));
     node.moves(&[(1, 103), (2, MOVED_IN)]);
     assert_eq!([1, 2].map(|number| node.signs(number, 105, Some(101))), [false, true]);
-    assert_eq!(node.handovers.held(), 1);
+    assert_eq!(node.handovers.waiting_count(), 1);
     node.moves(&[]);
-    assert_eq!(node.handovers.held(), 0);
+    assert_eq!(node.handovers.waiting_count(), 0);
 }
 
 #[test]
@@ -118,7 +118,7 @@ fn a_wait_beyond_the_usual_is_told_once_and_so_is_its_end_when_the_last_validato
     let (node, log) = (Node::new(EPOCH), Log::start());
     let after = |number, epoch, source| {
         let signs = node.signs(number, epoch, Some(source));
-        (signs, node.handovers.held(), log.count("wait for the chain:"), log.count("no longer wait"))
+        (signs, node.handovers.waiting_count(), log.count("wait for the chain:"), log.count("no longer wait"))
     };
     assert_eq!(after(1, 101, 100), (false, 0, 0, 0));
     assert_eq!(after(1, 102, 99), (false, 1, 1, 0));

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use types::{CommitteeId, OperatorId, RunnerRole, Slot, Thresholds};
 
-use crate::safety::lease::{Lease, OwnSlots, SlotClaim};
+use crate::safety::lease::{ClaimedSlots, Lease, SlotClaim};
 
 #[derive(Default)]
 pub(super) struct Group {
@@ -43,9 +43,9 @@ fn claim(slot: u64) -> SlotClaim {
 }
 
 /// A machine that had slots 10 to 12, and has lost the lease to one that has claimed slot 14.
-async fn former_holder() -> (Arc<Group>, OwnSlots) {
+async fn former_holder() -> (Arc<Group>, ClaimedSlots) {
     let group = Arc::new(Group::default());
-    let own = OwnSlots::new(Arc::clone(&group) as _);
+    let own = ClaimedSlots::new(Arc::clone(&group) as _);
     for (slot, is_held) in [(10, true), (11, true), (12, true), (14, false)] {
         *group.is_held.lock().unwrap() = is_held;
         assert_eq!(own.claim(claim(slot)).await, is_held);
@@ -56,26 +56,26 @@ async fn former_holder() -> (Arc<Group>, OwnSlots) {
 #[tokio::test]
 async fn a_machine_needs_messages_of_its_own_slots_and_of_those_that_may_become_its_own() {
     let (group, own) = former_holder().await;
-    assert_eq!([12, 13, 14, 15].map(|slot| own.needs(Slot(slot))), [true, false, false, true]);
+    assert_eq!([12, 13, 14, 15].map(|slot| own.needs_messages_for(Slot(slot))), [true, false, false, true]);
     *group.is_held.lock().unwrap() = true;
-    assert!(own.needs(Slot(13)));
+    assert!(own.needs_messages_for(Slot(13)));
 }
 
 #[tokio::test]
 async fn only_committee_duties_of_own_slots_after_those_of_earlier_holders_are_exclusive() {
     let (_, own) = former_holder().await;
     own.set_last_consensus(Some(Slot(11)));
-    let exclusive = [10, 11, 12, 14].map(|slot| own.is_exclusive(RunnerRole::Committee, Slot(slot)));
+    let exclusive = [10, 11, 12, 14].map(|slot| own.is_sole_sender(RunnerRole::Committee, Slot(slot)));
     assert_eq!(exclusive, [false, false, true, false]);
-    assert!(!own.is_exclusive(RunnerRole::Proposer, Slot(12)));
+    assert!(!own.is_sole_sender(RunnerRole::Proposer, Slot(12)));
 }
 
 #[tokio::test]
 async fn a_group_is_not_alone_if_a_newcomer_has_asked_since_its_claim() {
     let (_, own) = former_holder().await;
     own.record_probe(Slot(14));
-    assert_eq!([13, 14, 15].map(|slot| own.is_alone_after(claim(slot))), [false, false, true]);
-    assert!(!own.is_alone_after(SlotClaim { is_alone: false, ..claim(15) }));
+    assert_eq!([13, 14, 15].map(|slot| own.rules_out_duplicate(claim(slot))), [false, false, true]);
+    assert!(!own.rules_out_duplicate(SlotClaim { is_alone: false, ..claim(15) }));
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ use types::{
 
 use crate::safety::doppelganger::{DoppelgangerWatch, Tick, withheld_role};
 use crate::safety::quorum_watch::QuorumWatch;
-use crate::safety::results::{Failure, ResultWatch};
+use crate::safety::results::{Failure, OutcomeTracker};
 use crate::state::directory::{Committee, Directory};
 
 const BLOCK: &[u8] = include_bytes!("../../../../types/src/beacon/block/fixtures/capella_blinded.ssz");
@@ -63,7 +63,7 @@ fn a_whole_attestation_clears_a_validator_and_a_sync_message_does_not() {
         let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([7; 48]), OWN, Slot(352));
         let objects = vec![SignedObject { duty, object, signature: SignatureBytes([1; 96]) }];
         let watch = watching();
-        watch.saw_attestations(&CommitteeSubmission { slot: Slot(352), objects });
+        watch.clear_attesters(&CommitteeSubmission { slot: Slot(352), objects });
         assert_eq!(watch.is_safe(OWN), clears);
     }
 }
@@ -74,7 +74,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
     assert_eq!(withheld_role(&ShareObject::Block(block.header())), Some(BeaconRole::Proposer));
     let (watch, proposal) = (watching(), Box::new(block.clone().sign(SignatureBytes([1; 96]))));
     let slot = SignatureId { validator: OWN, root: Root::ZERO };
-    watch.saw_block(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
+    watch.clear_proposer(&Submission::Block { id: slot, proposal, decided: Box::new(block) });
     assert!(watch.is_safe(OWN));
 }
 
@@ -90,7 +90,7 @@ fn a_message_is_early_from_two_slots_ahead_on() {
     let watch = QuorumWatch::default();
     watch.record_duty(COMMITTEE, Slot(10));
     assert_eq!(
-        [11, 12].map(|slot| watch.wants_early(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
+        [11, 12].map(|slot| watch.is_new_early_message(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
         [false, true]
     );
 }
@@ -101,7 +101,7 @@ fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clo
     watch.record_duty(COMMITTEE, Slot(5));
     watch.hear(COMMITTEE, &others, Slot(5));
     watch.record_duty(COMMITTEE, Slot(10));
-    others.into_iter().for_each(|operator| watch.record_early(COMMITTEE, operator, Slot(17)));
+    others.into_iter().for_each(|operator| watch.record_early_message(COMMITTEE, operator, Slot(17)));
     assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| true), Some(Slot(17)));
     assert_eq!(watch.slot_of_peers_ahead(&directory(), Slot(12), |_| false), None);
 }
@@ -109,7 +109,7 @@ fn operators_that_were_heard_in_time_only_before_the_last_duty_show_that_the_clo
 #[test]
 fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
     let (watch, causes) =
-        (ResultWatch::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
+        (OutcomeTracker::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
     for slot in [100, 101] {
         causes.into_iter().for_each(|cause| watch.note(Slot(slot), COMMITTEE, Some(Failure::own(cause))));
     }
