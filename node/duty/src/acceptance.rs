@@ -24,7 +24,7 @@ pub(crate) trait ConsensusRunner {
     fn early_messages(&mut self) -> Option<&mut EarlyMessages>;
 
     /// Handles a well-formed QBFT message that is addressed to this runner.
-    fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal>;
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal>;
 
     /// Handles a well-formed bundle of partial signatures that is addressed to this runner.
     fn on_partial_signatures(
@@ -45,7 +45,7 @@ pub(crate) trait ConsensusRunner {
         let mut progressed = refusal.is_none();
         while progressed && let Some(early) = self.early_messages() {
             progressed = false;
-            for message in early.take() {
+            for message in early.take_all() {
                 progressed |= self.on_message(message, &mut effects).is_ok();
             }
         }
@@ -79,7 +79,7 @@ pub(crate) trait ConsensusRunner {
         match message.ssv_message.msg_type {
             MsgType::Consensus => match consensus::decode(message)? {
                 message if has_no_runner(message.qbft().height) => Err(RefusalCode::NoRunnerForSlot.into()),
-                message => self.on_consensus(message, out),
+                message => self.on_qbft_message(message, out),
             },
             MsgType::PartialSignature => match bundle::decode(message)? {
                 (_, bundle) if has_no_runner(bundle.slot) => Err(RefusalCode::NoRunnerForSlot.into()),
@@ -90,7 +90,7 @@ pub(crate) trait ConsensusRunner {
     }
 
     /// Appends the effects of a QBFT step to `out`, and handles a decision among them.
-    fn apply(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn apply_qbft_step(&mut self, step: ConsensusStep, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         step.apply(out, |decided, out| self.on_decided(decided, out))
     }
 }

@@ -114,13 +114,13 @@ impl Consensus {
     /// Returns `true` if the QBFT controller has reached the duty's slot or a later one (ssv-spec
     /// `ssv/runner.go` `ShouldProcessDuty`). Height 0 means that the controller has not started or decided
     /// any instance.
-    pub(crate) fn has_passed(&self) -> bool {
+    pub(crate) fn has_reached_duty_slot(&self) -> bool {
         let height = self.controller.height();
         height >= self.slot && height != Slot(0)
     }
 
     /// Notes that the start of consensus is recorded on disk, and whether this node may send QBFT messages.
-    pub(crate) const fn permit(&mut self, may_send: bool) {
+    pub(crate) const fn on_start_recorded(&mut self, may_send: bool) {
         self.permitted = Some(may_send);
     }
 
@@ -147,18 +147,22 @@ impl Consensus {
     pub(crate) fn start(&mut self, value: Value, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Start { height: self.slot, value, check });
         self.started = step.refusal.is_none();
-        self.translate(step)
+        self.convert_qbft_step(step)
     }
 
     /// Starts the QBFT instance without an input value of our own.
     pub(crate) fn join(&mut self, check: Arc<dyn ValueCheck>) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Join { height: self.slot, check });
         self.started = step.refusal.is_none();
-        self.translate(step)
+        self.convert_qbft_step(step)
     }
 
     /// Returns `true` if QBFT would accept this proposal if we joined the instance now. Changes no state.
-    pub(crate) fn would_accept(&self, proposal: &SignedSsvMessage, check: Arc<dyn ValueCheck>) -> bool {
+    pub(crate) fn would_accept_proposal(
+        &self,
+        proposal: &SignedSsvMessage,
+        check: Arc<dyn ValueCheck>,
+    ) -> bool {
         let mut trial = self.controller.clone();
         let begun = trial.step(qbft::Input::Join { height: self.slot, check });
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()
@@ -167,7 +171,7 @@ impl Consensus {
     /// Sets the value that we propose in future rounds, after joining without one or on getting a better one.
     pub(crate) fn replace_value(&mut self, value: Value) -> ConsensusStep {
         let step = self.controller.step(qbft::Input::Value { height: self.slot, value });
-        self.translate(step)
+        self.convert_qbft_step(step)
     }
 
     /// Passes a QBFT message to the controller.
@@ -193,7 +197,7 @@ impl Consensus {
         let leader = message.signers().first().copied();
         let step = self.controller.step(qbft::Input::Decoded(message));
         let accepted = step.refusal.is_none() && kind == QbftMessageType::Proposal;
-        let mut result = self.translate(step);
+        let mut result = self.convert_qbft_step(step);
         if accepted && let Some(leader) = leader {
             self.saw_proposal = true;
             result.outputs.insert(0, Output::Effect(Effect::Reached(Milestone::Proposal { round, leader })));
@@ -216,12 +220,12 @@ impl Consensus {
             return ConsensusStep::default();
         }
         let step = self.controller.step(qbft::Input::Timeout { height: self.slot, round });
-        self.translate(step)
+        self.convert_qbft_step(step)
     }
 
     /// Converts the effects of a QBFT step to those of the duty. A decided message is published even if we
     /// refuse to sign its value, because other operators may have missed the commits.
-    fn translate(&mut self, step: qbft::Step) -> ConsensusStep {
+    fn convert_qbft_step(&mut self, step: qbft::Step) -> ConsensusStep {
         let may_send = self.permitted == Some(true);
         let mut result = ConsensusStep { outputs: Vec::new(), refusal: step.refusal.map(Refusal::from) };
         for effect in step.effects {

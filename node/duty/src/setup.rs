@@ -51,7 +51,7 @@ impl CommonSetup {
     }
 
     /// Removes the duties of validators whose keys we lack. Fails if there was no duty, or none is left.
-    pub(crate) fn retain_known(&self, duties: &mut Vec<ValidatorDuty>) -> Result<(), RefusalCode> {
+    pub(crate) fn retain_known_validators(&self, duties: &mut Vec<ValidatorDuty>) -> Result<(), RefusalCode> {
         if duties.is_empty() {
             return Err(RefusalCode::NoBeaconDuties);
         }

@@ -20,7 +20,7 @@ pub(crate) fn quorum_size(committee: &Committee) -> usize {
 
 /// The results of a batch of recombinations, split into verified signatures and failures.
 #[derive(Debug, Default)]
-pub(crate) struct SortedResults {
+pub(crate) struct SplitResults {
     /// Verified signatures.
     pub verified: Vec<(SignatureId, SignatureBytes)>,
     /// The recombined signatures that failed verification.
@@ -39,7 +39,7 @@ pub(crate) struct SignatureExchange {
     /// The number of partial signatures used in the last attempt to recombine each signature.
     tried: BTreeMap<SignatureId, usize>,
     saw_quorum: bool,
-    /// The number of recombination requests from [`Self::recombine`] whose results have not come back yet.
+    /// The number of recombination requests from [`Self::request_recombination`] whose results have not come back yet.
     pub recombining: usize,
     /// Whether any recombined signature has failed verification.
     pub saw_invalid: bool,
@@ -113,7 +113,7 @@ impl SignatureExchange {
     }
 
     /// Builds the recombination tasks for `ids`, and records how many partial signatures each one uses.
-    pub(crate) fn recombine_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
+    pub(crate) fn prepare_tasks(&mut self, ids: Vec<SignatureId>) -> Vec<RecombineTask> {
         let task = |id| RecombineTask { id, parts: self.collector.signatures(id) };
         let tasks: Vec<_> = ids.into_iter().map(task).collect();
         self.tried.extend(tasks.iter().map(|task| (task.id, task.parts.len())));
@@ -122,7 +122,7 @@ impl SignatureExchange {
 
     /// Requests recombination of the signatures `ids`, if there are any. The first request also reports that
     /// this stage has reached a quorum.
-    pub(crate) fn recombine(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+    pub(crate) fn request_recombination(&mut self, ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         if ids.is_empty() {
             return;
         }
@@ -130,14 +130,14 @@ impl SignatureExchange {
             out.push(Effect::Reached(Milestone::Quorum(self.stage)));
         }
         self.recombining = self.recombining.saturating_add(1);
-        out.push(Effect::Recombine { stage: self.stage, tasks: self.recombine_tasks(ids) });
+        out.push(Effect::Recombine { stage: self.stage, tasks: self.prepare_tasks(ids) });
     }
 
     /// Splits recombination results into verified signatures and failures. Invalid partial signatures are
     /// dropped, and their operators reported.
-    pub(crate) fn sort_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SortedResults {
+    pub(crate) fn split_results(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> SplitResults {
         self.recombining = self.recombining.saturating_sub(1);
-        let mut sorted = SortedResults::default();
+        let mut sorted = SplitResults::default();
         for Recombined { id, result } in results {
             match result {
                 Ok(signature) => sorted.verified.push((id, signature)),
@@ -188,11 +188,11 @@ mod tests {
             exchange.restore(vec![(id, OperatorId(operator.into()), SignatureBytes([operator; 96]))]);
         };
         [1, 2, 3].into_iter().for_each(|operator| put(&mut exchange, operator));
-        assert_eq!(exchange.recombine_tasks(vec![id])[0].parts.len(), 3);
+        assert_eq!(exchange.prepare_tasks(vec![id])[0].parts.len(), 3);
         assert!(!exchange.remove_invalid(id, &[]), "the same again would fail again");
         put(&mut exchange, 4);
         assert!(exchange.remove_invalid(id, &[]), "the fourth part came while the three were tried");
-        assert_eq!(exchange.recombine_tasks(vec![id])[0].parts.len(), 4);
+        assert_eq!(exchange.prepare_tasks(vec![id])[0].parts.len(), 4);
         assert!(!exchange.remove_invalid(id, &[]));
     }
 }

@@ -61,13 +61,13 @@ impl EarlyMessages {
     }
 
     /// Removes and returns all buffered messages, in arrival order.
-    pub(crate) fn take(&mut self) -> VecDeque<SignedSsvMessage> {
+    pub(crate) fn take_all(&mut self) -> VecDeque<SignedSsvMessage> {
         self.messages.iter().for_each(|message| self.quotas.give_back(message));
         std::mem::take(&mut self.messages)
     }
 
     /// Returns the number of messages dropped because their signer's quota was used up.
-    pub(crate) const fn dropped(&self) -> u64 {
+    pub(crate) const fn dropped_count(&self) -> u64 {
         self.dropped
     }
 }
@@ -93,7 +93,7 @@ mod tests {
         assert!((0..MAX_MESSAGES).all(|_| waiting.push(message(1, 0))));
         assert!(!waiting.push(message(1, 0)));
         assert!(waiting.push(message(2, 0)));
-        assert_eq!((waiting.take().len(), waiting.dropped()), (MAX_MESSAGES + 1, 1));
+        assert_eq!((waiting.take_all().len(), waiting.dropped_count()), (MAX_MESSAGES + 1, 1));
         assert!(waiting.push(message(1, 0)), "what was taken out has left its place");
     }
 

@@ -21,10 +21,10 @@ impl ConsensusRunner for CommitteeRunner {
         (!self.is_finished()).then_some(&mut self.waiting)
     }
 
-    fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         // A decided message is buffered until we start, because checking its value needs attestation data.
         let step = self.consensus.on_message(message, !self.is_finished(), false)?;
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     fn on_partial_signatures(
@@ -51,7 +51,7 @@ impl ConsensusRunner for CommitteeRunner {
         bundle::validate(bundle, signer, &self.setup.common.committee, self.duty.slot, None)?;
         let mut quorate = self.post.insert_bundle(signer, bundle, out);
         quorate.retain(|id| decision.expected.contains_key(id));
-        self.post.recombine(quorate, out);
+        self.post.request_recombination(quorate, out);
         Ok(())
     }
 

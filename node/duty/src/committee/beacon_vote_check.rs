@@ -59,7 +59,7 @@ impl BeaconVoteCheck {
 
     /// Keeps the slot's block as it was known when consensus started. Otherwise a block that arrives during
     /// consensus could make us refuse to sign a beacon vote that we have already prepared.
-    pub(super) fn keep_slot_block_of(mut self, started_with: Option<&Self>) -> Self {
+    pub(super) fn with_slot_block_from(mut self, started_with: Option<&Self>) -> Self {
         self.slot_block = started_with.and_then(|earlier| earlier.slot_block);
         self
     }
@@ -210,6 +210,6 @@ mod tests {
         let begun = BeaconVoteCheck::new(&early);
         let full = AnyBeaconVote::from(gloas(4, 5, 1));
         assert!(BeaconVoteCheck::new(&late).judge(&full).is_err());
-        assert!(BeaconVoteCheck::new(&late).keep_slot_block_of(Some(&begun)).judge(&full).is_ok());
+        assert!(BeaconVoteCheck::new(&late).with_slot_block_from(Some(&begun)).judge(&full).is_ok());
     }
 }

@@ -31,7 +31,7 @@ impl CommitteeRunner {
         if self.local_data.is_some() {
             return Ok(());
         }
-        self.check_fork(&data)?;
+        self.check_vote_layout(&data)?;
         self.check = Some(Arc::new(BeaconVoteCheck::new(&data)));
         self.earlier_data = Some(data);
         self.start_if_ready(out)
@@ -49,26 +49,26 @@ impl CommitteeRunner {
             }
             return Ok(());
         };
-        self.check_fork(&data)?;
+        self.check_vote_layout(&data)?;
         out.push(Effect::Reached(Milestone::Value));
         let mut check = BeaconVoteCheck::new(&data);
         if self.consensus.is_started() {
-            check = check.keep_slot_block_of(self.check.as_deref());
+            check = check.with_slot_block_from(self.check.as_deref());
         }
         self.check = Some(Arc::new(check));
         let value = value_from_bytes(data.vote.as_ssz_bytes())?;
         self.local_data = Some(data);
         if self.consensus.is_started() {
             let step = self.consensus.replace_value(value);
-            return self.apply(step, out);
+            return self.apply_qbft_step(step, out);
         }
         self.blocked_by = None;
         self.start_if_ready(out)
     }
 
     /// Refuses attestation data whose beacon vote does not have the layout of the slot's fork.
-    fn check_fork(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
-        let is_gloas = self.setup.attestation_index.is_decided();
+    fn check_vote_layout(&self, data: &LocalAttestationData) -> Result<(), Refusal> {
+        let is_gloas = self.setup.attestation_index.is_in_vote();
         if data.vote.index.is_some() == is_gloas { Ok(()) } else { Err(Refusal::Undecodable) }
     }
 
@@ -84,13 +84,13 @@ impl CommitteeRunner {
             self.blocked_by = Some(FailureReason::OwnValueRefused);
         }
         let check: Arc<dyn ValueCheck> = Arc::<BeaconVoteCheck>::clone(check);
-        let may_propose = self.local_data.is_some() || !self.setup.attestation_index.is_decided();
+        let may_propose = self.local_data.is_some() || !self.setup.attestation_index.is_in_vote();
         let step = if may_propose {
             self.consensus.start(value_from_bytes(data.vote.as_ssz_bytes())?, check)
         } else {
             self.consensus.join(check)
         };
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     /// Returns `true` if this operator is the QBFT leader of round 1.
@@ -100,23 +100,23 @@ impl CommitteeRunner {
 
     pub(super) fn on_timeout(&mut self, round: Round, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.on_timeout(round);
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     pub(super) fn decode_beacon_vote(&self, bytes: &[u8]) -> Result<AnyBeaconVote, Refusal> {
-        AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_decided()).ok_or(Refusal::Undecodable)
+        AnyBeaconVote::decode(bytes, self.setup.attestation_index.is_in_vote()).ok_or(Refusal::Undecodable)
     }
 
     /// Stores the decided beacon vote and the signatures expected for it, and returns our signing request.
     pub(super) fn store_decision(&mut self, vote: AnyBeaconVote) -> SignRequest {
-        let request = self.sign_request(&vote);
+        let request = self.build_sign_request(&vote);
         let expected = self.expected_signatures(&request);
         self.decision = Some(Decision { vote, expected });
         request
     }
 
     /// Builds the request for the partial signatures of all validator duties.
-    fn sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
+    fn build_sign_request(&self, vote: &AnyBeaconVote) -> SignRequest {
         let task = |entry: &ValidatorDuty| SigningTask {
             public_key: entry.public_key,
             validator: entry.validator_index,

@@ -125,7 +125,7 @@ impl CommitteeRunner {
     /// # Errors
     /// The same as for [`CommitteeRunner::new`].
     pub fn after(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
-        setup.common.retain_known(&mut duty.validator_duties)?;
+        setup.common.retain_known_validators(&mut duty.validator_duties)?;
         duty.validate(setup.common.fork)?;
         let pending =
             duty.validator_duties.iter().map(|entry| (duty_key(entry), PendingDuty::default())).collect();
@@ -186,7 +186,7 @@ impl CommitteeRunner {
     /// Returns the number of early messages dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
-        self.waiting.dropped()
+        self.waiting.dropped_count()
     }
 
     /// Processes one input, and returns the effects to perform.
@@ -199,7 +199,7 @@ impl CommitteeRunner {
         match input {
             Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(permitted) => {
-                self.consensus.permit(permitted);
+                self.consensus.on_start_recorded(permitted);
                 self.start_if_ready(out)?;
             }
             Input::EarlierAttestationData(data) => self.on_earlier_attestation_data(data, out)?,
@@ -209,7 +209,7 @@ impl CommitteeRunner {
             Input::CommitteeDutySigned(signed) => self.on_signed(&signed, out)?,
             Input::Recombined { stage: Stage::Post, results } => self.on_recombined(results, out)?,
             Input::CommitteeDutySubmitted { objects, result } => self.on_submitted(&objects, result, out),
-            Input::GiveUp => self.fail_pending(out),
+            Input::GiveUp => self.fail_pending_duties(out),
             Input::Recombined { stage: Stage::Pre, .. }
             | Input::SkipFirstRound
             | Input::Fetched(_)
@@ -223,7 +223,7 @@ impl CommitteeRunner {
 
     /// Begins the duty: asks for its start to be recorded on disk, and for attestation data.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        if self.begun || self.consensus.has_passed() {
+        if self.begun || self.consensus.has_reached_duty_slot() {
             return Err(types::RefusalCode::DutyAlreadyPassed.into());
         }
         self.begun = true;

@@ -29,7 +29,7 @@ impl CommitteeRunner {
     }
 
     /// Ends every pending validator duty as failed, with the reason that kept it from completing.
-    pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
+    pub(super) fn fail_pending_duties(&mut self, out: &mut Vec<Effect>) {
         for ((validator, role), state) in std::mem::take(&mut self.pending) {
             let end = End::Failed(self.failure_reason(state));
             out.push(Effect::Ended(Outcome { validator, role, end }));

@@ -10,7 +10,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::SortedResults;
+use crate::signature_exchange::SplitResults;
 use crate::step::{Effect, Milestone, Stage};
 
 impl CommitteeRunner {
@@ -55,8 +55,8 @@ impl CommitteeRunner {
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
     ) -> Result<(), Refusal> {
-        let SortedResults { verified, failed, retry } = self.post.sort_results(results, out);
-        failed.iter().for_each(|id| self.mark_invalid(*id));
+        let SplitResults { verified, failed, retry } = self.post.split_results(results, out);
+        failed.iter().for_each(|id| self.mark_signature_invalid(*id));
         let objects =
             verified.into_iter().filter_map(|(id, signature)| self.take_for_submission(id, signature));
         let (sync_messages, attestations): (Vec<_>, Vec<_>) =
@@ -69,7 +69,7 @@ impl CommitteeRunner {
                 out.push(Effect::SubmitCommitteeDuty(CommitteeSubmission { slot: self.duty.slot, objects }));
             }
         }
-        self.post.recombine(retry, out);
+        self.post.request_recombination(retry, out);
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
@@ -91,7 +91,7 @@ impl CommitteeRunner {
     }
 
     /// Records that a validator duty's recombined signature failed verification.
-    fn mark_invalid(&mut self, id: SignatureId) {
+    fn mark_signature_invalid(&mut self, id: SignatureId) {
         let position = self.decision.as_ref().and_then(|d| d.expected.get(&id).copied());
         if let Some(entry) = position.and_then(|position| self.duty.validator_duties.get(position))
             && let Some(state) = self.pending.get_mut(&super::duty_key(entry))

@@ -29,7 +29,7 @@ impl AttestationIndex {
     }
 
     /// Returns `true` if the attestation data `index` is part of the decided beacon vote (from Gloas on).
-    pub(super) const fn is_decided(self) -> bool {
+    pub(super) const fn is_in_vote(self) -> bool {
         matches!(self, Self::Decided)
     }
 }

@@ -23,7 +23,7 @@ impl ConsensusRunner for Runner {
         (!self.has_ended()).then_some(&mut self.waiting)
     }
 
-    fn on_consensus(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn on_qbft_message(&mut self, message: ProcessingMessage, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         match self.plan {
             Plan::Registration(..) => return Err(RefusalCode::ValidatorRegistrationNoConsensusPhase.into()),
             Plan::Exit(..) => return Err(RefusalCode::ValidatorExitNoConsensusPhase.into()),
@@ -37,10 +37,10 @@ impl ConsensusRunner for Runner {
         let takes_part = self.fetch_started
             || (self.begun && self.plan.role() == RunnerRole::Proposer && !self.pre.saw_invalid);
         if takes_part && self.consensus.may_start() && self.proves_consensus_started(&message) {
-            self.join(out)?;
+            self.join_without_value(out)?;
         }
         let step = self.consensus.on_message(message, self.is_running(), self.begun)?;
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     fn on_partial_signatures(
@@ -73,9 +73,9 @@ impl ConsensusRunner for Runner {
         let bytes = decided.message.full_data.as_slice();
         self.blocked_by = Some(FailureReason::DecidedValueRefused);
         // In the order of ssv-spec: decode the value, run the value check, then extract the objects to sign.
-        self.check_decodes(bytes)?;
+        self.check_value_decodes(bytes)?;
         self.setup.value_check(&self.plan).check(bytes).map_err(qbft::Refusal::Value)?;
-        let decision = decided::read(&self.plan, &self.setup, bytes)?;
+        let decision = decided::read_decision(&self.plan, &self.setup, bytes)?;
         self.blocked_by = None;
         self.sign_decided(decision, out);
         Ok(())
@@ -84,11 +84,11 @@ impl ConsensusRunner for Runner {
 
 impl Runner {
     /// Joins the QBFT instance without an input value of our own.
-    fn join(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
+    fn join_without_value(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.join(self.setup.value_check(&self.plan));
         self.fetching = true;
         self.blocked_by = None;
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     /// Moves a block proposal to QBFT round 2 now, as if the timer of round 1 had expired.
@@ -97,10 +97,10 @@ impl Runner {
             return Ok(());
         }
         if self.consensus.may_start() {
-            self.join(out)?;
+            self.join_without_value(out)?;
         }
         let step = self.consensus.on_timeout(Round::FIRST);
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     /// Returns `true` if the message proves that other operators are running QBFT for this duty: it is an
@@ -114,7 +114,7 @@ impl Runner {
         }
         match message.kind() {
             QbftMessageType::Proposal => {
-                self.consensus.would_accept(message.signed(), self.setup.value_check(&self.plan))
+                self.consensus.would_accept_proposal(message.signed(), self.setup.value_check(&self.plan))
             }
             QbftMessageType::RoundChange => {
                 self.round_change_senders.insert(signer);
@@ -127,7 +127,7 @@ impl Runner {
     /// Gives a QBFT instance that is already running our input value, or a newer one.
     pub(super) fn replace_own_value(&mut self, value: Vec<u8>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let step = self.consensus.replace_value(value_from_bytes(value)?);
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 
     /// Starts QBFT once we have an input value and the start is recorded on disk. An aggregator committee
@@ -143,6 +143,6 @@ impl Runner {
         let step = self.consensus.start(value, check);
         self.own_value = None;
         self.blocked_by = (!acceptable).then_some(FailureReason::OwnValueRefused);
-        self.apply(step, out)
+        self.apply_qbft_step(step, out)
     }
 }

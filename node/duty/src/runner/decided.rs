@@ -35,7 +35,7 @@ pub(super) struct Decision {
 
 /// Decodes a decided value as the consensus data of the duty's role. Decoding errors have no code in
 /// ssv-spec.
-pub(super) fn read(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+pub(super) fn read_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     match plan {
         Plan::Proposal(duty) => read_block(duty, setup, bytes),
         Plan::Aggregation(duty) => read_aggregate(duty, setup, bytes),
@@ -44,8 +44,8 @@ pub(super) fn read(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> Result<Dec
             PresetName::Minimal => read_contributions::<Minimal>(duty, setup, bytes),
         },
         Plan::AggregatorCommittee(duty) => match setup.preset {
-            PresetName::Mainnet => read_committee::<Mainnet>(duty.slot, setup, bytes),
-            PresetName::Minimal => read_committee::<Minimal>(duty.slot, setup, bytes),
+            PresetName::Mainnet => read_aggregator_committee::<Mainnet>(duty.slot, setup, bytes),
+            PresetName::Minimal => read_aggregator_committee::<Minimal>(duty.slot, setup, bytes),
         },
         Plan::Registration(..) | Plan::Exit(..) => Err(Refusal::WrongPhase),
     }
@@ -128,7 +128,11 @@ fn contribution_object<P: Preset>(
 /// Decodes aggregator committee data into objects to sign, aggregates before contributions, for every
 /// validator whose keys we have, even one that is not in our duty. Of conflicting objects for one validator,
 /// the first is kept.
-fn read_committee<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
+fn read_aggregator_committee<P: Preset>(
+    slot: Slot,
+    setup: &RunnerSetup,
+    bytes: &[u8],
+) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();

@@ -53,7 +53,7 @@ impl ExpectedSignatures {
     }
 
     /// Returns the expected signatures without repetitions.
-    pub(super) fn distinct(&self) -> BTreeSet<SignatureId> {
+    pub(super) fn distinct_ids(&self) -> BTreeSet<SignatureId> {
         self.ids.iter().copied().collect()
     }
 

@@ -249,7 +249,7 @@ impl Runner {
     /// Returns the number of early messages dropped because the buffer was full.
     #[must_use]
     pub const fn dropped_messages(&self) -> u64 {
-        self.waiting.dropped()
+        self.waiting.dropped_count()
     }
 
     /// Consumes the runner, and returns the state to pass to the next runner of this role and validator.
@@ -270,7 +270,7 @@ impl Runner {
         match input {
             Input::Begin => self.begin(out)?,
             Input::ConsensusPermitted(may_send) => {
-                self.consensus.permit(may_send);
+                self.consensus.on_start_recorded(may_send);
                 self.start_if_ready(out)?;
             }
             Input::Signed { stage, signatures } => self.on_signed(stage, &signatures, out)?,
@@ -278,13 +278,17 @@ impl Runner {
             Input::Message(message) => self.on_message(message, out)?,
             Input::Timeout { round } => {
                 let step = self.consensus.on_timeout(round);
-                self.apply(step, out)?;
+                self.apply_qbft_step(step, out)?;
             }
             Input::SkipFirstRound => self.skip_first_round(out)?,
-            Input::Recombined { stage: Stage::Pre, results } => self.on_pre_recombined(results, out)?,
-            Input::Recombined { stage: Stage::Post, results } => self.on_post_recombined(results, out)?,
+            Input::Recombined { stage: Stage::Pre, results } => {
+                self.on_pre_consensus_recombined(results, out)?
+            }
+            Input::Recombined { stage: Stage::Post, results } => {
+                self.on_post_consensus_recombined(results, out)?
+            }
             Input::Submitted { ids, result } => self.on_submitted(&ids, result, out),
-            Input::GiveUp => self.fail_pending(out),
+            Input::GiveUp => self.fail_pending_duties(out),
             Input::EarlierAttestationData(_)
             | Input::AttestationData(_)
             | Input::CommitteeDutySigned(_)
@@ -299,8 +303,8 @@ impl Runner {
     /// handled.
     fn begin(&mut self, out: &mut Vec<Effect>) -> Result<(), Refusal> {
         let slot = self.plan.slot();
-        let passed = if self.plan.has_consensus() {
-            self.consensus.has_passed()
+        let passed = if self.plan.uses_consensus() {
+            self.consensus.has_reached_duty_slot()
         } else {
             self.past.is_some_and(|past| past >= slot)
         };
@@ -316,7 +320,7 @@ impl Runner {
             self.end_before_consensus(out);
             return Ok(());
         }
-        if self.plan.has_consensus() {
+        if self.plan.uses_consensus() {
             out.push(Effect::BeginConsensus);
         }
         let tasks = self.pre_expected.tasks().to_vec();
@@ -331,7 +335,7 @@ impl Runner {
     }
 
     const fn is_aggregator_committee(&self) -> bool {
-        self.plan.validator().is_none()
+        self.plan.single_duty().is_none()
     }
 }
 
@@ -350,10 +354,10 @@ fn validate_plan(setup: &RunnerSetup, plan: Plan) -> Result<Plan, Refusal> {
                 return Err(RefusalCode::WrongBeaconRoleType.into());
             }
         }
-        let is_ours = plan.validator().is_some_and(|duty| ours(duty.validator_index));
+        let is_ours = plan.single_duty().is_some_and(|duty| ours(duty.validator_index));
         return if is_ours { Ok(plan) } else { Err(RefusalCode::NoValidatorShares.into()) };
     };
-    setup.common.retain_known(&mut duty.validator_duties)?;
+    setup.common.retain_known_validators(&mut duty.validator_duties)?;
     duty.validate(ours)?;
     Ok(Plan::AggregatorCommittee(duty))
 }

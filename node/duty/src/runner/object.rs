@@ -115,7 +115,7 @@ impl ShareObject {
     }
 
     /// Returns the aggregator role that this object is a selection proof for, if it is one.
-    pub(super) const fn selects_for(&self) -> Option<BeaconRole> {
+    pub(super) const fn selection_role(&self) -> Option<BeaconRole> {
         match self {
             Self::SlotSelection(_) => Some(BeaconRole::Aggregator),
             Self::SyncSelection(_) => Some(BeaconRole::SyncCommitteeContribution),

@@ -58,12 +58,12 @@ impl Runner {
             }
         }
         for (key, end) in ended {
-            self.end(key, end, out);
+            self.end_duty(key, end, out);
         }
     }
 
     /// Emits the outcome of a validator duty, unless it has already ended.
-    fn end(&mut self, key: (ValidatorIndex, BeaconRole), end: End, out: &mut Vec<Effect>) {
+    fn end_duty(&mut self, key: (ValidatorIndex, BeaconRole), end: End, out: &mut Vec<Effect>) {
         if self.pending.remove(&key).is_some() {
             out.push(Effect::Ended(Outcome { validator: key.0, role: key.1, end }));
             self.unfinished_in_spec |= matches!(end, End::Failed(_));
@@ -76,7 +76,7 @@ impl Runner {
         let ends: Vec<_> =
             self.pending.keys().map(|key| (*key, self.outcome_without_consensus(*key))).collect();
         for (key, end) in ends {
-            self.end(key, end, out);
+            self.end_duty(key, end, out);
         }
         self.unfinished_in_spec = false;
     }
@@ -87,7 +87,7 @@ impl Runner {
         let mut proofs = self
             .pre_expected
             .iter()
-            .filter(|(task, _)| task.validator == key.0 && task.object.selects_for() == Some(key.1));
+            .filter(|(task, _)| task.validator == key.0 && task.object.selection_role() == Some(key.1));
         if proofs.all(|(_, id)| self.unselected.contains(&id)) {
             return End::NotSelected;
         }
@@ -104,7 +104,7 @@ impl Runner {
     }
 
     /// Ends the validator duties for which the decided value holds nothing to sign.
-    pub(super) fn end_duties_not_decided(&mut self, out: &mut Vec<Effect>) {
+    pub(super) fn end_duties_missing_from_decision(&mut self, out: &mut Vec<Effect>) {
         let left_out = self.pending.iter().filter(|(_, state)| state.outstanding.is_empty());
         for key in left_out.map(|(key, _)| *key).collect::<Vec<_>>() {
             let end = if self.was_selected(key) {
@@ -112,32 +112,32 @@ impl Runner {
             } else {
                 End::NotSelected
             };
-            self.end(key, end, out);
+            self.end_duty(key, end, out);
             self.unfinished_in_spec = true;
         }
     }
 
     /// Ends every pending validator duty as failed, with the reason that kept it from completing.
-    pub(super) fn fail_pending(&mut self, out: &mut Vec<Effect>) {
+    pub(super) fn fail_pending_duties(&mut self, out: &mut Vec<Effect>) {
         let reasons: Vec<_> =
             self.pending.iter().map(|(key, state)| (*key, self.failure_reason(state))).collect();
         for (key, reason) in reasons {
-            self.end(key, End::Failed(reason), out);
+            self.end_duty(key, End::Failed(reason), out);
         }
         self.unfinished_in_spec = false;
     }
 
     /// Returns `true` if some operators signed another pre-consensus root, and with them we would have had a
     /// quorum.
-    fn disagreement_is_decisive(&self) -> bool {
+    fn disagreement_prevented_quorum(&self) -> bool {
         let agreeing = |id: SignatureId| self.pre.collector().count(id);
-        let fewest = self.pre_expected.distinct().into_iter().map(agreeing).min().unwrap_or(0);
+        let fewest = self.pre_expected.distinct_ids().into_iter().map(agreeing).min().unwrap_or(0);
         !self.disagreeing.is_empty()
             && fewest.saturating_add(self.disagreeing.len()) >= quorum_size(&self.setup.common.committee)
     }
 
     /// Returns the phase that a pending validator duty has reached.
-    fn phase(&self, state: &PendingDuty) -> DutyPhase {
+    fn current_phase(&self, state: &PendingDuty) -> DutyPhase {
         if !self.begun {
             return DutyPhase::Schedule;
         }
@@ -159,13 +159,13 @@ impl Runner {
         if let Some(failed) = state.failed {
             return failed;
         }
-        let phase = self.phase(state);
+        let phase = self.current_phase(state);
         match (phase, self.blocked_by) {
             (DutyPhase::Schedule, _) => FailureReason::NeverStarted,
             (DutyPhase::Submission, _) => FailureReason::SubmissionUnanswered,
             (_, Some(blocked_by)) => blocked_by,
             (DutyPhase::PreConsensus, None) if self.pre.saw_invalid => FailureReason::PreSignaturesInvalid,
-            (DutyPhase::PreConsensus, None) if self.disagreement_is_decisive() => {
+            (DutyPhase::PreConsensus, None) if self.disagreement_prevented_quorum() => {
                 FailureReason::PreSignaturesDisagree
             }
             (DutyPhase::PreConsensus, None) => {

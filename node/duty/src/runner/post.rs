@@ -21,7 +21,7 @@ use crate::step::{Effect, Stage};
 
 impl Runner {
     /// Checks that a decided value decodes as the consensus data type of this duty.
-    pub(super) fn check_decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
+    pub(super) fn check_value_decodes(&self, bytes: &[u8]) -> Result<(), Refusal> {
         let decodes = match (self.is_aggregator_committee(), self.setup.preset) {
             (false, _) => ProposerConsensusData::from_ssz_bytes(bytes).is_ok(),
             (true, PresetName::Mainnet) => {
@@ -39,12 +39,12 @@ impl Runner {
     pub(super) fn sign_decided(&mut self, decision: Decision, out: &mut Vec<Effect>) {
         self.own_block.take_if(|own| decision.block.as_ref() != Some(own.proposed()));
         self.store_decision(decision);
-        let own = self.own_post_tasks();
+        let own = self.own_post_consensus_tasks();
         if !own.is_empty() {
             let tasks = own.into_iter().map(|(task, _)| task).collect();
             out.push(Effect::Sign(ShareRequest { stage: Stage::Post, slot: self.plan.slot(), tasks }));
         }
-        self.end_duties_not_decided(out);
+        self.end_duties_missing_from_decision(out);
     }
 
     /// Stores the decided value, the signatures expected for it, and the objects that we must submit.
@@ -63,7 +63,7 @@ impl Runner {
 
     /// Returns the decided objects that belong to validator duties assigned to us, in the order of the
     /// decided value.
-    pub(super) fn own_post_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
+    pub(super) fn own_post_consensus_tasks(&self) -> Vec<(ShareTask, SignatureId)> {
         let Some(decision) = &self.decision else { return Vec::new() };
         let roles = decision.items.iter().map(|(_, role)| *role);
         let is_own = |task: &ShareTask, role: BeaconRole| {
@@ -106,7 +106,7 @@ impl Runner {
         if !self.consensus.is_decided() {
             return Err(RefusalCode::ConsensusInstanceNotDecided.into());
         }
-        let validator = self.plan.validator().map(|duty| duty.validator_index);
+        let validator = self.plan.single_duty().map(|duty| duty.validator_index);
         bundle::validate(bundle, signer, &self.setup.common.committee, decision.slot, validator)?;
         if self.is_proposal_post_consensus(Stage::Post) {
             self.post_expected.check_proposal_bundle(&bundle.messages)?;
@@ -115,7 +115,7 @@ impl Runner {
         }
         let mut quorate = self.post.insert_bundle(signer, bundle, out);
         quorate.retain(|id| self.post_expected.contains(*id));
-        self.post.recombine(quorate, out);
+        self.post.request_recombination(quorate, out);
         Ok(())
     }
 
@@ -125,7 +125,7 @@ impl Runner {
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
     /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The rest are still
     /// submitted.
-    pub(super) fn on_post_recombined(
+    pub(super) fn on_post_consensus_recombined(
         &mut self,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,

@@ -37,7 +37,7 @@ impl Runner {
         if !self.is_running() {
             return Err(RefusalCode::NoRunningDuty.into());
         }
-        let validator = self.plan.validator().map(|duty| duty.validator_index);
+        let validator = self.plan.single_duty().map(|duty| duty.validator_index);
         bundle::validate(bundle, signer, &self.setup.common.committee, self.plan.slot(), validator)?;
         if validator.is_some()
             && let Err(code) = self.pre_expected.check_exact_match(&bundle.messages)
@@ -54,11 +54,11 @@ impl Runner {
         }
         let mut quorate = self.pre.insert_bundle(signer, bundle, out);
         if quorate.is_empty() {
-            self.end_if_all_operators_sent(out);
+            self.end_if_no_more_proofs_expected(out);
             return Ok(());
         }
         quorate.retain(|id| self.pre_expected.contains(*id));
-        self.pre.recombine(quorate, out);
+        self.pre.request_recombination(quorate, out);
         Ok(())
     }
 
@@ -67,7 +67,7 @@ impl Runner {
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still used.
-    pub(super) fn on_pre_recombined(
+    pub(super) fn on_pre_consensus_recombined(
         &mut self,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
@@ -96,11 +96,13 @@ impl Runner {
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }
             }
-            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.select_and_fetch(fresh, out),
+            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => {
+                self.select_aggregators_and_fetch(fresh, out)
+            }
             Plan::Contribution(_) => {
-                let all = self.pre_expected.distinct();
+                let all = self.pre_expected.distinct_ids();
                 if all.iter().all(|id| self.proofs.contains_key(id)) {
-                    self.select_and_fetch(&all, out);
+                    self.select_aggregators_and_fetch(&all, out);
                 }
             }
         }
@@ -108,7 +110,7 @@ impl Runner {
 
     /// Submits a signed builder registration or voluntary exit, which need no consensus.
     fn submit_without_consensus(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
-        let Some(key) = self.plan.validator().map(duty_key) else { return };
+        let Some(key) = self.plan.single_duty().map(duty_key) else { return };
         let mut objects = Vec::new();
         for id in fresh {
             let task = self.pre_expected.task(*id);
@@ -127,7 +129,7 @@ impl Runner {
     /// aggregator committee duty orders them by signing root and then validator, and a single-validator duty
     /// keeps its own order. An aggregator committee duty fetches again, for all validators, if a later proof
     /// changes the selection; one invalid partial signature is enough to delay a proof.
-    fn select_and_fetch(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
+    fn select_aggregators_and_fetch(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
             return;
@@ -140,7 +142,7 @@ impl Runner {
             order = fresh.iter().copied().collect();
             order.sort_by_key(|id| self.pre_expected.position(*id));
         }
-        let selected: Vec<_> = order.iter().flat_map(|id| self.selections_for_proof(*id)).collect();
+        let selected: Vec<_> = order.iter().flat_map(|id| self.evaluate_selection_proof(*id)).collect();
         if selected.is_empty() {
             self.end_if_nobody_is_selected(out);
             return;
@@ -169,7 +171,7 @@ impl Runner {
     /// Returns the aggregation duties for which a selection proof selects its validator. In an aggregator
     /// committee duty, a validator with two positions in one sync subcommittee is returned twice, as in
     /// ssv-spec.
-    fn selections_for_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
+    fn evaluate_selection_proof(&mut self, id: SignatureId) -> Vec<SelectedAggregator> {
         let (Some(task), Some(proof)) = (self.pre_expected.task(id), self.proofs.get(&id).copied()) else {
             return Vec::new();
         };
@@ -177,7 +179,7 @@ impl Runner {
         let selects = |subject, modulo| self.setup.selection.selects(&Claim { subject, proof, modulo });
         let mut selected = Vec::new();
         let is_meant = |duty: &&ValidatorDuty| {
-            duty.validator_index == validator && task.object.selects_for() == Some(duty.role)
+            duty.validator_index == validator && task.object.selection_role() == Some(duty.role)
         };
         for duty in self.plan.entries().iter().filter(is_meant) {
             if let ShareObject::SyncSelection(data) = &task.object {
@@ -212,17 +214,17 @@ impl Runner {
 
     /// Ends the duty if no validator is an aggregator and no further selection proof can change that.
     fn end_if_nobody_is_selected(&mut self, out: &mut Vec<Effect>) {
-        if self.pre_expected.distinct().is_subset(&self.unselected) {
+        if self.pre_expected.distinct_ids().is_subset(&self.unselected) {
             self.end_before_consensus(out);
         } else {
-            self.end_if_all_operators_sent(out);
+            self.end_if_no_more_proofs_expected(out);
         }
     }
 
     /// Ends an aggregator committee duty if every operator has sent its selection proofs, none is still being
     /// recombined, and no validator was selected. If one was selected and only our beacon node failed, the
     /// duty continues, because the other operators may still decide.
-    fn end_if_all_operators_sent(&mut self, out: &mut Vec<Effect>) {
+    fn end_if_no_more_proofs_expected(&mut self, out: &mut Vec<Effect>) {
         let members = self.setup.common.committee.members();
         let nobody = self.is_aggregator_committee() && self.selected.is_empty() && self.pre.recombining == 0;
         if nobody && members.iter().all(|member| self.proof_senders.contains(member)) {
@@ -248,12 +250,12 @@ impl Runner {
             (Plan::Proposal(duty), Some(Fetched::Block(block))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = None;
-                value::from_block(duty, self.own_block.insert(own).proposed())
+                value::block_value(duty, self.own_block.insert(own).proposed())
             }
             (Plan::Proposal(duty), Some(Fetched::SelfBuilt(block, payload))) => {
                 let own = OwnBlock::new(*block, self.setup.proposal_form);
                 self.own_payload = Some(*payload);
-                value::from_block(duty, self.own_block.insert(own).proposed())
+                value::block_value(duty, self.own_block.insert(own).proposed())
             }
             (_, Some(Fetched::Aggregates { aggregates, contributions })) => {
                 self.aggregates.splice(..0, aggregates);

@@ -88,7 +88,7 @@ impl Plan {
     }
 
     /// Returns the validator duty of a single-validator plan, or `None` for an aggregator committee duty.
-    pub(super) const fn validator(&self) -> Option<&ValidatorDuty> {
+    pub(super) const fn single_duty(&self) -> Option<&ValidatorDuty> {
         match self {
             Self::AggregatorCommittee(_) => None,
             Self::Proposal(duty)
@@ -100,7 +100,7 @@ impl Plan {
     }
 
     /// Returns `true` if the duty runs QBFT. Builder registrations and voluntary exits do not.
-    pub(super) const fn has_consensus(&self) -> bool {
+    pub(super) const fn uses_consensus(&self) -> bool {
         match self {
             Self::Proposal(_)
             | Self::Aggregation(_)
@@ -163,7 +163,7 @@ impl RunnerSetup {
     /// Returns the SSV message id of the duty.
     #[must_use]
     pub fn message_id(&self, plan: &Plan) -> MessageId {
-        let executor: Option<&PublicKeyBytes> = plan.validator().map(|duty| &duty.public_key);
+        let executor: Option<&PublicKeyBytes> = plan.single_duty().map(|duty| &duty.public_key);
         match executor {
             Some(key) => MessageId::validator(self.common.domain, plan.role(), key),
             None => MessageId::committee(self.common.domain, plan.role(), &self.common.committee_id),
@@ -173,7 +173,7 @@ impl RunnerSetup {
     /// Returns the QBFT value check of the duty.
     #[must_use]
     pub fn value_check(&self, plan: &Plan) -> Arc<dyn ValueCheck> {
-        match plan.validator() {
+        match plan.single_duty() {
             None => Arc::new(AggregationCheck { preset: self.preset, beacon_fork: self.beacon_fork }),
             Some(duty) => Arc::new(DutyCheck {
                 fork: self.common.fork,
@@ -193,7 +193,7 @@ impl RunnerSetup {
     /// # Errors
     /// The value does not decode as the consensus data of the plan's role.
     pub fn tasks_of(&self, plan: &Plan, value: &[u8]) -> Result<Vec<(ShareTask, BeaconRole)>, Refusal> {
-        Ok(decided::read(plan, self, value)?.items)
+        Ok(decided::read_decision(plan, self, value)?.items)
     }
 
     pub(super) fn epoch_of(&self, slot: Slot) -> Epoch {

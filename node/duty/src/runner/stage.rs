@@ -9,7 +9,7 @@ use crate::bundle;
 use crate::collector::SignatureId;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
-use crate::signature_exchange::{SignatureExchange, SortedResults};
+use crate::signature_exchange::{SignatureExchange, SplitResults};
 use crate::step::{Effect, Milestone, Stage};
 
 impl Runner {
@@ -24,7 +24,7 @@ impl Runner {
         let signer = self.setup.common.committee.own();
         let tasks: Vec<SignatureId> = match stage {
             Stage::Pre => self.pre_expected.iter().map(|(_, id)| id).collect(),
-            Stage::Post => self.own_post_tasks().into_iter().map(|(_, id)| id).collect(),
+            Stage::Post => self.own_post_consensus_tasks().into_iter().map(|(_, id)| id).collect(),
         };
         let entry = |(id, signature): (&SignatureId, &Result<SignatureBytes, Withheld>)| {
             Some(bundle::new_entry(signer, *id, signature.ok()?))
@@ -58,11 +58,11 @@ impl Runner {
         out: &mut Vec<Effect>,
     ) -> (Vec<(SignatureId, SignatureBytes)>, bool) {
         let exchange = self.exchange_mut(stage);
-        let SortedResults { verified, failed, retry } = exchange.sort_results(results, out);
+        let SplitResults { verified, failed, retry } = exchange.split_results(results, out);
         if !verified.is_empty() {
             out.push(Effect::Reached(Milestone::Recombined(stage)));
         }
-        exchange.recombine(retry, out);
+        exchange.request_recombination(retry, out);
         (verified, failed.is_empty())
     }
 

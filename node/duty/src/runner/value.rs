@@ -38,7 +38,7 @@ impl SelectedAggregator {
 }
 
 /// Encodes a block as the QBFT value of a proposal. Returns `None` if it is too large.
-pub(super) fn from_block(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
+pub(super) fn block_value(duty: &ValidatorDuty, block: &AnyProposedBlock) -> Option<Vec<u8>> {
     duty_value(duty, block.fork().data_version(), block.as_ssz_bytes())
 }
 

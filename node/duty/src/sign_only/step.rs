@@ -11,7 +11,7 @@ use crate::reason::FailureReason;
 use crate::recombine::Recombined;
 use crate::refusal::Refusal;
 use crate::runner::{ShareObject, ShareRequest, ShareTask, SignedShareObject, Submission};
-use crate::signature_exchange::{SortedResults, quorum_size};
+use crate::signature_exchange::{SplitResults, quorum_size};
 use crate::step::{Effect, End, Input, Outcome, Stage, Step};
 
 /// The partial signature types of these duties, in the order in which their messages are sent.
@@ -40,7 +40,7 @@ impl SignOnly {
             Input::PayloadAttestationData(Some(data)) => {
                 self.begin(vec![ShareObject::PayloadAttestation(data)], out)?;
             }
-            Input::PayloadAttestationData(None) => self.end(End::NotSelected, out),
+            Input::PayloadAttestationData(None) => self.end_duty(End::NotSelected, out),
             Input::ObjectsSigned(answers) => self.on_signed(&answers, out)?,
             Input::Message(message) => self.on_message(&message, out)?,
             Input::Recombined { results, .. } => self.on_recombined(results, out)?,
@@ -49,7 +49,7 @@ impl SignOnly {
                 if !std::mem::replace(&mut self.is_over, true) {
                     self.report_disagreements(out);
                 }
-                self.end(End::Failed(self.failure_reason()), out);
+                self.end_duty(End::Failed(self.failure_reason()), out);
             }
             Input::ConsensusPermitted(_)
             | Input::Timeout { .. }
@@ -93,7 +93,7 @@ impl SignOnly {
             out.push(Effect::Sign(ShareRequest { stage: Stage::Pre, slot: self.duty.slot, tasks }));
         }
         let quorate = self.asked.iter().map(|asked| asked.id).collect::<Vec<_>>();
-        self.recombine(quorate, out);
+        self.request_recombination(quorate, out);
         Ok(())
     }
 
@@ -161,20 +161,20 @@ impl SignOnly {
                 .extend(bundle.messages.last().map(|entry| (signer, bundle::signature_id(entry))));
         }
         let quorate = self.parts.insert_bundle(signer, &bundle, out);
-        self.recombine(quorate, out);
+        self.request_recombination(quorate, out);
         Ok(())
     }
 
     /// Requests recombination of those of `ids` that the duty needs, that have a quorum and are not submitted
     /// yet.
-    fn recombine(&mut self, mut ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
+    fn request_recombination(&mut self, mut ids: Vec<SignatureId>, out: &mut Vec<Effect>) {
         ids.retain(|id| {
             self.asked.iter().any(|asked| asked.id == *id)
                 && self.parts.collector().has_quorum(*id)
                 && !self.submitted.contains(id)
         });
         if !ids.is_empty() {
-            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.recombine_tasks(ids) });
+            out.push(Effect::Recombine { stage: Stage::Pre, tasks: self.parts.prepare_tasks(ids) });
         }
     }
 
@@ -184,7 +184,7 @@ impl SignOnly {
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still
     /// submitted.
     fn on_recombined(&mut self, results: Vec<Recombined>, out: &mut Vec<Effect>) -> Result<(), Refusal> {
-        let SortedResults { verified, failed, retry } = self.parts.sort_results(results, out);
+        let SplitResults { verified, failed, retry } = self.parts.split_results(results, out);
 
         for kind in KINDS {
             let objects: Vec<_> = verified
@@ -195,7 +195,7 @@ impl SignOnly {
                 out.push(Effect::Submit(Submission::Objects(objects)));
             }
         }
-        self.recombine(retry, out);
+        self.request_recombination(retry, out);
         if failed.is_empty() { Ok(()) } else { Err(RefusalCode::ReconstructSignature.into()) }
     }
 
@@ -225,11 +225,11 @@ impl SignOnly {
             return;
         }
         let end = result.map_or_else(|error| End::Failed(error.reason()), |()| End::Submitted);
-        self.end(end, out);
+        self.end_duty(end, out);
     }
 
     /// Emits the duty's outcome, unless it has already ended.
-    fn end(&mut self, end: End, out: &mut Vec<Effect>) {
+    fn end_duty(&mut self, end: End, out: &mut Vec<Effect>) {
         if !std::mem::replace(&mut self.ended, true) {
             let (validator, role) = (self.duty.validator_index, self.duty.role);
             out.push(Effect::Ended(Outcome { validator, role, end }));
