@@ -40,7 +40,7 @@ pub(crate) struct ForeignStatusRefresh {
 
 impl ForeignStatusRefresh {
     /// Applies changes of the registry. Scans all validators only if our subnets have changed.
-    pub(crate) fn follow(
+    pub(crate) fn sync_registry(
         &mut self,
         directory: &Arc<Directory>,
         forks: &[SsvFork],
@@ -72,8 +72,8 @@ impl ForeignStatusRefresh {
         self.directory.validators.get(key).is_some_and(|of| self.on_our_subnets.contains(&of.committee))
     }
 
-    /// Returns the batch to request now, if any. It is returned again until [`Self::note`] confirms it.
-    pub(crate) fn next(&self, now: EpochPosition, statuses: &ValidatorStatuses) -> Option<StatusBatch> {
+    /// Returns the batch to request now, if any. It is returned again until [`Self::mark_fetched`] confirms it.
+    pub(crate) fn next_batch(&self, now: EpochPosition, statuses: &ValidatorStatuses) -> Option<StatusBatch> {
         if !self.never_asked.is_empty() {
             return Some(StatusBatch {
                 keys: self.never_asked.iter().take(MAX_BATCH_VALIDATORS).copied().collect(),
@@ -110,7 +110,7 @@ impl ForeignStatusRefresh {
     }
 
     /// Records that the request for this batch succeeded.
-    pub(crate) fn note(&mut self, batch: &StatusBatch) {
+    pub(crate) fn mark_fetched(&mut self, batch: &StatusBatch) {
         for key in &batch.keys {
             self.never_asked.remove(key);
         }

@@ -32,7 +32,7 @@ impl OwnStatusRefresh {
     /// With several owners, new validators also wait for the quiet end of the slot. They cause a refetch of
     /// everyone's duties, and their registration arrives just when others attest; their own duties begin more
     /// than an epoch later.
-    pub(crate) fn due(
+    pub(crate) fn keys_to_fetch(
         &mut self,
         directory: &Directory,
         known: &Statuses,
@@ -51,20 +51,22 @@ impl OwnStatusRefresh {
             (None, _) => now.is_quiet || !can_wait(key),
             (Some(_), None) => !now.is_quiet,
             (Some(asked), Some(_)) if *asked == now.epoch => false,
-            (Some(asked), Some(known)) => asked.next() != now.epoch || !is_settled(known) || has_turn(key),
+            (Some(asked), Some(known)) => {
+                asked.next() != now.epoch || !has_stable_status(known) || has_turn(key)
+            }
         };
         directory.running_validators().map(|own| own.public_key).filter(is_due).collect()
     }
 
     /// Records that the status of these validators was fetched in `epoch`.
-    pub(crate) fn note(&mut self, asked: &[PublicKeyBytes], epoch: Epoch) {
+    pub(crate) fn mark_fetched(&mut self, asked: &[PublicKeyBytes], epoch: Epoch) {
         self.0.extend(asked.iter().map(|key| (*key, epoch)));
     }
 }
 
 /// Returns `true` if the validator's duties cannot begin or end with the next epoch. An exit is scheduled
 /// five epochs ahead, so an active validator qualifies.
-const fn is_settled(validator: &Validator) -> bool {
+const fn has_stable_status(validator: &Validator) -> bool {
     match validator.status {
         ValidatorStatus::ActiveOngoing
         | ValidatorStatus::ExitedUnslashed

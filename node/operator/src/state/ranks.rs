@@ -76,24 +76,26 @@ pub(crate) struct RankTable {
 
 impl RankTable {
     /// Returns the stored rank. An unknown cluster is unproven, and with one owner all are established.
-    fn or_unknown(&self, rank: Option<&Rank>) -> Rank {
+    fn or_default_rank(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
 
     /// Returns the cluster's rank.
     pub(crate) fn of_cluster(&self, cluster: Cluster) -> Rank {
-        self.or_unknown(self.clusters.get(&cluster))
+        self.or_default_rank(self.clusters.get(&cluster))
     }
 
     /// Returns the rank of the work that a committee's owners share: its task and its committee duty
     /// messages.
     pub(crate) fn of_committee(&self, committee: CommitteeId) -> Rank {
-        self.or_unknown(self.committees.get(&committee))
+        self.or_default_rank(self.committees.get(&committee))
     }
 
     /// Returns the rank of the validator's cluster.
     pub(crate) fn of_validator(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
-        self.or_unknown(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
+        self.or_default_rank(
+            directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))),
+        )
     }
 
     /// Returns the rank of a message for one of our duties.
@@ -130,7 +132,7 @@ impl TrackRecord {
     }
 
     /// Records the result of one committee duty, and changes the rank after two contrary results.
-    const fn note(&mut self, is_completed: bool) {
+    const fn add_result(&mut self, is_completed: bool) {
         let is_contrary = is_completed != self.is_established;
         if is_contrary && self.is_in_doubt {
             self.is_established = is_completed;
@@ -160,7 +162,7 @@ impl TrackRecords {
             let Some(record) = self.clusters.get_mut(cluster) else { continue };
             let before = record.judged.replace(slot);
             if *is_completed || self.last_completed > before {
-                record.note(*is_completed);
+                record.add_result(*is_completed);
             }
         }
     }

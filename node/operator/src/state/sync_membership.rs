@@ -30,7 +30,7 @@ pub(crate) struct SyncDutiesRequest {
 
 /// The progress of requests for one sync committee period.
 #[derive(Default)]
-struct Period {
+struct PeriodQueue {
     /// The validators that have been requested or are queued in `open`.
     listed: Statuses,
     open: Vec<ValidatorIndex>,
@@ -39,13 +39,13 @@ struct Period {
 /// Tracks which validators' sync committee duties remain to be requested for each period.
 #[derive(Default)]
 pub(crate) struct SyncMembership {
-    periods: BTreeMap<u64, Period>,
+    periods: BTreeMap<u64, PeriodQueue>,
     last_turn: Option<Slot>,
 }
 
 impl SyncMembership {
-    /// Returns the request to send now, if any. It is returned again until [`Self::note`] confirms it.
-    pub(crate) fn next(
+    /// Returns the request to send now, if any. It is returned again until [`Self::mark_fetched`] confirms it.
+    pub(crate) fn next_request(
         &mut self,
         network: &NetworkRules,
         now: EpochPosition,
@@ -58,7 +58,7 @@ impl SyncMembership {
         let has_turn = now.allows_background_requests() && self.last_turn != Some(now.slot);
         for period in wanted {
             let epoch = now.epoch.max(Epoch(period.saturating_mul(length)));
-            let Period { listed, open } = self.periods.entry(period).or_default();
+            let PeriodQueue { listed, open } = self.periods.entry(period).or_default();
             let index = |known: Option<&Validator>| {
                 known.filter(|known| known.syncs_in(epoch, length)).map(|known| known.index)
             };
@@ -81,9 +81,9 @@ impl SyncMembership {
         None
     }
 
-    /// Records that the request last returned by [`Self::next`] succeeded.
-    pub(crate) fn note(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
-        if let Some(Period { open, .. }) = self.periods.get_mut(&question.period) {
+    /// Records that the request last returned by [`Self::next_request`] succeeded.
+    pub(crate) fn mark_fetched(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
+        if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&question.period) {
             open.truncate(open.len().saturating_sub(question.indices.len()));
         }
         if question.epoch > now.epoch {

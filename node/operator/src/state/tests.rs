@@ -103,19 +103,21 @@ impl Node {
         let answer = |keys: &[PublicKeyBytes]| {
             self.statuses.apply_response(keys, &keys.iter().map(active).collect::<Vec<_>>())
         };
-        let mut asked =
-            Asked { own: self.inquiry.due(&self.directory, &self.statuses.all(), now), ..Asked::default() };
+        let mut asked = Asked {
+            own: self.inquiry.keys_to_fetch(&self.directory, &self.statuses.all(), now),
+            ..Asked::default()
+        };
         answer(&asked.own);
-        self.inquiry.note(&asked.own, now.epoch);
-        self.foreign.follow(&self.directory, FORKS, &self.statuses);
-        while let Some(batch) = self.foreign.next(now, &self.statuses) {
+        self.inquiry.mark_fetched(&asked.own, now.epoch);
+        self.foreign.sync_registry(&self.directory, FORKS, &self.statuses);
+        while let Some(batch) = self.foreign.next_batch(now, &self.statuses) {
             answer(&batch.keys);
-            self.foreign.note(&batch);
+            self.foreign.mark_fetched(&batch);
             asked.foreign.push(batch.keys);
         }
-        while let Some(question) = self.seats.next(&self.rules.network, now, &self.statuses.all()) {
+        while let Some(question) = self.seats.next_request(&self.rules.network, now, &self.statuses.all()) {
             assert_eq!(self.rules.network.sync_period_of(question.epoch), question.period);
-            self.seats.note(&question, now);
+            self.seats.mark_fetched(&question, now);
             asked.seats.push((question.period, question.indices));
         }
         asked

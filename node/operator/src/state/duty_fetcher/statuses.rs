@@ -31,14 +31,14 @@ async fn run_blocking<S: Default + Send + 'static, T: Send + 'static>(
 }
 
 impl DutyFetcher {
-    fn now(&self) -> EpochPosition {
+    fn position(&self) -> EpochPosition {
         EpochPosition::at(self.clock.rules(), unix_millis())
     }
 
     /// Wakes the deferrable requests near the end of each slot, when its duties are done.
     pub(super) async fn wake_at_slot_end(&self, due: &Wakeups) {
         loop {
-            let now = self.now();
+            let now = self.position();
             let slot = if now.is_quiet { now.slot.next() } else { now.slot };
             if self.clock.try_sleep_until(EpochPosition::quiet_from(self.clock.rules(), slot)).await {
                 due.statuses.notify_one();
@@ -51,7 +51,7 @@ impl DutyFetcher {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
             let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
-            let now = self.now();
+            let now = self.position();
             if let Err(error) = self.refresh_own_statuses(&mut refresh, now, due).await
                 && is_round
                 && !now.is_quiet
@@ -71,12 +71,12 @@ impl DutyFetcher {
         now: EpochPosition,
         due: &Wakeups,
     ) -> Result<(), BeaconError> {
-        let keys = refresh.due(&self.directory.load(), &self.statuses.all(), now);
+        let keys = refresh.keys_to_fetch(&self.directory.load(), &self.statuses.all(), now);
         for keys in keys.chunks(MAX_BATCH_VALIDATORS) {
             let found = self.beacon.validators(keys).await;
             self.statuses.record_result(self.clock.epoch(), found.as_ref().err().map(ToString::to_string));
             let is_news = self.statuses.apply_response(keys, &found?);
-            refresh.note(keys, now.epoch);
+            refresh.mark_fetched(keys, now.epoch);
             if is_news {
                 self.update_view();
                 due.wake_requests();
@@ -90,7 +90,7 @@ impl DutyFetcher {
         let mut foreign = ForeignStatusRefresh::default();
         loop {
             due.foreign.notified().await;
-            let now = self.now();
+            let now = self.position();
             if let Err(error) = self.refresh_foreign_statuses(&mut foreign, due).await
                 && now.is_quiet
             {
@@ -108,15 +108,15 @@ impl DutyFetcher {
         let mut answer = None;
         loop {
             let (directory, view) = (Arc::clone(&self.directory), Arc::clone(&self.registry_view));
-            let (statuses, now) = (self.statuses.clone(), self.now());
+            let (statuses, now) = (self.statuses.clone(), self.position());
             let forks = self.clock.rules().network.subscribed_forks(now.slot);
             let work = move |foreign: &mut ForeignStatusRefresh| {
                 let is_news = answer.is_some_and(|(batch, found): (_, Vec<_>)| {
-                    foreign.note(&batch);
+                    foreign.mark_fetched(&batch);
                     statuses.apply_response(&batch.keys, &found)
                 });
-                foreign.follow(&directory.load_full(), &forks, &statuses);
-                let next = foreign.next(now, &statuses);
+                foreign.sync_registry(&directory.load_full(), &forks, &statuses);
+                let next = foreign.next_batch(now, &statuses);
                 DirectoryView::update(&view, &directory, &statuses);
                 (is_news, next)
             };
@@ -139,7 +139,7 @@ impl DutyFetcher {
                 // warning on failure.
                 tracing::debug!(%error, "the sync committee positions of other validators are not known yet");
             }
-            let now = self.now();
+            let now = self.position();
             if now.allows_background_requests()
                 && checked.replace(now.epoch) != Some(now.epoch)
                 && let Err(error) = self.verify_sync_members(now.epoch).await
@@ -171,12 +171,13 @@ impl DutyFetcher {
 
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
-            let (rules, now, known) = (Arc::clone(self.clock.rules()), self.now(), self.statuses.all());
-            let next = run_blocking(seats, move |seats| seats.next(&rules.network, now, &known)).await;
+            let (rules, now, known) = (Arc::clone(self.clock.rules()), self.position(), self.statuses.all());
+            let next =
+                run_blocking(seats, move |seats| seats.next_request(&rules.network, now, &known)).await;
             let Some(question) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
             self.duty_cache.add_sync_members(question.period, &seated.duties);
-            seats.note(&question, now);
+            seats.mark_fetched(&question, now);
         }
     }
 }

@@ -142,7 +142,11 @@ fn among_several_owners_a_new_validator_is_looked_up_when_the_duties_of_the_slot
 
     let (rules, directory) = (chain(), directory_of(&[(1, OLD), (2, A_STRANGER)]));
     let due = |millis| {
-        OwnStatusRefresh::default().due(&directory, &Statuses::default(), EpochPosition::at(&rules, millis))
+        OwnStatusRefresh::default().keys_to_fetch(
+            &directory,
+            &Statuses::default(),
+            EpochPosition::at(&rules, millis),
+        )
     };
     assert_eq!(due(rules.slot_start_millis(types::Slot(5)) + 2_000), [key(0)]);
     assert!(due(EpochPosition::quiet_from(&rules, types::Slot(5))).contains(&key(1)));
