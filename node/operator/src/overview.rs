@@ -211,13 +211,13 @@ impl Overview {
     /// [`Status::watched_newcomers`].
     fn watched_newcomers(&self, directory: &Directory, order: &RankTable) -> usize {
         let watch = &self.guards.watch;
-        if !directory.has_several_owners || watch.observation().is_none_or(|open| open.watched == 0) {
+        if !directory.has_several_owners || watch.status().is_none_or(|open| open.watched == 0) {
             return 0;
         }
         let (known, mut count, mut signs) = (self.statuses.all(), 0_usize, false);
         for own in directory.own_validators() {
             let Some(validator) = known.get(&own.public_key) else { continue };
-            if watch.observed(validator.index).is_none() {
+            if watch.uncleared_liveness(validator.index).is_none() {
                 signs = signs || watch.is_safe(validator.index);
             } else if own.joined.is_some()
                 || order.of_cluster((own.committee, own.owner)) != Rank::Established

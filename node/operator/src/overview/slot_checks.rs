@@ -43,7 +43,7 @@ impl Overview {
             let reached = lowest_synced_head(heads);
             let findings = CheckResults {
                 blocked_shares: self.blocked_shares(&context, checks_run).await,
-                sits_out: self.skipped_epoch(&context).await.or(self.findings.load().sits_out),
+                sits_out: self.unattestable_epoch(&context).await.or(self.findings.load().sits_out),
                 silent_until: self.silent_until(&context, &used).await,
                 reached,
                 unknown_duties: unknown.filter(|_| was_unknown),
@@ -103,7 +103,7 @@ impl Overview {
     /// Returns the current epoch if slashing protection forbids all of its remaining attestations. New
     /// validators in their waiting period, which forbids blocks too, do not count: their whole committee
     /// waits.
-    async fn skipped_epoch(&self, context: &Context) -> Option<Epoch> {
+    async fn unattestable_epoch(&self, context: &Context) -> Option<Epoch> {
         let (now, directory) = (self.clock.slot(), self.directory.load_full());
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(now);

@@ -188,7 +188,7 @@ impl ShareArmer {
 
     /// Returns the watermark floor for a share that is armed for signing at slot `now`. `since` is the
     /// timestamp of the execution block that assigned it to us.
-    fn floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
+    fn initial_floor(&self, now: Slot, since: Option<u64>, arming: Arming) -> Floor {
         let (rules, justified) = (self.clock.rules(), self.justified.get());
         let epoch = rules.network.epoch_of(now);
         let since = match (arming, since) {
@@ -215,21 +215,21 @@ fn permanent_failure(error: HistoryError) -> Option<HistoryError> {
 }
 
 /// Converts the registry's pair of validator and share public keys to the vault's.
-const fn signer(place: &SharePlace) -> Signer {
+const fn to_signer(place: &SharePlace) -> Signer {
     Signer { validator: place.validator, share: place.share }
 }
 
 impl Armer for ShareArmer {
     /// Binds each share to its validator, and returns those that already belong to another validator.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
-        let signers: Vec<Signer> = given.iter().map(signer).collect();
+        let signers: Vec<Signer> = given.iter().map(to_signer).collect();
         let foreign = self.recovered_vault().claim(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
     /// Corrects the validators to which these shares are bound.
     fn rebind(&self, firsts: &[SharePlace]) -> Result<(), ArmFailed> {
-        Ok(self.recovered_vault().rebind(&firsts.iter().map(signer).collect::<Vec<_>>())?)
+        Ok(self.recovered_vault().rebind(&firsts.iter().map(to_signer).collect::<Vec<_>>())?)
     }
 
     /// Loads shares into the vault, each with its watermark floor.
@@ -239,13 +239,13 @@ impl Armer for ShareArmer {
         for ShareToArm { place, secret, since } in shares {
             let SharePlace { validator, share } = place;
             let floor = match now {
-                Ok(now) => self.floor(now, since, arming),
+                Ok(now) => self.initial_floor(now, since, arming),
                 Err(doubt) => self.floor_before_clock_check(since, arming).ok_or(doubt)?,
             };
             match secret {
                 ShareKey::Plain(secret) => plain.push((ArmShare { validator, share, secret }, floor)),
                 ShareKey::Encrypted(ciphertext) => {
-                    encrypted.push((EncryptedShare { signer: signer(&place), ciphertext }, floor));
+                    encrypted.push((EncryptedShare { signer: to_signer(&place), ciphertext }, floor));
                 }
             }
         }
@@ -267,7 +267,7 @@ impl Armer for ShareArmer {
 
     /// Unloads shares from the vault. Their watermarks are kept.
     fn disarm(&self, places: &[SharePlace]) -> Result<(), ArmFailed> {
-        self.recovered_vault().disarm(&places.iter().map(signer).collect::<Vec<_>>())?;
+        self.recovered_vault().disarm(&places.iter().map(to_signer).collect::<Vec<_>>())?;
         Ok(())
     }
 

@@ -22,7 +22,7 @@ const FIRST_EPOCHS: u64 = 3;
 
 /// The inputs for evaluating the health of our committees.
 #[derive(Clone, Copy)]
-pub(crate) struct Sources<'a> {
+pub(crate) struct HealthInputs<'a> {
     pub rules: &'a NetworkRules,
     pub directory: &'a Directory,
     pub statuses: &'a ValidatorStatuses,
@@ -59,8 +59,8 @@ impl CommitteeWatch {
 
     /// Evaluates the health of each of our committees, logs the changes, and passes the committees that are
     /// considered dead to the duty ledger.
-    pub(crate) fn look(&self, sources: Sources<'_>, now: Slot) {
-        let Sources { rules, directory, quorums, ledger, .. } = sources;
+    pub(crate) fn evaluate(&self, sources: HealthInputs<'_>, now: Slot) {
+        let HealthInputs { rules, directory, quorums, ledger, .. } = sources;
         let mut counts = count_validators(sources, now);
         let is_in_chain =
             |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|record| record.included.is_some());
@@ -93,7 +93,7 @@ impl CommitteeWatch {
 
 /// Counts each committee's validators by owner, leaving out liquidated clusters.
 fn count_validators(
-    Sources { rules, directory, statuses, .. }: Sources<'_>,
+    HealthInputs { rules, directory, statuses, .. }: HealthInputs<'_>,
     now: Slot,
 ) -> HashMap<CommitteeId, ValidatorCounts> {
     let (epoch, known) = (rules.epoch_of(now), statuses.all());

@@ -38,7 +38,7 @@ const QUIET_EPOCHS: u8 = 2;
 
 /// The current slot's position in its epoch, for scheduling liveness queries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Tick {
+pub(crate) struct EpochTick {
     /// The current epoch.
     pub epoch: Epoch,
     /// Whether this is the epoch's last slot.
@@ -124,7 +124,7 @@ pub(crate) struct Doppelganger {
 impl Doppelganger {
     /// Advances by one slot, and returns a liveness query if one is due. `own` are our validators that are
     /// active in this epoch.
-    pub(crate) fn tick(&mut self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
+    pub(crate) fn tick(&mut self, tick: EpochTick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
         self.validators.retain(|index, _| own.contains(index));
         for index in own {
             self.validators.entry(*index).or_insert(ValidatorCheck::NEW);
@@ -163,7 +163,11 @@ impl Doppelganger {
 
     /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live. A
     /// response that arrives after the next query is ignored.
-    pub(crate) fn answer(&mut self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
+    pub(crate) fn apply_liveness(
+        &mut self,
+        epoch: Epoch,
+        alive: &[(ValidatorIndex, bool)],
+    ) -> Vec<ValidatorIndex> {
         if self.asked.take_if(|asked| *asked == epoch).is_none() {
             return Vec::new();
         }
@@ -206,7 +210,7 @@ impl Doppelganger {
     }
 
     /// Returns the progress of the doppelganger check.
-    pub(crate) fn observation(&self) -> DoppelgangerStatus {
+    pub(crate) fn status(&self) -> DoppelgangerStatus {
         let open = || self.validators.values().filter(|watched| !watched.is_safe());
         DoppelgangerStatus {
             watched: open().count(),
@@ -233,18 +237,18 @@ impl DoppelgangerWatch {
 
     /// Returns `true` if the validator has passed the doppelganger check, or the protection is disabled.
     pub(crate) fn is_safe(&self, index: ValidatorIndex) -> bool {
-        self.rules().is_none_or(|rules| rules.is_safe(index))
+        self.lock().is_none_or(|rules| rules.is_safe(index))
     }
 
     /// For a validator that has not passed the doppelganger check, returns whether it was live in the last
     /// queried epoch. Otherwise returns `None`.
-    pub(crate) fn observed(&self, index: ValidatorIndex) -> Option<bool> {
-        self.rules()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
+    pub(crate) fn uncleared_liveness(&self, index: ValidatorIndex) -> Option<bool> {
+        self.lock()?.validators.get(&index).filter(|watched| !watched.is_safe()).map(|watched| watched.alive)
     }
 
     /// Clears a validator because a quorum of its committee signed an attestation or block for it.
     pub(crate) fn clear_by_quorum(&self, index: ValidatorIndex) {
-        if self.rules().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
+        if self.lock().is_some_and(|mut rules| rules.clear_by_quorum(index)) {
             tracing::info!(validator = %index, "doppelganger check passed: a quorum of the committee is signing for the validator");
         }
     }
@@ -265,43 +269,47 @@ impl DoppelgangerWatch {
     }
 
     /// Advances doppelganger protection by one slot, and returns a liveness query if one is due.
-    pub(crate) fn tick(&self, tick: Tick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
-        self.rules()?.tick(tick, own)
+    pub(crate) fn tick(&self, tick: EpochTick, own: &BTreeSet<ValidatorIndex>) -> Option<LivenessQuery> {
+        self.lock()?.tick(tick, own)
     }
 
     /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live.
-    pub(crate) fn answer(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
-        self.rules().map(|mut rules| rules.answer(epoch, alive)).unwrap_or_default()
+    pub(crate) fn apply_liveness(
+        &self,
+        epoch: Epoch,
+        alive: &[(ValidatorIndex, bool)],
+    ) -> Vec<ValidatorIndex> {
+        self.lock().map(|mut rules| rules.apply_liveness(epoch, alive)).unwrap_or_default()
     }
 
     /// Records that the last liveness query failed on all beacon nodes.
     pub(crate) fn record_query_failure(&self) {
-        if let Some(mut rules) = self.rules() {
+        if let Some(mut rules) = self.lock() {
             rules.is_unanswered = true;
         }
     }
 
     /// Returns a hash of our validators' indices, if doppelganger protection is enabled and has cleared them
     /// all.
-    pub(crate) fn cleared(&self) -> Option<Root> {
-        self.rules().filter(|rules| rules.observation().watched == 0).map(|rules| rules.digest())
+    pub(crate) fn cleared_digest(&self) -> Option<Root> {
+        self.lock().filter(|rules| rules.status().watched == 0).map(|rules| rules.digest())
     }
 
-    /// Clears all validators if the standby group's active node has [cleared](Self::cleared) exactly the same
+    /// Clears all validators if the standby group's active node has [cleared](Self::cleared_digest) exactly the same
     /// set.
-    pub(crate) fn inherit(&self, cleared: Root) {
-        if let Some(mut rules) = self.rules().filter(|rules| rules.digest() == cleared) {
+    pub(crate) fn inherit_clearance(&self, cleared: Root) {
+        if let Some(mut rules) = self.lock().filter(|rules| rules.digest() == cleared) {
             rules.validators.values_mut().for_each(|watched| watched.saw_quorum = true);
         }
     }
 
     /// Returns the progress of the doppelganger check, or `None` if the protection is disabled.
-    pub(crate) fn observation(&self) -> Option<DoppelgangerStatus> {
-        self.rules().map(|rules| rules.observation())
+    pub(crate) fn status(&self) -> Option<DoppelgangerStatus> {
+        self.lock().map(|rules| rules.status())
     }
 
     /// Locks the state machine of doppelganger protection. Returns `None` if the protection is disabled.
-    fn rules(&self) -> Option<MutexGuard<'_, Doppelganger>> {
+    fn lock(&self) -> Option<MutexGuard<'_, Doppelganger>> {
         self.0.as_ref().map(|rules| rules.lock())
     }
 }
@@ -313,12 +321,12 @@ mod tests {
     const A: ValidatorIndex = ValidatorIndex(7);
     const B: ValidatorIndex = ValidatorIndex(9);
 
-    fn first(epoch: u64) -> Tick {
-        Tick { epoch: Epoch(epoch), is_last_slot: false }
+    fn first(epoch: u64) -> EpochTick {
+        EpochTick { epoch: Epoch(epoch), is_last_slot: false }
     }
 
-    fn last(epoch: u64) -> Tick {
-        Tick { epoch: Epoch(epoch), is_last_slot: true }
+    fn last(epoch: u64) -> EpochTick {
+        EpochTick { epoch: Epoch(epoch), is_last_slot: true }
     }
 
     fn question(epoch: u64, validators: &[ValidatorIndex]) -> Option<LivenessQuery> {
@@ -331,7 +339,7 @@ mod tests {
 
     fn answer(rules: &mut Doppelganger, epoch: u64, alive: &[ValidatorIndex]) {
         let all: Vec<_> = [A, B].into_iter().map(|index| (index, alive.contains(&index))).collect();
-        assert_eq!(rules.answer(Epoch(epoch), &all).len(), alive.len());
+        assert_eq!(rules.apply_liveness(Epoch(epoch), &all).len(), alive.len());
     }
 
     #[test]
@@ -339,16 +347,16 @@ mod tests {
         let watching = |count| {
             let watch = DoppelgangerWatch::new(true);
             watch.tick(
-                Tick { epoch: Epoch(5), is_last_slot: false },
+                EpochTick { epoch: Epoch(5), is_last_slot: false },
                 &(0..count).map(ValidatorIndex).collect(),
             );
             watch
         };
         let (active, same, more) = (watching(1), watching(1), watching(2));
-        assert_eq!([active.cleared(), DoppelgangerWatch::new(false).cleared()], [None, None]);
+        assert_eq!([active.cleared_digest(), DoppelgangerWatch::new(false).cleared_digest()], [None, None]);
         active.clear_by_quorum(ValidatorIndex(0));
-        same.inherit(active.cleared().unwrap());
-        more.inherit(active.cleared().unwrap());
+        same.inherit_clearance(active.cleared_digest().unwrap());
+        more.inherit_clearance(active.cleared_digest().unwrap());
         assert!(same.is_safe(ValidatorIndex(0)) && !more.is_safe(ValidatorIndex(1)));
     }
 
@@ -367,7 +375,7 @@ mod tests {
         answer(&mut rules, 10, &[]);
         assert!(rules.is_safe(A));
         assert_eq!(rules.tick(last(12), &own), None, "nobody is under observation any more");
-        assert_eq!(rules.observation(), DoppelgangerStatus::default());
+        assert_eq!(rules.status(), DoppelgangerStatus::default());
     }
 
     /// The right column: own messages from before the restart, or a duplicate instance that stops.
@@ -376,13 +384,13 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A, B]));
         assert!(rules.tick(first(10), &own).is_some());
         answer(&mut rules, 9, &[A]);
-        assert_eq!(rules.observation(), DoppelgangerStatus { watched: 2, alive: 1, is_unanswered: false });
+        assert_eq!(rules.status(), DoppelgangerStatus { watched: 2, alive: 1, is_unanswered: false });
         assert!(rules.tick(last(11), &own).is_some());
         answer(&mut rules, 10, &[A]);
         assert!(rules.is_safe(B) && !rules.is_safe(A));
         assert_eq!(rules.tick(last(12), &own), question(11, &[A]));
         answer(&mut rules, 11, &[]);
-        assert_eq!(rules.observation(), DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false });
+        assert_eq!(rules.status(), DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false });
         assert_eq!(rules.tick(last(13), &own), question(12, &[A]));
         answer(&mut rules, 12, &[]);
         assert!(rules.is_safe(A));
@@ -443,11 +451,11 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A]));
         assert!(rules.tick(first(10), &own).is_some());
         assert_eq!(rules.tick(last(11), &own), question(10, &[A]));
-        assert!(rules.answer(Epoch(9), &[(A, false)]).is_empty());
+        assert!(rules.apply_liveness(Epoch(9), &[(A, false)]).is_empty());
         assert!(rules.tick(last(12), &own).is_some());
         answer(&mut rules, 11, &[]);
         assert!(!rules.is_safe(A));
-        assert!(rules.answer(Epoch(11), &[(A, false)]).is_empty());
+        assert!(rules.apply_liveness(Epoch(11), &[(A, false)]).is_empty());
         assert!(!rules.is_safe(A), "an answer counts once");
         assert!(rules.tick(last(13), &own).is_some());
         answer(&mut rules, 12, &[]);
@@ -480,10 +488,10 @@ mod tests {
     fn without_the_protection_everybody_is_safe() {
         let off = DoppelgangerWatch::new(false);
         assert!(off.is_safe(A));
-        assert_eq!((off.tick(first(3), &own(&[A])), off.observation()), (None, None));
+        assert_eq!((off.tick(first(3), &own(&[A])), off.status()), (None, None));
         let on = DoppelgangerWatch::new(true);
         assert!(!on.is_safe(A));
-        assert_eq!(on.observation(), Some(DoppelgangerStatus::default()));
+        assert_eq!(on.status(), Some(DoppelgangerStatus::default()));
     }
 
     #[test]
@@ -491,12 +499,9 @@ mod tests {
         let (watch, own) = (DoppelgangerWatch::new(true), own(&[A]));
         watch.tick(first(10), &own).unwrap();
         watch.record_query_failure();
-        assert!(watch.observation().unwrap().is_unanswered);
+        assert!(watch.status().unwrap().is_unanswered);
         watch.tick(last(11), &own).unwrap();
-        watch.answer(Epoch(10), &[(A, false)]);
-        assert_eq!(
-            watch.observation(),
-            Some(DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false })
-        );
+        watch.apply_liveness(Epoch(10), &[(A, false)]);
+        assert_eq!(watch.status(), Some(DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false }));
     }
 }

@@ -91,7 +91,7 @@ impl Freshness {
     /// `slot`, that is, up to the follow distance before it.
     pub(crate) fn has_caught_up(&self, slot: Slot) -> bool {
         let distance = self.clock.rules().network.follow_distance.max(MIN_MARGIN_SLOTS);
-        self.age_in(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
+        self.age_at_slot(slot).seconds.is_some_and(|seconds| seconds <= self.seconds_of(distance))
     }
 
     /// Returns the (owner, fee recipient) updates in execution blocks that are read but not applied yet.
@@ -102,14 +102,14 @@ impl Freshness {
     /// Returns the registry's age at the current slot.
     #[must_use]
     pub fn age(&self) -> RegistryAge {
-        self.age_in(self.clock.slot())
+        self.age_at_slot(self.clock.slot())
     }
 
     /// Returns the registry's age at the start of `slot`, and what it is waiting for.
-    fn age_in(&self, slot: Slot) -> RegistryAge {
+    fn age_at_slot(&self, slot: Slot) -> RegistryAge {
         let status = self.registry.borrow().clone();
         let coverage = self.coverage(&status, |_| true);
-        RegistryAge { awaited: self.awaited(&status, coverage.read), ..coverage.age_at(slot) }
+        RegistryAge { awaited: self.sync_blocker(&status, coverage.read), ..coverage.age_at(slot) }
     }
 
     /// Returns the time span for which the registry allows signing: by the last applied block, extended by
@@ -144,7 +144,7 @@ impl Freshness {
     }
 
     /// Returns what the registry is waiting for, to explain to the operator why it is out of date.
-    fn awaited(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
+    fn sync_blocker(&self, status: &RegistryStatus, read: Option<u64>) -> Awaited {
         let distance = self.clock.rules().network.follow_distance;
         match (&status.problem, read) {
             (Some(Problem::Internal { .. }), _) => Awaited::Storage,

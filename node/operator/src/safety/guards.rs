@@ -23,8 +23,8 @@ use types::{BeaconDomainType, OperatorId, PublicKeyBytes, Root, Slot};
 use crate::clock::SlotClock;
 use crate::ledger::Ledger;
 use crate::safety::clock_offset::{AlarmChange, ClockState};
-use crate::safety::committee_watch::{CommitteeWatch, Sources};
-use crate::safety::doppelganger::{DoppelgangerWatch, LivenessQuery, Tick};
+use crate::safety::committee_watch::{CommitteeWatch, HealthInputs};
+use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, LivenessQuery};
 use crate::safety::freshness::Freshness;
 use crate::safety::lag::Lag;
 use crate::safety::quorum_watch::QuorumWatch;
@@ -84,10 +84,14 @@ impl Guards {
         (operator, theirs): (OperatorId, Root),
         ours: &types::beacon::ValidatorRegistration,
     ) {
-        let guess =
-            self.guess(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
+        let guess = self.mismatch_search(
+            rules,
+            directory.own(&ours.pubkey),
+            BeaconDomainType::ApplicationBuilder,
+            slot,
+        );
         let difference = guess.difference(ours, theirs);
-        self.disagreements.note(operator, slot, ours.pubkey, difference);
+        self.disagreements.record(operator, slot, ours.pubkey, difference);
         tracing::warn!(
             %slot, %operator, validator = %ours.pubkey, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
             our_gas_limit = ours.gas_limit, our_timestamp = ours.timestamp,
@@ -106,9 +110,14 @@ impl Guards {
         ours: &ProposerPreferences,
     ) {
         let slot = ours.proposal_slot;
-        let guess = self.guess(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
+        let guess = self.mismatch_search(
+            rules,
+            directory.own(&validator),
+            BeaconDomainType::ProposerPreferences,
+            slot,
+        );
         let difference = guess.difference_of_preferences(ours, theirs);
-        self.disagreements.note(operator, slot, validator, difference);
+        self.disagreements.record(operator, slot, validator, difference);
         tracing::warn!(
             %slot, %operator, %validator, theirs = %difference, our_fee_recipient = %ours.fee_recipient,
             our_gas_limit = ours.target_gas_limit,
@@ -118,7 +127,7 @@ impl Guards {
 
     /// Returns the candidate values for finding out how another operator's builder registration or proposer
     /// preferences differ from ours.
-    pub(crate) fn guess(
+    pub(crate) fn mismatch_search(
         &self,
         rules: &ChainRules,
         own: Option<&Arc<OwnValidator>>,
@@ -228,7 +237,7 @@ impl Monitors {
 
     /// Updates the health of each of our committees.
     fn check_committees(&self) {
-        let sources = Sources {
+        let sources = HealthInputs {
             rules: &self.clock.rules().network,
             directory: &self.directory.load(),
             statuses: &self.statuses,
@@ -247,7 +256,7 @@ impl Monitors {
         let network = &self.clock.rules().network;
         let epoch = network.epoch_of(slot);
         let own = self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
-        let tick = Tick { epoch, is_last_slot: network.epoch_of(slot.next()) != epoch };
+        let tick = EpochTick { epoch, is_last_slot: network.epoch_of(slot.next()) != epoch };
         if let Some(query) = watch.tick(tick, &own) {
             self.query_liveness(slot, query).await;
         }
@@ -261,13 +270,13 @@ impl Monitors {
         let watch = &self.guards.watch;
         match tokio::time::timeout(left, self.beacon.liveness(epoch, &validators)).await {
             Ok(Ok(alive)) => {
-                for validator in watch.answer(epoch, &alive) {
+                for validator in watch.apply_liveness(epoch, &alive) {
                     tracing::warn!(
                         %epoch, %validator,
                         "doppelganger check continues: validator is live without this node's signature; its committee or a duplicate instance is signing"
                     );
                 }
-                let open = watch.observation().unwrap_or_default();
+                let open = watch.status().unwrap_or_default();
                 tracing::info!(%epoch, asked = validators.len(), still_watched = open.watched, "doppelganger check in progress");
             }
             Ok(Err(error)) => {

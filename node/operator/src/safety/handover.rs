@@ -116,7 +116,7 @@ impl Handover {
 }
 
 /// Whether a validator that moved here from other operators still has to wait before it signs.
-enum Stage {
+enum WaitState {
     Waiting { handover: Handover, is_held: bool },
     Over,
 }
@@ -128,7 +128,7 @@ enum Stage {
 struct MovedValidators {
     /// The registry's validator moves for which `stages` was last updated.
     moves: Arc<BTreeMap<PublicKeyBytes, Move>>,
-    stages: BTreeMap<PublicKeyBytes, Stage>,
+    stages: BTreeMap<PublicKeyBytes, WaitState>,
     /// Whether the warning about waiting validators has been logged.
     is_logged: bool,
 }
@@ -143,8 +143,8 @@ impl MovedValidators {
     }
 
     /// Returns the entries of moved validators whose last duty was withheld.
-    fn held(&self) -> impl Iterator<Item = &Stage> {
-        self.stages.values().filter(|stage| matches!(stage, Stage::Waiting { is_held: true, .. }))
+    fn waiting(&self) -> impl Iterator<Item = &WaitState> {
+        self.stages.values().filter(|stage| matches!(stage, WaitState::Waiting { is_held: true, .. }))
     }
 
     /// Logs when the first moved validator starts to wait, and when the last one stops.
@@ -152,7 +152,7 @@ impl MovedValidators {
         if is_held && !self.is_logged {
             self.is_logged = true;
             tracing::warn!(%validator, "{}", health::MOVED_WAIT);
-        } else if !is_held && self.is_logged && self.held().next().is_none() {
+        } else if !is_held && self.is_logged && self.waiting().next().is_none() {
             self.is_logged = false;
             tracing::info!("moved validators no longer wait for the chain");
         }
@@ -178,7 +178,7 @@ impl Handovers {
     /// Returns `true` if the validator may sign in `slot`: it did not move here from other operators, or its
     /// wait is over. `last_target` returns the target epoch of the share's latest recorded attestation, which
     /// ends the wait.
-    pub(crate) fn allow(
+    pub(crate) fn may_sign(
         &self,
         signer: &Signer,
         (slot, source): (Slot, Option<Epoch>),
@@ -188,7 +188,7 @@ impl Handovers {
         let (moves, moved, newest) = {
             let status = registry.borrow();
             let Some(moved) = status.moves.get(&signer.validator).copied() else { return true };
-            (Arc::clone(&status.moves), moved, self.newest(&status))
+            (Arc::clone(&status.moves), moved, self.newest_read_block(&status))
         };
         let Some(newest) = newest else { return false };
         let (network, registered) = (&self.clock.rules().network, self.slot_of(moved.registered_time));
@@ -197,14 +197,14 @@ impl Handovers {
         table.drop_outdated(&moves);
         let stage = table.stages.entry(signer.validator).or_insert_with(|| {
             let removed = BlockAt { number: moved.removed_block, slot: self.slot_of(moved.removed_time) };
-            Stage::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
+            WaitState::Waiting { handover: Handover::new(network, removed, registered), is_held: false }
         });
-        let Stage::Waiting { handover, is_held } = stage else { return true };
+        let WaitState::Waiting { handover, is_held } = stage else { return true };
         let is_allowed = handover.allows(network, slot, source, newest);
         // Only the slashing protection database shows whether the validator has attested: another guard or
         // the vault may have refused what was allowed here.
         if !is_allowed && last_target(&signer.share) >= Some(begins) {
-            *stage = Stage::Over;
+            *stage = WaitState::Over;
             table.log_change(signer.validator, false);
             return true;
         }
@@ -216,16 +216,16 @@ impl Handovers {
     }
 
     /// Returns the number of moved validators whose last duty was withheld.
-    pub(crate) fn held(&self) -> usize {
+    pub(crate) fn waiting_count(&self) -> usize {
         let Some(registry) = &self.registry else { return 0 };
         let moves = Arc::clone(&registry.borrow().moves);
         let mut table = self.table.lock();
         table.drop_outdated(&moves);
-        table.held().count()
+        table.waiting().count()
     }
 
     /// Returns the newest execution block that the registry has read, applied or not.
-    fn newest(&self, status: &RegistryStatus) -> Option<BlockAt> {
+    fn newest_read_block(&self, status: &RegistryStatus) -> Option<BlockAt> {
         let tip = status.tip_block.zip(status.tip.as_ref().map(|tip| tip.block_time));
         let (number, time) = tip.max(status.block.map(|block| block.number).zip(status.block_time))?;
         Some(BlockAt { number, slot: self.slot_of(time) })

@@ -52,12 +52,12 @@ pub trait Lease: Send + Sync {
 /// The slots in which this process is the active member of its standby group.
 pub(crate) struct ClaimedSlots {
     pub lease: Arc<dyn Lease>,
-    claimed: Mutex<Claimed>,
+    claimed: Mutex<ClaimState>,
 }
 
 /// The slots that this standby group member has claimed, and the latest slots of relevant gossip messages.
 #[derive(Default)]
-struct Claimed {
+struct ClaimState {
     slots: VecDeque<Slot>,
     /// The latest slot in which an earlier lease holder took part in a committee duty. It may be in the
     /// future if that node's clock was wrong.
@@ -140,7 +140,7 @@ impl ClaimedSlots {
 
     /// Returns `true` if this member of the standby group may need messages for `slot`: it holds the lease,
     /// has claimed the slot, or could still claim it.
-    pub(crate) fn needs(&self, slot: Slot) -> bool {
+    pub(crate) fn needs_messages_for(&self, slot: Slot) -> bool {
         self.lease.is_held()
             || self.contains(slot)
             || self.lease.last_claim().is_none_or(|claim| claim.slot < slot)

@@ -48,7 +48,7 @@ impl LastSlots {
 
     /// Returns the slot since which every online operator must have sent a message, or `None` if too few
     /// duties have finished.
-    fn since(&self, now: Slot) -> Option<Slot> {
+    fn silence_threshold(&self, now: Slot) -> Option<Slot> {
         self.finished(now).nth(SILENT_DUTIES.saturating_sub(1))
     }
 
@@ -179,7 +179,7 @@ impl QuorumWatch {
     pub(crate) fn silent_operators(&self, committee: &Committee, now: Slot) -> Vec<OperatorId> {
         let all = self.0.lock();
         let Some(activity) = all.get(&committee.id) else { return Vec::new() };
-        let Some(since) = activity.decisions.since(now) else { return Vec::new() };
+        let Some(since) = activity.decisions.silence_threshold(now) else { return Vec::new() };
         committee
             .members
             .iter()
@@ -287,11 +287,11 @@ impl QuorumWatch {
 
     /// Returns the committees with recent duties. Each comes with the slot since which every online operator
     /// must have sent a message, once enough duties have finished.
-    pub(crate) fn due(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
+    pub(crate) fn expected_message_slots(&self, now: Slot) -> HashMap<CommitteeId, Option<Slot>> {
         let all = self.0.lock();
         all.iter()
             .filter(|(_, activity)| activity.is_recent(now))
-            .map(|(id, activity)| (*id, activity.duties.since(now)))
+            .map(|(id, activity)| (*id, activity.duties.silence_threshold(now)))
             .collect()
     }
 
@@ -303,7 +303,7 @@ impl QuorumWatch {
     /// Returns the health of each of our committees that is active and has had recent duties, and drops the
     /// state of the others. Call it once per slot. `is_in_chain` returns whether a block includes the
     /// committee's attestations of a slot.
-    pub(crate) fn judge(
+    pub(crate) fn evaluate_health(
         &self,
         directory: &Directory,
         now: Slot,
@@ -319,7 +319,7 @@ impl QuorumWatch {
                 return false;
             };
             activity.update_evidence(members, now);
-            let (evidence, due) = (&mut activity.evidence, activity.duties.since(now));
+            let (evidence, due) = (&mut activity.evidence, activity.duties.silence_threshold(now));
             let mut health = evidence.judge(members, directory.operator, due, now);
             if matches!(health.state, State::NoQuorum | State::NotHeard) {
                 // These duties failed for lack of operators. They must not count as disagreement once the

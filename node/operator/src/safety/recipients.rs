@@ -24,7 +24,7 @@ pub(crate) struct Recipients(Mutex<Seen>);
 impl Recipients {
     /// Records the registry's current fee recipients, and the (owner, fee recipient) updates in `coming`,
     /// from blocks that are not applied yet.
-    pub(crate) fn notice(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
+    pub(crate) fn update(&self, directory: &Directory, coming: &[(Address, Address)], now: Slot) {
         let present: BTreeMap<_, _> =
             directory.own_validators().map(|own| (own.owner, own.fee_recipient)).collect();
         let mut seen = self.0.lock();
@@ -42,7 +42,7 @@ impl Recipients {
     }
 
     /// Returns the owner's fee recipients that were current or pending in the slot `first` or later.
-    pub(crate) fn since(&self, owner: Address, first: Slot) -> Vec<Address> {
+    pub(crate) fn used_since(&self, owner: Address, first: Slot) -> Vec<Address> {
         let seen = self.0.lock();
         let recent = seen.get(&owner).into_iter().flatten().filter(|(_, last)| *last >= first);
         recent.map(|(recipient, _)| *recipient).collect()

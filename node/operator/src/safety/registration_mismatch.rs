@@ -185,7 +185,7 @@ pub(crate) struct Disagreements(Mutex<BTreeMap<(OperatorId, &'static str), Disag
 
 impl Disagreements {
     /// Counts a mismatch with `operator`, and keeps its details as the latest of its kind.
-    pub(crate) fn note(
+    pub(crate) fn record(
         &self,
         operator: OperatorId,
         slot: Slot,
@@ -224,7 +224,7 @@ mod tests {
         }
     }
 
-    fn guess() -> MismatchSearch {
+    fn mismatch_search() -> MismatchSearch {
         MismatchSearch {
             recipients: vec![Address::repeat_byte(1), Address::repeat_byte(2), Address::ZERO],
             epoch_seconds: 384,
@@ -271,10 +271,10 @@ mod tests {
         let held = Disagreements::default();
         let gas = |gas_limit| Difference { gas_limit: Some(gas_limit), ..Difference::UNKNOWN };
         let key = PublicKeyBytes([7; 48]);
-        held.note(OperatorId(3), Slot(10), key, gas(1));
-        held.note(OperatorId(3), Slot(20), key, gas(2));
-        held.note(OperatorId(3), Slot(20), key, Difference::UNKNOWN);
-        held.note(OperatorId(2), Slot(20), key, gas(1));
+        held.record(OperatorId(3), Slot(10), key, gas(1));
+        held.record(OperatorId(3), Slot(20), key, gas(2));
+        held.record(OperatorId(3), Slot(20), key, Difference::UNKNOWN);
+        held.record(OperatorId(2), Slot(20), key, gas(1));
         let all: Vec<_> =
             held.all().iter().map(|one| (one.operator.get(), one.slot.get(), one.count)).collect();
         assert_eq!(all, [(2, 20, 1), (3, 20, 2), (3, 20, 1)]);
@@ -285,7 +285,12 @@ mod tests {
     fn the_oldest_leaves_at_the_bound() {
         let held = Disagreements::default();
         for number in 0..(MAX_DISAGREEMENTS as u64 + 5) {
-            held.note(OperatorId(number), Slot(1_000 - number), PublicKeyBytes([7; 48]), Difference::UNKNOWN);
+            held.record(
+                OperatorId(number),
+                Slot(1_000 - number),
+                PublicKeyBytes([7; 48]),
+                Difference::UNKNOWN,
+            );
         }
         assert_eq!(held.all().len(), MAX_DISAGREEMENTS);
         assert!(held.all().iter().all(|one| one.slot > Slot(1_000 - MAX_DISAGREEMENTS as u64)));

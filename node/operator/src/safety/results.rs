@@ -90,7 +90,7 @@ pub(crate) struct OutcomeTracker(Mutex<Outcomes>);
 impl OutcomeTracker {
     /// Records the outcome of a committee duty; `None` is success. A failure is kept even if the duty is
     /// submitted later, and a failure of this node replaces one of other operators.
-    pub(crate) fn note(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
+    pub(crate) fn record(&self, slot: Slot, committee: CommitteeId, failure: Option<Failure>) {
         let mut all = self.0.lock();
         let outcome = all.entry(slot).or_default().entry(committee).or_default();
         let weight = |failure: &Option<Failure>| failure.as_ref().map(|failure| failure.is_own);
@@ -104,13 +104,13 @@ impl OutcomeTracker {
 
     /// Drops older duty outcomes while this node is on standby. It performs no duties that could outweigh old
     /// failures, and it must become eligible again in case the active node is worse off.
-    pub(crate) fn stand_by(&self, now: Slot) {
+    pub(crate) fn expire_on_standby(&self, now: Slot) {
         self.0.lock().retain(|slot, _| slot.saturating_add(RECENT_SLOTS) >= now);
     }
 
     /// Summarises the duty outcomes at slot `now`. Outcomes older than two epochs are dropped, as an active
     /// validator would have attested since.
-    pub(crate) fn at(&self, now: Slot, slots_per_epoch: u64) -> Results {
+    pub(crate) fn summarise(&self, now: Slot, slots_per_epoch: u64) -> Results {
         let mut all = self.0.lock();
         // Outcomes for future slots were recorded before the clock was set back, and are dropped too.
         all.retain(|slot, _| (now.saturating_sub(slots_per_epoch.saturating_mul(2))..=now).contains(slot));
@@ -120,7 +120,7 @@ impl OutcomeTracker {
             let failures =
                 duties.filter_map(|(slot, (committee, failure))| Some((slot, committee, failure.as_ref()?)));
             let wanted =
-                failures.filter(|(_, committee, failure)| is_own(&all, committee, failure) == are_own);
+                failures.filter(|(_, committee, failure)| is_our_fault(&all, committee, failure) == are_own);
             wanted.map(|(slot, _, failure)| (slot, failure)).collect::<Vec<_>>()
         };
         let reason = |failures: &[(Slot, &Failure)]| {
@@ -139,7 +139,7 @@ impl OutcomeTracker {
             failed_here: count(here.iter()),
             failed_elsewhere: count(elsewhere.iter()),
             reason: reason(&here),
-            slow: reason(&here).and_then(|_| slowest(&here)),
+            slow: reason(&here).and_then(|_| usual_slow_dependency(&here)),
             reason_elsewhere: reason(&elsewhere),
             missing: missing.into_iter().collect(),
             last_failed: here.iter().chain(&elsewhere).map(|(slot, _)| *slot).max().unwrap_or_default(),
@@ -149,7 +149,7 @@ impl OutcomeTracker {
 
 /// Returns `true` if this node is responsible for a failed committee duty, taking the other recent outcomes
 /// into account.
-fn is_own(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> bool {
+fn is_our_fault(all: &Outcomes, committee: &CommitteeId, failure: &Failure) -> bool {
     let Some(tolerated) = failure.tolerated_leaders else { return failure.is_own };
     let others = all.values().filter_map(|duties| duties.get(committee)?.as_ref());
     let leaders: BTreeSet<_> =
@@ -165,7 +165,7 @@ fn count<T>(all: impl Iterator<Item = T>) -> u64 {
 }
 
 /// Returns the latest measurement of the dependency that was slow in at least half of these failed duties.
-fn slowest(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
+fn usual_slow_dependency(failures: &[(Slot, &Failure)]) -> Option<SlowParty> {
     let of = |party| {
         failures.iter().filter_map(|(_, failure)| failure.slow).filter(move |slow| slow.party == party)
     };
@@ -196,7 +196,7 @@ mod tests {
                 tolerated_leaders: None,
                 slow: None,
             });
-            watch.note(Slot(slot), COMMITTEE, failure);
+            watch.record(Slot(slot), COMMITTEE, failure);
         }
         watch
     }
@@ -204,10 +204,10 @@ mod tests {
     #[test]
     fn one_failure_is_bad_luck_and_two_are_not() {
         let watch = watch((100..108).map(|slot| (slot, (slot == 107).then_some(OwnValueRefused))));
-        assert!(!watch.at(Slot(108), 32).is_failing());
-        watch.note(Slot(108), COMMITTEE, Some(Failure::own(OwnValueRefused)));
-        watch.note(Slot(109), COMMITTEE, Some(Failure::own(NoAttestationData)));
-        let results = watch.at(Slot(110), 32);
+        assert!(!watch.summarise(Slot(108), 32).is_failing());
+        watch.record(Slot(108), COMMITTEE, Some(Failure::own(OwnValueRefused)));
+        watch.record(Slot(109), COMMITTEE, Some(Failure::own(NoAttestationData)));
+        let results = watch.summarise(Slot(110), 32);
         assert_eq!((results.judged, results.failed_here, results.reason), (8, 3, Some(OwnValueRefused)));
     }
 
@@ -216,42 +216,42 @@ mod tests {
         let slow = |millis| Some(SlowParty { party: Party::Disk, millis });
         let watch = watch((100..103).map(|slot| (slot, Some(OwnValueRefused))));
         for (slot, millis, named) in [(103, 1_500, None), (104, 1_600, None), (105, 1_700, slow(1_700))] {
-            watch.note(
+            watch.record(
                 Slot(slot),
                 COMMITTEE,
                 Some(Failure { slow: slow(millis), ..Failure::own(NotDecided) }),
             );
-            assert_eq!(watch.at(Slot(slot), 32).slow, named);
+            assert_eq!(watch.summarise(Slot(slot), 32).slow, named);
         }
     }
 
     #[test]
     fn duties_that_go_well_end_it() {
         let watch = watch((100..112).map(|slot| (slot, (slot < 108).then_some(OwnValueRefused))));
-        assert!(watch.at(Slot(111), 32).is_failing());
-        assert!(!watch.at(Slot(112), 32).is_failing());
+        assert!(watch.summarise(Slot(111), 32).is_failing());
+        assert!(!watch.summarise(Slot(112), 32).is_failing());
     }
 
     #[test]
     fn with_one_validator_the_last_word_holds_until_its_next_duty() {
         let watch = watch([(100, Some(OwnValueRefused)), (130, Some(OwnValueRefused))]);
-        assert!(watch.at(Slot(160), 32).is_failing());
-        watch.note(Slot(161), COMMITTEE, None);
-        assert!(!watch.at(Slot(161), 32).is_failing());
+        assert!(watch.summarise(Slot(160), 32).is_failing());
+        watch.record(Slot(161), COMMITTEE, None);
+        assert!(!watch.summarise(Slot(161), 32).is_failing());
     }
 
     #[test]
     fn a_machine_that_stands_by_is_soon_eligible_again() {
         let watch = watch([(100, Some(OwnValueRefused)), (101, Some(OwnValueRefused))]);
-        watch.stand_by(Slot(104));
-        assert!(watch.at(Slot(104), 32).is_failing());
-        watch.stand_by(Slot(105));
-        assert!(!watch.at(Slot(105), 32).is_failing());
+        watch.expire_on_standby(Slot(104));
+        assert!(watch.summarise(Slot(104), 32).is_failing());
+        watch.expire_on_standby(Slot(105));
+        assert!(!watch.summarise(Slot(105), 32).is_failing());
     }
 
     #[test]
     fn failures_of_others_are_named_and_leave_the_node_ready() {
-        let results = watch((100..108).map(|slot| (slot, Some(NotDecided)))).at(Slot(109), 32);
+        let results = watch((100..108).map(|slot| (slot, Some(NotDecided)))).summarise(Slot(109), 32);
         assert!(!results.is_failing());
         assert_eq!((results.reason_elsewhere, results.missing), (Some(NotDecided), vec![OperatorId(3)]));
     }
@@ -266,11 +266,11 @@ mod tests {
             slow: None,
         };
         let watch = watch((100..108).map(|slot| (slot, None)));
-        [103, 107].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(led_by(4))));
-        let results = watch.at(Slot(108), 32);
+        [103, 107].into_iter().for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(led_by(4))));
+        let results = watch.summarise(Slot(108), 32);
         assert_eq!((results.is_failing(), results.missing), (false, vec![OperatorId(4)]));
-        watch.note(Slot(106), COMMITTEE, Some(led_by(3)));
-        assert!(watch.at(Slot(108), 32).is_failing());
+        watch.record(Slot(106), COMMITTEE, Some(led_by(3)));
+        assert!(watch.summarise(Slot(108), 32).is_failing());
     }
 
     #[test]
@@ -283,27 +283,27 @@ mod tests {
             tolerated_leaders: Some(1),
             slow: None,
         };
-        [100, 132].into_iter().for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(failure.clone())));
-        let results = watch.at(Slot(140), 32);
+        [100, 132].into_iter().for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(failure.clone())));
+        let results = watch.summarise(Slot(140), 32);
         assert_eq!((results.is_failing(), results.failed_elsewhere), (true, 0));
-        watch.note(Slot(131), CommitteeId([2; 32]), None);
-        assert!(!watch.at(Slot(140), 32).is_failing(), "the beacon nodes take other duties");
+        watch.record(Slot(131), CommitteeId([2; 32]), None);
+        assert!(!watch.summarise(Slot(140), 32).is_failing(), "the beacon nodes take other duties");
     }
 
     #[test]
     fn a_duty_that_the_others_complete_without_this_node_has_failed_here() {
         let watch =
             watch([100, 101].into_iter().flat_map(|slot| [(slot, Some(OwnValueRefused)), (slot, None)]));
-        assert!(watch.at(Slot(102), 32).is_failing());
+        assert!(watch.summarise(Slot(102), 32).is_failing());
     }
 
     #[test]
     fn verdicts_of_a_clock_that_was_ahead_hide_nothing() {
         let watch = watch((400..408).map(|slot| (slot, None)));
-        assert_eq!(watch.at(Slot(100), 32).judged, 0);
+        assert_eq!(watch.summarise(Slot(100), 32).judged, 0);
         [100, 101]
             .into_iter()
-            .for_each(|slot| watch.note(Slot(slot), COMMITTEE, Some(Failure::own(OwnValueRefused))));
-        assert!(watch.at(Slot(102), 32).is_failing());
+            .for_each(|slot| watch.record(Slot(slot), COMMITTEE, Some(Failure::own(OwnValueRefused))));
+        assert!(watch.summarise(Slot(102), 32).is_failing());
     }
 }

@@ -81,7 +81,7 @@ pub(crate) struct SigningTimes {
 impl SigningTimes {
     /// Returns each dependency's longest call that is running or ended within the last `time`, and the CPU
     /// lag.
-    pub(crate) fn within(&self, time: Duration, lag: Lag) -> Waited {
+    pub(crate) fn longest_waits(&self, time: Duration, lag: Lag) -> Waited {
         let longest = |waits: &CallTimer| waits.longest(time).map(micros);
         Waited {
             beacon_node: None,

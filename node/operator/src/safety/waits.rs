@@ -43,7 +43,7 @@ impl CallTimer {
     }
 
     /// Returns how long the oldest running call has taken so far.
-    pub(crate) fn oldest(&self) -> Duration {
+    pub(crate) fn oldest_call_age(&self) -> Duration {
         self.0.lock().running.values().next().map(|since| since.elapsed()).unwrap_or_default()
     }
 
@@ -51,7 +51,7 @@ impl CallTimer {
     /// `inner` was running.
     pub(crate) fn oldest_excluding(&self, inner: &Self) -> Duration {
         let (since, now) = (self.0.lock().running.values().next().copied(), Instant::now());
-        since.map(|since| without((since, now), &inner.spans(now))).unwrap_or_default()
+        since.map(|since| duration_excluding((since, now), &inner.spans(now))).unwrap_or_default()
     }
 
     /// Like [`Self::longest`], but subtracts from each call the time during which a call of `inner` was
@@ -61,7 +61,7 @@ impl CallTimer {
         let inner = inner.spans(now);
         let recent =
             self.spans(now).into_iter().filter(|(_, end)| now.saturating_duration_since(*end) <= within);
-        recent.map(|span| without(span, &inner)).max()
+        recent.map(|span| duration_excluding(span, &inner)).max()
     }
 
     /// Returns the start and end time of every known call. Running calls end at `now`.
@@ -81,7 +81,7 @@ impl CallTimer {
 }
 
 /// Returns the length of a time span, minus its overlap with `others`.
-fn without((begin, end): (Instant, Instant), others: &[(Instant, Instant)]) -> Duration {
+fn duration_excluding((begin, end): (Instant, Instant), others: &[(Instant, Instant)]) -> Duration {
     let shared = others.iter().map(|(from, to)| end.min(*to).saturating_duration_since(begin.max(*from)));
     shared.fold(end.saturating_duration_since(begin), Duration::saturating_sub)
 }
@@ -121,9 +121,9 @@ mod tests {
         let hanging = waits.begin();
         tokio::time::sleep(long).await;
         drop(waits.begin());
-        assert_eq!((waits.oldest(), waits.longest(long)), (long, Some(long)));
+        assert_eq!((waits.oldest_call_age(), waits.longest(long)), (long, Some(long)));
         drop(hanging);
-        assert_eq!((waits.oldest(), waits.longest(long)), (Duration::ZERO, Some(long)));
+        assert_eq!((waits.oldest_call_age(), waits.longest(long)), (Duration::ZERO, Some(long)));
         tokio::time::sleep(long * 2).await;
         assert_eq!(waits.longest(long), None);
         (0..KEPT).for_each(|_| drop(waits.begin()));

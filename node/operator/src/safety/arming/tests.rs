@@ -222,7 +222,7 @@ fn a_takeover_raises_a_share_that_a_failed_write_has_stopped() {
     (data.source.epoch, data.target.epoch) = (floor.target, floor.target.next());
     data.slot = world.clock.rules().network.first_slot(data.target.epoch);
     world.is_disk_broken.store(true, Ordering::Relaxed);
-    let request = vault::AttestationRequest { signer: signer(&place(1)), data };
+    let request = vault::AttestationRequest { signer: to_signer(&place(1)), data };
     assert!(world.vault.permit_attestations(data.slot, &[request])[0].is_err());
     world.is_disk_broken.store(false, Ordering::Relaxed);
     world.armer.raise_to_present().unwrap();

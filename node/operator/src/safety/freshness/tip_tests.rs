@@ -151,7 +151,7 @@ fn the_age_is_too_old_exactly_where_nothing_is_signed() {
         for (cursor, tip) in node.readings() {
             node.read(cursor, tip);
             for slot in tip..tip + 2 * node.epoch {
-                let age = node.freshness.age_in(Slot(slot));
+                let age = node.freshness.age_at_slot(Slot(slot));
                 assert_eq!(age.is_too_old(), !node.covers(slot));
                 assert!(age.is_too_old() || age.seconds == Some((slot - tip) * SLOT));
             }
@@ -201,7 +201,7 @@ fn epochs_as_short_as_the_follow_distance_need_a_longer_limit_and_are_told_so() 
     let node = Node::new("minimal", 8, None);
     assert_eq!(covered_per_mille(&node, &full), 875, "no block for the first slot of an epoch");
     node.read(71, 79);
-    let problem = node.freshness.age_in(Slot(80)).reason().unwrap().to_string();
+    let problem = node.freshness.age_at_slot(Slot(80)).reason().unwrap().to_string();
     assert!(problem.contains("lower follow_distance"), "{problem}");
 
     let thin: Vec<u64> = (0..800).step_by(3).collect();
@@ -216,7 +216,7 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
     let told = |newest: Option<u64>, change: &dyn Fn(&mut RegistryStatus)| {
         node.read(280, 340);
         node.registry.send_modify(change);
-        let age = node.freshness.clone().with_newest_block(move || newest.map(Slot)).age_in(Slot(380));
+        let age = node.freshness.clone().with_newest_block(move || newest.map(Slot)).age_at_slot(Slot(380));
         (age.awaited, age.reason().unwrap().to_string().contains("execution.urls"))
     };
     let stale = Problem::HeadStale { url: String::new(), age_seconds: 480 };
@@ -238,7 +238,7 @@ fn the_message_blames_the_execution_client_only_where_it_is_at_fault() {
 fn a_registry_that_is_recent_enough_has_no_problem() {
     let node = Node::new("mainnet", 8, None);
     node.read(332, 340);
-    assert_eq!(node.freshness.age_in(Slot(341)).reason(), None);
+    assert_eq!(node.freshness.age_at_slot(Slot(341)).reason(), None);
 }
 
 #[test]
@@ -246,7 +246,7 @@ fn a_limit_that_leaves_just_the_least_room_is_not_blamed() {
     let blames_settings = [8 + MIN_MARGIN_SLOTS - 1, 8 + MIN_MARGIN_SLOTS].map(|limit| {
         let node = Node::new("mainnet", 8, Some(limit));
         node.read(332, 340);
-        node.freshness.age_in(Slot(380)).awaited == Awaited::Settings
+        node.freshness.age_at_slot(Slot(380)).awaited == Awaited::Settings
     });
     assert_eq!(blames_settings, [true, false]);
 }

@@ -117,6 +117,6 @@ async fn signs_of_life_are_asked_for_at_the_start_and_then_in_the_last_slot_of_a
     for (slot, is_live, observed) in [(100, true, true), (158, false, true), (159, false, false)] {
         node.on(PATH_LIVENESS, Answer::ok(&format!(r#"{{"data":[{{"index":"7","is_live":{is_live}}}]}}"#)));
         monitors.check_liveness(Slot(slot)).await;
-        assert_eq!(watch.observed(OWN), Some(observed), "slot {slot}");
+        assert_eq!(watch.uncleared_liveness(OWN), Some(observed), "slot {slot}");
     }
 }

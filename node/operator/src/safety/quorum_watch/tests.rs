@@ -22,7 +22,7 @@ fn change_own(directory: &mut Directory, change: impl Fn(&mut OwnValidator)) {
 /// The verdict on the only committee.
 fn health(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Option<Health> {
     let is_at_work = |_| directory.own_validators().any(|own| !own.liquidated);
-    watch.judge(directory, now, is_at_work, |_, _| false).into_values().next()
+    watch.evaluate_health(directory, now, is_at_work, |_, _| false).into_values().next()
 }
 
 fn shortages(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Vec<Health> {
@@ -120,7 +120,7 @@ fn nobody_is_named_while_the_attestations_are_in_the_chain_or_this_node_is_deaf(
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
         (1..20).for_each(|slot| watch.record_duty(id, Slot(slot)));
         watch.record_disconnected(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
-        let verdicts = watch.judge(&directory, Slot(20), |_| true, |_, _| is_in_chain);
+        let verdicts = watch.evaluate_health(&directory, Slot(20), |_| true, |_, _| is_in_chain);
         assert_eq!((verdicts[&id].state, verdicts[&id].silent.is_empty()), (state, state == State::NotHeard));
     }
 }

@@ -6,7 +6,7 @@ use beacon::ClockOffset;
 use types::Slot;
 
 use super::log::Log;
-use crate::safety::clock_check::{SigningHorizon, TimeEvidence, current_slot, reach};
+use crate::safety::clock_check::{SigningHorizon, TimeEvidence, current_slot, max_plausible_slot};
 use crate::safety::clock_offset::ClockState;
 use crate::safety::used_slots::UsedSlots;
 use crate::schedule::plan::tests::chain;
@@ -52,7 +52,10 @@ fn a_clock_that_is_behind_may_sign_for_its_own_slot() {
 
 #[test]
 fn records_count_up_to_two_epochs_after_the_latest_time_that_anybody_tells() {
-    assert_eq!([900, 1_030].map(|slot| reach(&chain(), now(), &head(slot))), [Slot(1_088), Slot(1_094)]);
+    assert_eq!(
+        [900, 1_030].map(|slot| max_plausible_slot(&chain(), now(), &head(slot))),
+        [Slot(1_088), Slot(1_094)]
+    );
 }
 
 #[test]

@@ -12,7 +12,7 @@ use types::{
     SignatureBytes, Slot, ValidatorDuty, ValidatorIndex,
 };
 
-use crate::safety::doppelganger::{DoppelgangerWatch, Tick, withheld_role};
+use crate::safety::doppelganger::{DoppelgangerWatch, EpochTick, withheld_role};
 use crate::safety::quorum_watch::QuorumWatch;
 use crate::safety::results::{Failure, OutcomeTracker};
 use crate::state::directory::{Committee, Directory};
@@ -34,8 +34,8 @@ pub(crate) fn directory() -> Directory {
 
 /// The last slot of this epoch has come, and the beacon nodes answer for the one before.
 fn round(watch: &DoppelgangerWatch, epoch: u64, is_alive: bool) {
-    let question = watch.tick(Tick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
-    watch.answer(question.unwrap().epoch, &[(OWN, is_alive)]);
+    let question = watch.tick(EpochTick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
+    watch.apply_liveness(question.unwrap().epoch, &[(OWN, is_alive)]);
 }
 
 fn watching() -> DoppelgangerWatch {
@@ -50,7 +50,11 @@ fn the_two_silent_epochs_must_follow_each_other() {
     assert!(watch.is_on() && !DoppelgangerWatch::new(false).is_on());
     for (epoch, is_alive, observed) in [(11, true, Some(true)), (12, false, Some(false)), (13, false, None)] {
         round(&watch, epoch, is_alive);
-        assert_eq!((watch.observed(OWN), watch.is_safe(OWN)), (observed, observed.is_none()), "{epoch}");
+        assert_eq!(
+            (watch.uncleared_liveness(OWN), watch.is_safe(OWN)),
+            (observed, observed.is_none()),
+            "{epoch}"
+        );
     }
 }
 
@@ -82,7 +86,9 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
 fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
     let watch = QuorumWatch::default();
     (0..2).for_each(|_| watch.record_duty(COMMITTEE, Slot(10)));
-    assert!(watch.judge(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
+    assert!(
+        watch.evaluate_health(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty()
+    );
 }
 
 #[test]
@@ -111,7 +117,7 @@ fn of_two_own_failures_of_a_duty_the_first_is_its_cause() {
     let (watch, causes) =
         (OutcomeTracker::default(), [FailureReason::NoAttestationData, FailureReason::OwnValueRefused]);
     for slot in [100, 101] {
-        causes.into_iter().for_each(|cause| watch.note(Slot(slot), COMMITTEE, Some(Failure::own(cause))));
+        causes.into_iter().for_each(|cause| watch.record(Slot(slot), COMMITTEE, Some(Failure::own(cause))));
     }
-    assert_eq!(watch.at(Slot(102), 32).reason, Some(causes[0]));
+    assert_eq!(watch.summarise(Slot(102), 32).reason, Some(causes[0]));
 }
