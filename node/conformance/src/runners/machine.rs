@@ -45,7 +45,7 @@ impl RunnerUnderTest {
             Duty::Committee(duty) => {
                 let setup = env.committee_setup(duty.slot);
                 let made = match past.controller {
-                    Some(earlier) => CommitteeRunner::after(earlier, setup, duty.clone()),
+                    Some(earlier) => CommitteeRunner::with_controller(earlier, setup, duty.clone()),
                     None => CommitteeRunner::new(setup, duty.clone()),
                 };
                 made.map(|runner| Machine::Committee(Box::new(runner)))
@@ -95,12 +95,12 @@ impl RunnerUnderTest {
     }
 
     /// What the next duty of this runner begins after.
-    pub(super) fn into_past(self) -> PreviousDuty {
+    pub(super) fn into_previous_duty(self) -> PreviousDuty {
         match self.machine {
             Machine::Committee(runner) => {
                 PreviousDuty { controller: Some(runner.into_controller()), slot: None }
             }
-            Machine::Other(runner) => runner.into_past(),
+            Machine::Other(runner) => runner.into_previous_duty(),
         }
     }
 

@@ -31,7 +31,7 @@ fn run_test(vector: &Vector<'_>, outer: Option<&str>, test: &Test) -> Result<()>
     let duty = test.duty.decode()?;
     let mut world = World::new(env(vector, runner)?);
     let past = match earlier(&world, runner)? {
-        Some(tested) => tested.into_past(),
+        Some(tested) => tested.into_previous_duty(),
         None => past(&world.env, runner, &duty)?,
     };
     world.start(&duty, past)?;

@@ -9,7 +9,7 @@ use crate::step::{Effect, End, Outcome};
 
 impl CommitteeRunner {
     /// Returns, for each pending validator duty, the reason for which it would fail if it expired now.
-    pub fn obstacles(&self) -> impl Iterator<Item = FailureReason> {
+    pub fn pending_failures(&self) -> impl Iterator<Item = FailureReason> {
         self.pending.values().map(|state| self.failure_reason(*state))
     }
 

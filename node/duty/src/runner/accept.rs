@@ -53,7 +53,7 @@ impl ConsensusRunner for Runner {
             return self.on_post_consensus_bundle(signer, bundle, out);
         }
         // A single-validator duty does not check the type: a bundle of another type has other signing roots.
-        if self.is_aggregator_committee() && bundle.msg_type != self.plan.pre_type() {
+        if self.is_aggregator_committee() && bundle.msg_type != self.plan.pre_consensus_type() {
             return Err(Refusal::WrongPhase);
         }
         self.on_pre_consensus_bundle(signer, bundle, out)

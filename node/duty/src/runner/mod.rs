@@ -255,7 +255,7 @@ impl Runner {
     /// Consumes the runner, and returns the state to pass to the next runner of this role and validator.
     #[cfg(feature = "restore")]
     #[must_use]
-    pub fn into_past(self) -> PreviousDuty {
+    pub fn into_previous_duty(self) -> PreviousDuty {
         let slot = self.begun.then(|| self.plan.slot()).or(self.past);
         PreviousDuty { controller: Some(self.consensus.into_controller()), slot }
     }

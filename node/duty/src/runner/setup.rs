@@ -63,7 +63,7 @@ impl Plan {
 
     /// Returns the partial signature type of the duty's pre-consensus messages.
     #[must_use]
-    pub const fn pre_type(&self) -> PartialSignatureType {
+    pub const fn pre_consensus_type(&self) -> PartialSignatureType {
         match self {
             Self::Proposal(_) => PartialSignatureType::Randao,
             Self::Aggregation(_) => PartialSignatureType::SelectionProof,

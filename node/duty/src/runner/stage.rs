@@ -41,7 +41,7 @@ impl Runner {
             return Ok(());
         }
         let (kind, slot) = match (stage, &self.decision) {
-            (Stage::Pre, _) => (self.plan.pre_type(), self.plan.slot()),
+            (Stage::Pre, _) => (self.plan.pre_consensus_type(), self.plan.slot()),
             (Stage::Post, Some(decision)) => (PartialSignatureType::PostConsensus, decision.slot),
             (Stage::Post, None) => return Err(RefusalCode::NoDecidedValue.into()),
         };

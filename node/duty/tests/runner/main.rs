@@ -451,7 +451,7 @@ fn a_duty_begins_once_and_after_the_one_before() {
         world.feed(0, Input::Begin);
         assert_eq!(world.nodes[0].refused.last(), Some(&RefusalCode::DutyAlreadyPassed));
         let node = world.nodes.swap_remove(0);
-        let past = node.machine.into_past();
+        let past = node.machine.into_previous_duty();
         let mut again = Runner::new(world.setups[0].clone(), world.plan.clone(), past).unwrap();
         let refusal = again.step(Input::Begin).refusal.and_then(|refusal| refusal.code());
         assert_eq!(refusal, Some(RefusalCode::DutyAlreadyPassed));

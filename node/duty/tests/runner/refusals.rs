@@ -49,7 +49,7 @@ fn one_validators_bundles_before_consensus() {
         [(&REGISTRATION, 1), (&EXIT, 1), (&PROPOSAL, 1), (&AGGREGATION, 1), (&CONTRIBUTION, 3)]
     {
         let mut world = begun(recipe);
-        let kind = world.plan.pre_type();
+        let kind = world.plan.pre_consensus_type();
         let mut code = |slot, entries: &[(u64, Root)]| {
             let message = bundle(&world, kind, slot, entries);
             world.refusal(0, message)
@@ -90,7 +90,7 @@ fn bundles_after_consensus_and_messages_of_consensus_where_there_is_none() {
 fn after_its_end_and_before_its_start_a_duty_does_not_run() {
     for recipe in [&REGISTRATION, &PROPOSAL, &COMMITTEE] {
         let mut world = World::new(51, recipe, &[Conduct::Honest; 4]);
-        let kind = world.plan.pre_type();
+        let kind = world.plan.pre_consensus_type();
         let message = bundle(&world, kind, SLOT, &[(100, WRONG)]);
         assert_eq!(world.refusal(0, message.clone()), Some(4));
         world.run(1);
@@ -104,7 +104,7 @@ fn after_its_end_and_before_its_start_a_duty_does_not_run() {
 #[test]
 fn a_committee_looks_at_its_id_and_its_slot_first() {
     let mut world = begun(&COMMITTEE);
-    let kind = world.plan.pre_type();
+    let kind = world.plan.pre_consensus_type();
     let foreign = types::CommitteeId([9; 32]);
     let (domain, ours) = (world.setups[0].common.domain, world.setups[0].common.committee_id);
     let mut message = bundle(&world, kind, Slot(1), &[(100, WRONG)]);

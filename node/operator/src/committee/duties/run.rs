@@ -205,7 +205,7 @@ impl Run {
     /// may then decide a value that this node refuses.
     pub(crate) fn take_delay_reason(&mut self) -> Option<FailureReason> {
         let DutyRunner::Committee(runner) = &self.duty.runner else { return None };
-        let obstacles = runner.obstacles().filter(|reason| *reason != FailureReason::SlashingBrake);
+        let obstacles = runner.pending_failures().filter(|reason| *reason != FailureReason::SlashingBrake);
         let data = self.data_status();
         let reason = obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_local = reason.is_own() && !std::mem::replace(&mut self.reported.local_cause, true);
