@@ -149,7 +149,7 @@ impl RunnerFactory<'_> {
         let setup = sign_only::Setup {
             fork: network.fork_at(duty.slot),
             domain: network.domain_at(duty.slot),
-            committee: self.members(),
+            committee: self.qbft_committee(),
             keys: Arc::clone(&keys),
             domains: domains(self.rules, network.epoch_of(duty.slot)),
         };
@@ -165,13 +165,13 @@ impl RunnerFactory<'_> {
         }
     }
 
-    fn leader(&self) -> Arc<RoundRobin> {
+    fn leader_rotation(&self) -> Arc<RoundRobin> {
         let network = &self.rules.network;
         let boole = network.forks.row(SsvFork::Boole).map(|row| network.first_slot(row.epoch));
         Arc::new(RoundRobin::new(self.committee.members.clone(), boole))
     }
 
-    fn members(&self) -> qbft::Committee {
+    fn qbft_committee(&self) -> qbft::Committee {
         let members = self.committee.members.clone();
         let thresholds = Thresholds::of_size(members.len());
         qbft::Committee::new(self.own, members, thresholds)
@@ -183,8 +183,8 @@ impl RunnerFactory<'_> {
             fork: self.rules.network.fork_at(slot),
             domain: self.rules.network.domain_at(slot),
             committee_id: self.committee.id,
-            committee: self.members(),
-            leader: self.leader(),
+            committee: self.qbft_committee(),
+            leader: self.leader_rotation(),
             verifier: Arc::<qbft::CommitteeKeys>::clone(&self.committee.keys),
             cut_off: deadlines::cut_off(self.rules, role, slot),
             keys,

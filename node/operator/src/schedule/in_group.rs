@@ -50,7 +50,7 @@ impl Schedule {
                 has_searched || (!is_cut_off && recent.is_some_and(|claim| own.rules_out_duplicate(claim)));
             let has_committee = self.context.directory.load().own_committees().next().is_some();
             if let Some(searcher) = self.searcher.as_ref().filter(|_| is_held && has_committee && !is_alone) {
-                silent = self.search(searcher, own).await;
+                silent = self.run_search(searcher, own).await;
                 risk = DuplicateRisk::default();
                 continue;
             }
@@ -90,7 +90,7 @@ impl Schedule {
 
     /// Searches for a duplicate instance outside the standby group, for as long as this instance can claim
     /// slots to probe in. Returns the slot in which the search found none.
-    async fn search(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
+    async fn run_search(&self, searcher: &DuplicateSearcher, own: &ClaimedSlots) -> Option<Slot> {
         let claim_next = || async move {
             let slot = self.context.clock.slot().next();
             own.lease.tick();

@@ -107,11 +107,11 @@ impl Plans {
 /// Plans the attestations, sync messages, aggregations, proposals and registrations of `slot`, by committee.
 pub(crate) fn plan(known: &PlanInputs<'_>, slot: Slot) -> BTreeMap<CommitteeId, Plan> {
     let mut plans = Plans::default();
-    known.attestations(slot, &mut plans);
-    known.sync_messages(slot, &mut plans);
-    known.proposals(slot, &mut plans);
-    known.registrations(slot, &mut plans);
-    known.payload_attestations(slot, &mut plans);
+    known.add_attestations(slot, &mut plans);
+    known.add_sync_messages(slot, &mut plans);
+    known.add_proposals(slot, &mut plans);
+    known.add_registrations(slot, &mut plans);
+    known.add_payload_attestations(slot, &mut plans);
     plans.0
 }
 
@@ -213,7 +213,7 @@ pub(crate) fn plan_recipient_changes(
         let Some(slot) = changes.get(&own.owner).copied() else { continue };
         let turn_came = known.registration_age(index, now) <= now.checked_since(slot);
         if !turn_came {
-            known.register(own, index, slot, now, &mut plans);
+            known.add_registration(own, index, slot, now, &mut plans);
         }
     }
     plans.0
@@ -244,7 +244,7 @@ impl PlanInputs<'_> {
     /// Plans the slot's attestations, and makes every attester an aggregation candidate. Aggregates are not
     /// slashable, so a share takes part even if it alone must skip the epoch. Otherwise, as QBFT leader, it
     /// would omit the validator from its committee's aggregates.
-    fn attestations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.attesters(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
@@ -273,7 +273,7 @@ impl PlanInputs<'_> {
     /// first block. A newly registered validator starts in the next epoch, as on the other operators' nodes.
     /// Epoch 0 has no messages: they are decided with a beacon vote, which is refused unless its source
     /// precedes its target.
-    fn sync_messages(&self, slot: Slot, plans: &mut Plans) {
+    fn add_sync_messages(&self, slot: Slot, plans: &mut Plans) {
         let (network, epoch) = (&self.rules.network, self.epoch_of(slot));
         if epoch == Epoch(0) {
             return;
@@ -295,7 +295,7 @@ impl PlanInputs<'_> {
         }
     }
 
-    fn payload_attestations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_payload_attestations(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.ptc_duties(epoch, slot) {
             if let Some(own) = self.own_attester(&duty.public_key, epoch) {
@@ -304,7 +304,7 @@ impl PlanInputs<'_> {
         }
     }
 
-    fn proposals(&self, slot: Slot, plans: &mut Plans) {
+    fn add_proposals(&self, slot: Slot, plans: &mut Plans) {
         let epoch = self.epoch_of(slot);
         for duty in self.duty_cache.proposers(epoch, slot) {
             let Some(own) = self.own_attester(&duty.public_key, epoch) else {
@@ -323,10 +323,10 @@ impl PlanInputs<'_> {
     /// Plans the periodic builder registrations: each validator registers once per ten epochs, in a slot
     /// given by its index, if it will be active ten epochs later (`operator/duties/validator_registration.go`
     /// of the Go node).
-    fn registrations(&self, slot: Slot, plans: &mut Plans) {
+    fn add_registrations(&self, slot: Slot, plans: &mut Plans) {
         for (own, index) in self.registrants(slot) {
             if self.registration_age(index, slot) == Some(0) {
-                self.register(own, index, slot, slot, plans);
+                self.add_registration(own, index, slot, slot, plans);
             }
         }
     }
@@ -351,7 +351,7 @@ impl PlanInputs<'_> {
 
     /// Plans one validator registration with duty slot `slot`, unless that is in Gloas or later, where
     /// proposer preferences replace it. The gas limit is that of the current slot `now`, as in the Go node.
-    fn register(
+    fn add_registration(
         &self,
         own: &Arc<OwnValidator>,
         index: ValidatorIndex,

@@ -93,13 +93,13 @@ impl DutyFetcher {
             self.own_status_loop(&due),
             self.foreign_status_loop(&due),
             self.sync_member_loop(&due),
-            self.keep_updated(&due, RequestKind::Attesters),
-            self.keep_updated(&due, RequestKind::Proposers),
-            self.keep_updated(&due, RequestKind::SyncCommittees),
-            self.keep_updated(&due, RequestKind::PayloadVotes),
-            self.keep_updated(&due, RequestKind::Preferences),
-            self.keep_updated(&due, RequestKind::Recipients),
-            self.keep_updated(&due, RequestKind::Subscriptions),
+            self.request_loop(&due, RequestKind::Attesters),
+            self.request_loop(&due, RequestKind::Proposers),
+            self.request_loop(&due, RequestKind::SyncCommittees),
+            self.request_loop(&due, RequestKind::PayloadVotes),
+            self.request_loop(&due, RequestKind::Preferences),
+            self.request_loop(&due, RequestKind::Recipients),
+            self.request_loop(&due, RequestKind::Subscriptions),
         );
     }
 
@@ -131,7 +131,7 @@ impl DutyFetcher {
 
     /// Waits for a wake-up, and returns `true` if one came. After a failure it waits at most half a slot,
     /// because a retry in the next slot would be too late for a proposal in that slot.
-    async fn wait(&self, round: &Notify, has_failed: bool) -> bool {
+    async fn next_wakeup(&self, round: &Notify, has_failed: bool) -> bool {
         if has_failed {
             let half = Duration::from_millis(self.clock.slot_millis() / 2);
             return tokio::time::timeout(half, round.notified()).await.is_ok();
@@ -141,17 +141,17 @@ impl DutyFetcher {
     }
 
     /// Sends one kind of request whenever it is woken, and retries after a failure.
-    async fn keep_updated(&self, due: &Wakeups, page: RequestKind) {
+    async fn request_loop(&self, due: &Wakeups, page: RequestKind) {
         let (mut sent, mut has_failed) = (LastSent::default(), false);
         loop {
-            let is_round = self.wait(due.of(page), std::mem::take(&mut has_failed)).await;
+            let is_round = self.next_wakeup(due.of(page), std::mem::take(&mut has_failed)).await;
             let epoch = self.clock.epoch();
             let done = match page {
-                RequestKind::Attesters => self.attesters(epoch).await,
-                RequestKind::Proposers => self.proposers(epoch).await,
-                RequestKind::SyncCommittees => self.sync_committees(epoch).await,
-                RequestKind::PayloadVotes => self.payload_attesters(epoch).await,
-                RequestKind::Preferences => self.preferences(epoch).await,
+                RequestKind::Attesters => self.update_attesters(epoch).await,
+                RequestKind::Proposers => self.update_proposers(epoch).await,
+                RequestKind::SyncCommittees => self.update_sync_committees(epoch).await,
+                RequestKind::PayloadVotes => self.update_ptc_duties(epoch).await,
+                RequestKind::Preferences => self.update_preferences(epoch).await,
                 // An observer only reads: its beacon nodes need not prepare duties for the observed
                 // validators.
                 RequestKind::Recipients | RequestKind::Subscriptions if self.directory.load().is_observer => {
@@ -261,7 +261,7 @@ impl DutyFetcher {
     }
 
     /// Fetches the attester duties of `epoch` and, in its second half, of the next epoch.
-    async fn attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn update_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_attesters(epoch).await?;
         if self.is_in_second_half(epoch) {
             self.fetch_attesters(epoch.saturating_add(1)).await?;
@@ -270,7 +270,7 @@ impl DutyFetcher {
     }
 
     /// Fetches the proposer duties of `epoch` and, in its second half, of the next epoch.
-    async fn proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn update_proposers(&self, epoch: Epoch) -> Result<(), BeaconError> {
         self.fetch_proposers(epoch).await?;
         if self.is_in_second_half(epoch) {
             self.prefetch_proposers(epoch.saturating_add(1)).await;
@@ -279,9 +279,9 @@ impl DutyFetcher {
     }
 
     /// Fetches the sync committee duties of the current period, and of the next one when it is near.
-    async fn sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn update_sync_committees(&self, epoch: Epoch) -> Result<(), BeaconError> {
         for epoch in sync_request_epochs(&self.clock.rules().network, epoch) {
-            self.fetch_period_if_missing(epoch).await?;
+            self.ensure_sync_duties(epoch).await?;
         }
         Ok(())
     }
@@ -295,7 +295,7 @@ impl DutyFetcher {
 
     /// Fetches the payload attestation duties. Errors before the fork are tolerated, because not every beacon
     /// node serves the first Gloas epoch in advance.
-    async fn payload_attesters(&self, now: Epoch) -> Result<(), BeaconError> {
+    async fn update_ptc_duties(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
             match self.fetch_ptc_duties(epoch).await {
                 Err(error) if !self.clock.rules().beacon.fork_at(now).is_gloas() => {
@@ -320,7 +320,7 @@ impl DutyFetcher {
 
     /// Fetches the proposer duties needed for proposer preferences. For the first Gloas epoch, this happens
     /// in the epoch before the fork.
-    async fn preferences(&self, now: Epoch) -> Result<(), BeaconError> {
+    async fn update_preferences(&self, now: Epoch) -> Result<(), BeaconError> {
         for epoch in self.gloas_epochs(now) {
             if !self.duty_cache.has_preferences(epoch) {
                 let duties = self.beacon.proposers_to_prefer(epoch).await?;
@@ -379,15 +379,15 @@ impl DutyFetcher {
         self.statuses.own_indices(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
     }
 
-    async fn fetch_period_if_missing(&self, epoch: Epoch) -> Result<(), BeaconError> {
+    async fn ensure_sync_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
         let (period, asked) = (self.clock.sync_period_of(epoch), self.sync_committee_candidates(epoch));
         if asked.is_empty() || self.duty_cache.has_sync_duties(period, &asked, self.coverage()) {
             return Ok(());
         }
-        self.fetch_period(epoch, asked).await
+        self.fetch_sync_duties(epoch, asked).await
     }
 
-    async fn fetch_period(&self, epoch: Epoch, asked: IndexSet) -> Result<(), BeaconError> {
+    async fn fetch_sync_duties(&self, epoch: Epoch, asked: IndexSet) -> Result<(), BeaconError> {
         let duties = self.beacon.sync_duties(epoch, &Vec::from_iter(asked.clone())).await?;
         self.duty_cache.put_sync_duties(self.clock.sync_period_of(epoch), asked, duties.duties);
         Ok(())

@@ -17,11 +17,11 @@ pub(crate) struct DutyCacheView<'a> {
 
 impl DutyView for DutyCacheView<'_> {
     fn proposes(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
+        to_knowledge(self.duty_cache.proposes(self.rules.epoch_of(slot), slot, validator))
     }
 
     fn tells_builders(&self, slot: Slot, validator: ValidatorIndex) -> DutyKnowledge {
-        knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
+        to_knowledge(self.duty_cache.may_send_preferences(self.rules.epoch_of(slot), slot, validator))
     }
 
     /// Also checks the next epoch, because the next period's members sign from the last slot of this period
@@ -37,7 +37,7 @@ impl DutyView for DutyCacheView<'_> {
 }
 
 /// Converts a cache lookup, where `None` means "not fetched", for gossip validation.
-const fn knowledge(has_duty: Option<bool>) -> DutyKnowledge {
+const fn to_knowledge(has_duty: Option<bool>) -> DutyKnowledge {
     match has_duty {
         Some(true) => DutyKnowledge::Yes,
         Some(false) => DutyKnowledge::No,

@@ -21,7 +21,7 @@ use crate::state::validator_statuses::{Statuses, ValidatorStatuses};
 pub(crate) struct DirectoryView {
     directory: Arc<Directory>,
     statuses: Statuses,
-    indices: Indices,
+    indices: CommitteeIndices,
     lookup: ValidatorLookup,
 }
 
@@ -53,16 +53,16 @@ impl ValidatorLookup {
 
 /// The known validator indices of each committee, in ascending order.
 #[derive(Debug, Default, Clone)]
-struct Indices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
+struct CommitteeIndices(SharedMap<CommitteeId, Arc<Vec<ValidatorIndex>>>);
 
-/// A validator's committee and index in [`Indices`], if both are known.
+/// A validator's committee and index in [`CommitteeIndices`], if both are known.
 type IndexEntry = Option<(CommitteeId, ValidatorIndex)>;
 
 fn index_entry(registered: Option<&Registered>, known: Option<&Validator>) -> IndexEntry {
     Some((registered?.committee, known?.index))
 }
 
-impl Indices {
+impl CommitteeIndices {
     fn move_validator(&mut self, from: IndexEntry, to: IndexEntry) {
         if from == to {
             return;

@@ -50,7 +50,7 @@ impl DutyFetcher {
     pub(super) async fn own_status_loop(&self, due: &Wakeups) {
         let (mut refresh, mut has_failed) = (OwnStatusRefresh::default(), false);
         loop {
-            let is_round = self.wait(&due.statuses, std::mem::take(&mut has_failed)).await;
+            let is_round = self.next_wakeup(&due.statuses, std::mem::take(&mut has_failed)).await;
             let now = self.position();
             if let Err(error) = self.refresh_own_statuses(&mut refresh, now, due).await
                 && is_round
@@ -159,7 +159,7 @@ impl DutyFetcher {
         let planned: BTreeSet<_> =
             self.duty_cache.sync_members(period).iter().map(|duty| duty.validator_index).collect();
         if own.intersection(&missing).any(|index| !planned.contains(index)) {
-            self.fetch_period(epoch, own).await?;
+            self.fetch_sync_duties(epoch, own).await?;
         }
         missing.retain(|index| !self.duty_cache.is_in_sync_committee(period, *index));
         if !missing.is_empty() {

@@ -125,7 +125,7 @@ async fn among_several_owners_a_removal_causes_no_request() {
     let (epoch, mut sent) = (fetcher.clock.epoch(), LastSent::default());
     let mut round = async |directory: &Directory| {
         fetcher.directory.store(Arc::new(directory.clone()));
-        fetcher.fetch_period_if_missing(epoch).await.unwrap();
+        fetcher.ensure_sync_duties(epoch).await.unwrap();
         fetcher.prepare_proposers(epoch, &mut sent).await.unwrap();
         ["/eth/v1/validator/duties/sync/", RECIPIENTS].map(|path| node.seen(path).len())
     };
@@ -328,7 +328,7 @@ async fn seats_that_an_answer_has_left_out_are_found() {
     let path = "/eth/v1/validator/duties/sync/";
     node.on(path, Answer::ok(r#"{"data":[]}"#));
     fetcher.statuses.add(&fetcher.beacon.validators(&[own]).await.unwrap());
-    fetcher.fetch_period_if_missing(Epoch(10)).await.unwrap();
+    fetcher.ensure_sync_duties(Epoch(10)).await.unwrap();
 
     let seated = move |seen: &Seen| {
         let seat = |index: &str| {
