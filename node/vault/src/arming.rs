@@ -40,9 +40,9 @@ impl Vault {
                 return Err(ArmError::KeyMismatch { share: share.share });
             }
         }
-        self.record_armed(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
+        self.store_floors(shares.iter().map(|(share, floor)| (share.signer(), *floor)), arming)?;
         for (share, _) in shares {
-            self.keys.hold(share.signer(), Some(share.secret));
+            self.keys.load(share.signer(), Some(share.secret));
         }
         Ok(())
     }
@@ -58,7 +58,7 @@ impl Vault {
 
     /// Stores the watermarks of shares that are being armed for signing, in one transaction, and returns
     /// them.
-    pub(crate) fn record_armed(
+    pub(crate) fn store_floors(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
         arming: Arming,
@@ -80,7 +80,7 @@ impl Vault {
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
-                    floors.open(share.share, floor.up_to(watermarks.target));
+                    floors.insert_or_raise(share.share, floor.up_to(watermarks.target));
                 }
                 let row = WatermarksRow { armed, validator: share.validator, watermarks };
                 tables.update_watermarks(&share.share, old, row)?;
@@ -88,7 +88,7 @@ impl Vault {
             }
             Ok(recorded)
         })?;
-        floors.close(&closed);
+        floors.remove_stored(&closed);
         Ok(recorded)
     }
 
@@ -163,7 +163,7 @@ impl Vault {
                 };
                 let certainty = open.map_or(floor.certainty, |open| open.certainty);
                 if certainty != Certainty::Known {
-                    self.keys.floors.open(*share, Floor { certainty, ..floor });
+                    self.keys.floors.insert_or_raise(*share, Floor { certainty, ..floor });
                 }
                 let raised = WatermarksRow {
                     armed: certainty == Certainty::Known,
@@ -183,7 +183,7 @@ impl Vault {
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.
     pub fn disarm(&self, signers: &[Signer]) -> Result<(), HistoryError> {
-        let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.release(**signer)).collect();
+        let unused: Vec<&Signer> = signers.iter().filter(|signer| self.keys.unload(**signer)).collect();
         unused.iter().for_each(|signer| self.keys.floors.remove(&signer.share));
         if let Some(remote) = &self.remote {
             unused.iter().for_each(|signer| remote.release(**signer));

@@ -11,7 +11,7 @@ use types::{Epoch, PublicKeyBytes, Root, Slot};
 
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
-use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, read_rows, read_slot};
+use crate::history::{self, ChainClock, Tables, Watermarks, WatermarksRow, decode_slot, read_rows};
 use crate::interchange::Interchange;
 use crate::vault::Vault;
 
@@ -63,9 +63,9 @@ impl HistoryBackup {
             genesis_validators_root: history::bound_chain(db)?,
             clock: history::chain_clock(db)?,
             shares: history::shares(db)?.into_iter().map(share).collect(),
-            started: slots(db, HistoryTable::Started)?,
-            exits: slots(db, HistoryTable::Exits)?,
-            brakes: brake::stored(db)?,
+            started: read_slot_rows(db, HistoryTable::Started)?,
+            exits: read_slot_rows(db, HistoryTable::Exits)?,
+            brakes: brake::read_brakes(db)?,
         })
     }
 
@@ -115,7 +115,7 @@ impl HistoryBackup {
     pub fn restore(&self, db: &HistoryDb) -> Result<(), HistoryError> {
         Tables::transact(db, |tables| {
             if let Some(root) = self.genesis_validators_root {
-                tables.bind(root)?;
+                tables.bind_chain(root)?;
                 tables.set_clock(self.clock)?;
             }
             for saved in &self.shares {
@@ -126,18 +126,18 @@ impl HistoryBackup {
             for (table, rows) in [(HistoryTable::Started, &self.started), (HistoryTable::Exits, &self.exits)]
             {
                 for (key, slot) in rows {
-                    tables.raise_slot(table, key, Slot(*slot))?;
+                    tables.store_slot_if_later(table, key, Slot(*slot))?;
                 }
             }
-            self.brakes.iter().try_for_each(|brake| tables.raise_brake(brake).map(drop))?;
+            self.brakes.iter().try_for_each(|brake| tables.merge_brake(brake).map(drop))?;
             Ok(tables.0.put(HistoryTable::Binding, RESTORED, &[])?)
         })
     }
 }
 
 /// Reads all rows of a table whose values are slots.
-fn slots(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
-    read_rows(db, table, &[], |key, value| Ok((key.to_vec(), read_slot(value, table)?.get())))
+fn read_slot_rows(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u64)>, HistoryError> {
+    read_rows(db, table, &[], |key, value| Ok((key.to_vec(), decode_slot(value, table)?.get())))
 }
 
 impl Vault {

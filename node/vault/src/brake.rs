@@ -55,7 +55,7 @@ impl Brake {
     }
 
     /// Encodes the slashing brake as a row of a standby group's shared database.
-    pub(crate) fn shared(&self) -> SharedRow {
+    pub(crate) fn to_shared_row(&self) -> SharedRow {
         SharedRow { key: self.key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
@@ -69,14 +69,14 @@ pub(crate) struct Brakes(Mutex<States>);
 
 impl Brakes {
     /// Loads the slashing brakes from the database.
-    pub(crate) fn of(db: &HistoryDb) -> Result<Self, HistoryError> {
+    pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();
-        brakes.raise(&stored(db)?);
+        brakes.merge(&read_brakes(db)?);
         Ok(brakes)
     }
 
     /// Merges slashing brakes into memory. A released brake stays released.
-    fn raise(&self, brakes: &[Brake]) {
+    fn merge(&self, brakes: &[Brake]) {
         let mut states = self.lock();
         for brake in brakes {
             *states.entry((brake.owner, brake.validator)).or_default() |= brake.is_released;
@@ -90,7 +90,7 @@ impl Brakes {
 }
 
 /// Reads all slashing brakes from the database.
-pub(crate) fn stored(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
+pub(crate) fn read_brakes(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| Brake::decode(name, value));
         brake.ok_or(HistoryError::Layout { table: "binding" })
@@ -100,7 +100,7 @@ pub(crate) fn stored(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 impl Tables<'_, '_> {
     /// Stores a slashing brake, unless it is stored already in the same state or as released. Returns `true`
     /// if it was written.
-    pub(crate) fn raise_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
+    pub(crate) fn merge_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
         let (key, value) = (brake.key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
         if is_later {
@@ -144,7 +144,7 @@ impl Vault {
     pub fn save_brakes(&self) -> Result<(), HistoryError> {
         let mut unsaved = self.brakes();
         if !unsaved.is_empty() {
-            let stored = stored(&self.history)?;
+            let stored = read_brakes(&self.history)?;
             unsaved.retain(|brake| !stored.contains(brake));
         }
         self.write_brakes(&unsaved)
@@ -156,7 +156,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn load_brakes(&self) -> Result<(), HistoryError> {
-        stored(&self.history).map(|stored| self.brakes.raise(&stored))
+        read_brakes(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 
     /// Releases an owner's engaged slashing brakes and stores that. Returns the slashed validators that had
@@ -168,7 +168,7 @@ impl Vault {
         let engaged = self.brakes().into_iter().filter(|brake| brake.owner == owner && !brake.is_released);
         let released: Vec<_> = engaged.map(|brake| Brake { is_released: true, ..brake }).collect();
         self.write_brakes(&released)?;
-        self.brakes.raise(&released);
+        self.brakes.merge(&released);
         Ok(released.iter().map(|brake| brake.validator).collect())
     }
 
@@ -180,8 +180,8 @@ impl Vault {
         Tables::transact(&self.history, |tables| {
             let mut rows = Vec::new();
             for brake in brakes {
-                if tables.raise_brake(brake)? {
-                    rows.push(brake.shared());
+                if tables.merge_brake(brake)? {
+                    rows.push(brake.to_shared_row());
                 }
             }
             self.fence.as_ref().map_or(Ok(()), |fence| tables.replicate(&**fence, rows))

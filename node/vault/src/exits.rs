@@ -13,7 +13,7 @@ use types::beacon::VoluntaryExit;
 use types::{PublicKeyBytes, Slot};
 
 use crate::error::{HistoryError, Refused};
-use crate::history::{Tables, read_rows, read_slot, stored_slot};
+use crate::history::{Tables, decode_slot, read_rows, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
@@ -54,7 +54,7 @@ impl Vault {
     /// # Errors
     /// [`ExitError::TooMany`], or a database failure. The request is not stored then.
     pub fn put_exit(&self, exit: PendingExit) -> Result<bool, ExitError> {
-        self.put_exit_within(exit, MAX_PENDING)
+        self.put_exit_capped(exit, MAX_PENDING)
     }
 
     /// Stores several exit requests like [`Self::put_exit`], in one transaction. The results are in the same
@@ -63,26 +63,26 @@ impl Vault {
     /// # Errors
     /// The database failed. None of the requests is stored then.
     pub fn put_exits(&self, exits: &[PendingExit]) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
-        self.put_exits_within(exits, MAX_PENDING)
+        self.put_exits_capped(exits, MAX_PENDING)
     }
 
     /// Stores an exit request, unless `bound` requests are pending for other validators.
-    pub(crate) fn put_exit_within(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
-        self.put_exits_within(&[exit], bound)?.pop().unwrap_or(Ok(false))
+    pub(crate) fn put_exit_capped(&self, exit: PendingExit, bound: usize) -> Result<bool, ExitError> {
+        self.put_exits_capped(&[exit], bound)?.pop().unwrap_or(Ok(false))
     }
 
     /// Stores exit requests in one transaction, up to `bound` pending ones in all.
-    fn put_exits_within(
+    fn put_exits_capped(
         &self,
         exits: &[PendingExit],
         bound: usize,
     ) -> Result<Vec<Result<bool, ExitError>>, HistoryError> {
         let epoch_of = |slot| self.chain.network.epoch_of(slot);
         Tables::transact(&self.history, |tables| {
-            let mut count = tables.exits()?.len();
+            let mut count = tables.exit_rows()?.len();
             let mut answers = Vec::with_capacity(exits.len());
             for exit in exits {
-                let held = tables.exit(&exit.validator)?;
+                let held = tables.exit_slot(&exit.validator)?;
                 answers.push(if held.is_some_and(|slot| epoch_of(slot) >= epoch_of(exit.slot)) {
                     Ok(false)
                 } else if held.is_none() && count >= bound {
@@ -123,7 +123,7 @@ impl Vault {
     pub fn end_exits(&self, exits: &[PendingExit]) -> Result<(), HistoryError> {
         Tables::transact(&self.history, |tables| {
             for exit in exits {
-                if tables.exit(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
+                if tables.exit_slot(&exit.validator)?.is_some_and(|slot| slot <= exit.slot) {
                     tables.remove_exit(&exit.validator)?;
                 }
             }
@@ -139,7 +139,7 @@ impl Vault {
     pub fn remove_exits(&self, validators: &[PublicKeyBytes]) -> Result<(), HistoryError> {
         Tables::transact(&self.history, |tables| {
             for validator in validators {
-                if tables.exit(validator)?.is_some() {
+                if tables.exit_slot(validator)?.is_some() {
                     tables.remove_exit(validator)?;
                 }
             }
@@ -148,7 +148,7 @@ impl Vault {
     }
 
     /// Checks that the owner has requested this validator's exit for the epoch of `exit`.
-    pub(crate) fn check_exit(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
+    pub(crate) fn check_exit_requested(&self, signer: &Signer, exit: &VoluntaryExit) -> Result<(), Refused> {
         match stored_slot(self.history(), HistoryTable::Exits, &signer.validator.0) {
             Ok(Some(slot)) if self.chain.network.epoch_of(slot) == exit.epoch => Ok(()),
             Ok(_) => Err(Refused::NotRequested),
@@ -163,17 +163,17 @@ impl Vault {
 /// Decodes a stored exit request: the key is the validator, the value the duty's slot.
 pub(crate) fn decode_exit(key: &[u8], value: &[u8]) -> Result<PendingExit, HistoryError> {
     let validator = PublicKeyBytes::try_from(key).map_err(|_| HistoryError::Layout { table: "exits" })?;
-    Ok(PendingExit { slot: read_slot(value, HistoryTable::Exits)?, validator })
+    Ok(PendingExit { slot: decode_slot(value, HistoryTable::Exits)?, validator })
 }
 
 impl Tables<'_, '_> {
     /// Returns the duty slot of a validator's pending exit request.
-    fn exit(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
+    fn exit_slot(&mut self, validator: &PublicKeyBytes) -> Result<Option<Slot>, HistoryError> {
         self.slot(HistoryTable::Exits, &validator.0)
     }
 
     /// Returns the rows of all pending exit requests.
-    fn exits(&mut self) -> Result<Vec<store::Row>, HistoryError> {
+    fn exit_rows(&mut self) -> Result<Vec<store::Row>, HistoryError> {
         // Keys are 48 bytes long, so this range covers all of them.
         Ok(self.0.rows_between(HistoryTable::Exits, &[], &[0xff; 49])?)
     }

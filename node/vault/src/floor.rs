@@ -159,7 +159,7 @@ mod tests {
     fn in_force(floor: Floor) -> Watermarks {
         let (open, share) = (crate::open_floors::OpenFloors::default(), types::PublicKeyBytes([1; 48]));
         if floor.certainty != Certainty::Known {
-            open.open(share, floor);
+            open.insert_or_raise(share, floor);
         }
         open.apply_to(&share, floor.raise(None))
     }

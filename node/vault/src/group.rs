@@ -10,7 +10,7 @@ use crate::backup::{HistoryBackup, RESTORED};
 use crate::brake::{self, Brake};
 use crate::error::HistoryError;
 use crate::floor::Floor;
-use crate::history::{self, Tables, WatermarksRow, read_triple, started_slot};
+use crate::history::{self, Tables, WatermarksRow, decode_last_slot, decode_three_u64};
 use crate::vault::Vault;
 
 const MEMBERSHIP: &[u8] = b"group";
@@ -34,7 +34,7 @@ impl SharedRow {
     }
 
     /// Encodes the last consensus slot of a committee and role.
-    pub(crate) fn started(key: &[u8], slot: Slot) -> Self {
+    pub(crate) fn from_start(key: &[u8], slot: Slot) -> Self {
         Self { key: [&[STARTED], key].concat(), value: slot.get().to_le_bytes().to_vec() }
     }
 }
@@ -52,7 +52,7 @@ pub struct Position {
 
 impl Position {
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
-        let [group, term, sequence] = read_triple(bytes)?;
+        let [group, term, sequence] = decode_three_u64(bytes)?;
         Ok(Self { group, term, sequence })
     }
 }
@@ -75,7 +75,7 @@ impl Vault {
     pub fn inherit_open_floors(&self, rows: &[SharedRow]) -> Result<(), HistoryError> {
         let floors = &self.keys.floors;
         Tables::transact(&self.history, |tables| {
-            for shared in open_source_floors(rows) {
+            for shared in incomplete_floors(rows) {
                 let (share, floor) = shared?;
                 let open = floors.get(&share);
                 let is_below = |own: &WatermarksRow| {
@@ -83,7 +83,7 @@ impl Vault {
                 };
                 if let Some(own) = tables.watermarks(&share)?.filter(is_below) {
                     let certainty = open.map_or(floor.certainty, |open| open.certainty);
-                    floors.open(share, Floor { certainty, ..floor });
+                    floors.insert_or_raise(share, Floor { certainty, ..floor });
                     tables.set_watermarks(&share, &WatermarksRow { armed: false, ..own })?;
                 }
             }
@@ -105,7 +105,7 @@ impl Vault {
 
 /// Yields the shares that a standby group's rows list as disarmed, each with the watermark floor that the
 /// active member may have enforced from memory.
-fn open_source_floors(
+fn incomplete_floors(
     rows: &[SharedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
     rows.iter().filter_map(|row| {
@@ -158,11 +158,11 @@ impl Tables<'_, '_> {
                 self.update_watermarks(&share, old, merged)?;
             }
             Some((&STARTED, key)) => {
-                let shared = started_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
-                self.raise_slot(HistoryTable::Started, key, shared)?;
+                let shared = decode_last_slot(&row.value).map_err(|_| HistoryError::SharedLayout)?;
+                self.store_slot_if_later(HistoryTable::Started, key, shared)?;
             }
             Some((&brake::SHARED, name)) => {
-                self.raise_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
+                self.merge_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
             // An unknown row may be a safeguard of a later version, so it must not be ignored.
             Some(_) | None => return Err(HistoryError::SharedLayout),
@@ -188,9 +188,9 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
     let mut rows: Vec<_> =
         history::shares(db)?.iter().map(|(share, row)| SharedRow::watermarks(share, row)).collect();
     db.visit(HistoryTable::Started, &[], |key, value| {
-        started_slot(value).map(|slot| rows.push(SharedRow::started(key, slot)))
+        decode_last_slot(value).map(|slot| rows.push(SharedRow::from_start(key, slot)))
     })?;
-    rows.extend(brake::stored(db)?.iter().map(Brake::shared));
+    rows.extend(brake::read_brakes(db)?.iter().map(Brake::to_shared_row));
     Ok(rows)
 }
 
@@ -199,7 +199,7 @@ pub fn rows(db: &HistoryDb) -> Result<Vec<SharedRow>, HistoryError> {
 pub fn last_consensus(rows: &[SharedRow]) -> Option<Slot> {
     rows.iter()
         .filter(|row| row.key.first() == Some(&STARTED))
-        .filter_map(|row| started_slot(&row.value).ok())
+        .filter_map(|row| decode_last_slot(&row.value).ok())
         .max()
 }
 
@@ -226,7 +226,7 @@ pub fn merge(
     rows: &[SharedRow],
 ) -> Result<(), HistoryError> {
     Tables::transact(db, |tables| {
-        tables.bind(chain)?;
+        tables.bind_chain(chain)?;
         rows.iter().try_for_each(|row| tables.merge(row))?;
         tables.set_position(position)
     })
@@ -244,7 +244,7 @@ pub fn disarm_uncovered(
     rows: &[SharedRow],
     resumed: Option<Epoch>,
 ) -> Result<(), HistoryError> {
-    let open: BTreeMap<_, _> = open_source_floors(rows).collect::<Result<_, _>>()?;
+    let open: BTreeMap<_, _> = incomplete_floors(rows).collect::<Result<_, _>>()?;
     let shares = history::shares(db)?;
     Tables::transact(db, |tables| {
         for (share, row) in shares {

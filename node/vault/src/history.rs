@@ -79,26 +79,26 @@ impl WatermarksRow {
         };
         let validator =
             head.get(1..).and_then(|key| PublicKeyBytes::try_from(key).ok()).ok_or_else(layout)?;
-        let [source, target, slot] = read_triple(numbers).map_err(|_| layout())?;
+        let [source, target, slot] = decode_three_u64(numbers).map_err(|_| layout())?;
         let watermarks = Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
         Ok(Self { armed, validator, watermarks })
     }
 }
 
-pub(crate) fn read_u64(bytes: &[u8], table: &'static str) -> Result<u64, HistoryError> {
+pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64, HistoryError> {
     let bytes: [u8; 8] = bytes.try_into().map_err(|_| HistoryError::Layout { table })?;
     Ok(u64::from_le_bytes(bytes))
 }
 
 /// Decodes three little-endian `u64`. An error names the table `binding`, where most such values are.
-pub(crate) fn read_triple(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
+pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
     let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
     Ok([a, b, c].map(u64::from_le_bytes))
 }
 
 /// Decodes a row whose value is a single slot.
-pub(crate) fn read_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, HistoryError> {
-    read_u64(bytes, table.name()).map(Slot)
+pub(crate) fn decode_slot(bytes: &[u8], table: HistoryTable) -> Result<Slot, HistoryError> {
+    decode_u64(bytes, table.name()).map(Slot)
 }
 
 /// Reads the slot that is stored under `key`, outside a transaction.
@@ -107,7 +107,7 @@ pub(crate) fn stored_slot(
     table: HistoryTable,
     key: &[u8],
 ) -> Result<Option<Slot>, HistoryError> {
-    db.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
+    db.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
 }
 
 /// Decodes every row of a table whose key starts with `prefix`, in the order of the keys.
@@ -129,18 +129,18 @@ fn record_key(share: &PublicKeyBytes, number: u64, root: &Root) -> Vec<u8> {
 }
 
 /// Returns the lower bound of the keys of a share's records from the target epoch or slot `number` on.
-fn record_start(share: &PublicKeyBytes, number: u64) -> Vec<u8> {
+fn key_prefix(share: &PublicKeyBytes, number: u64) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes()].concat()
 }
 
 /// Returns the key under which the last consensus slot of a committee and role is stored.
-pub(crate) fn started_key(committee: &CommitteeId, role: RunnerRole) -> Vec<u8> {
+pub(crate) fn consensus_key(committee: &CommitteeId, role: RunnerRole) -> Vec<u8> {
     [&committee.0[..], &role.number().to_be_bytes()].concat()
 }
 
 /// Decodes the stored slot of a committee's last consensus instance.
-pub(crate) fn started_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
-    read_slot(bytes, HistoryTable::Started)
+pub(crate) fn decode_last_slot(bytes: &[u8]) -> Result<Slot, HistoryError> {
+    decode_slot(bytes, HistoryTable::Started)
 }
 
 /// Typed access to the slashing protection database within one transaction.
@@ -183,11 +183,11 @@ impl Tables<'_, '_> {
 
     /// Reads the slot that is stored under `key`.
     pub(crate) fn slot(&mut self, table: HistoryTable, key: &[u8]) -> Result<Option<Slot>, HistoryError> {
-        self.0.get(table, key)?.map(|bytes| read_slot(&bytes, table)).transpose()
+        self.0.get(table, key)?.map(|bytes| decode_slot(&bytes, table)).transpose()
     }
 
     /// Stores `slot` under `key`, unless the same or a later slot is stored there.
-    pub(crate) fn raise_slot(
+    pub(crate) fn store_slot_if_later(
         &mut self,
         table: HistoryTable,
         key: &[u8],
@@ -215,7 +215,7 @@ impl Tables<'_, '_> {
             row.watermarks.source = row.watermarks.source.max(attestation.source);
             row.watermarks.target = row.watermarks.target.max(attestation.target);
             self.set_watermarks(share, &row)?;
-            self.prune(
+            self.prune_records(
                 HistoryTable::Attestations,
                 share,
                 attestation.target.get().saturating_sub(KEPT_EPOCHS),
@@ -240,19 +240,19 @@ impl Tables<'_, '_> {
             self.0.put(HistoryTable::Proposals, &key, &[])?;
             row.watermarks.slot = row.watermarks.slot.max(slot);
             self.set_watermarks(share, &row)?;
-            self.prune(HistoryTable::Proposals, share, slot.get().saturating_sub(KEPT_SLOTS))?;
+            self.prune_records(HistoryTable::Proposals, share, slot.get().saturating_sub(KEPT_SLOTS))?;
         }
         Ok(Some(verdict))
     }
 
     /// Removes a share's records whose target epoch or slot is below `number`.
-    fn prune(
+    fn prune_records(
         &mut self,
         table: HistoryTable,
         share: &PublicKeyBytes,
         number: u64,
     ) -> Result<(), HistoryError> {
-        let rows = self.0.rows_between(table, &record_start(share, 0), &record_start(share, number))?;
+        let rows = self.0.rows_between(table, &key_prefix(share, 0), &key_prefix(share, number))?;
         for (key, _) in rows {
             self.0.remove(table, &key)?;
         }
@@ -269,7 +269,7 @@ impl Tables<'_, '_> {
         slot: Slot,
         max_slot: Slot,
     ) -> Result<Option<Slot>, HistoryError> {
-        let key = started_key(committee, role);
+        let key = consensus_key(committee, role);
         if let Some(last) = self.slot(HistoryTable::Started, &key)?
             && slot <= last
             && last <= max_slot
@@ -281,7 +281,7 @@ impl Tables<'_, '_> {
     }
 
     /// Stores the genesis validators root if the database has none, and otherwise checks that it matches.
-    pub(crate) fn bind(&mut self, chain: Root) -> Result<(), HistoryError> {
+    pub(crate) fn bind_chain(&mut self, chain: Root) -> Result<(), HistoryError> {
         match self.0.get(HistoryTable::Binding, CHAIN_KEY)? {
             None => Ok(self.0.put(HistoryTable::Binding, CHAIN_KEY, chain.as_slice())?),
             Some(bytes) if bytes == chain.as_slice() => Ok(()),
@@ -350,7 +350,7 @@ impl ChainClock {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
-        let [genesis_time, slot_millis, slots_per_epoch] = read_triple(bytes)?;
+        let [genesis_time, slot_millis, slots_per_epoch] = decode_three_u64(bytes)?;
         Ok(Self { genesis_time, slot_millis, slots_per_epoch })
     }
 }
@@ -387,7 +387,7 @@ pub(crate) fn attestations(
     let table = "attestations";
     read_rows(db, HistoryTable::Attestations, &share.0, |key, value| {
         let (target, root) = decode_record_key(key, table)?;
-        Ok(AttestationRecord { source: Epoch(read_u64(value, table)?), target: Epoch(target), root })
+        Ok(AttestationRecord { source: Epoch(decode_u64(value, table)?), target: Epoch(target), root })
     })
 }
 
@@ -441,7 +441,7 @@ mod tests {
         assert!(WatermarksRow::decode(&bytes[1..]).is_err());
         bytes[0] = 2;
         assert!(WatermarksRow::decode(&bytes).is_err());
-        assert!(read_u64(&[0; 7], "started").is_err());
+        assert!(decode_u64(&[0; 7], "started").is_err());
         assert!(decode_record_key(&[0; 87], "attestations").is_err());
     }
 }

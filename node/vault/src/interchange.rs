@@ -149,9 +149,9 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
         let watermarks = highest.entry(entry.pubkey).or_default();
         *watermarks = watermarks.raised_to(watermarks_of(entry));
     }
-    refuse_future(&highest, &history::chain_clock(db)?, now)?;
+    refuse_future_watermarks(&highest, &history::chain_clock(db)?, now)?;
     Tables::transact(db, |tables| {
-        tables.bind(found)?;
+        tables.bind_chain(found)?;
         for (share, watermarks) in &highest {
             let old = tables.watermarks(share)?;
             let mut row = old.unwrap_or_default();
@@ -164,7 +164,7 @@ pub fn import_and_bind(db: &HistoryDb, document: &Interchange, now: u64) -> Resu
 }
 
 /// Fails if any imported watermark is after the next epoch.
-fn refuse_future(
+fn refuse_future_watermarks(
     highest: &BTreeMap<PublicKeyBytes, Watermarks>,
     clock: &ChainClock,
     now: u64,

@@ -48,7 +48,7 @@ pub(crate) struct KeyRing {
 
 impl KeyRing {
     /// Loads a share for a validator. A share that a database failure has stopped stays stopped.
-    pub(crate) fn hold(&self, signer: Signer, secret: Option<SecretKey>) {
+    pub(crate) fn load(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| LoadedShare {
             secret: secret.map(Arc::new),
@@ -60,7 +60,7 @@ impl KeyRing {
 
     /// Unloads a share for one validator. Returns `true` if no validator uses the share any more. Its secret
     /// key is then dropped, for a stopped share only at [`Self::resume`].
-    pub(crate) fn release(&self, signer: Signer) -> bool {
+    pub(crate) fn unload(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
         entry.validators.remove(&signer.validator);
@@ -74,7 +74,7 @@ impl KeyRing {
     }
 
     /// Unloads a share for every validator except `signer.validator`.
-    pub(crate) fn release_others(&self, signer: Signer) {
+    pub(crate) fn unload_other_validators(&self, signer: Signer) {
         if let Some(entry) = self.write().get_mut(&signer.share) {
             entry.validators.retain(|validator| *validator == signer.validator);
         }
@@ -82,22 +82,22 @@ impl KeyRing {
 
     /// Returns the secret key of a share that may sign, or the reason why it may not.
     pub(crate) fn secret(&self, signer: &Signer) -> Result<Arc<SecretKey>, Refused> {
-        self.find(signer)?.ok_or(Refused::NotArmed)
+        self.usable_secret(signer)?.ok_or(Refused::NotArmed)
     }
 
     /// Checks that a share is loaded and may sign, locally or at the remote signer.
-    pub(crate) fn check(&self, signer: &Signer) -> Result<(), Refused> {
-        self.find(signer).map(drop)
+    pub(crate) fn check_can_sign(&self, signer: &Signer) -> Result<(), Refused> {
+        self.usable_secret(signer).map(drop)
     }
 
     /// Checks that a share may sign, and returns its secret key unless a remote signer holds it.
-    fn find(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
+    fn usable_secret(&self, signer: &Signer) -> Result<Option<Arc<SecretKey>>, Refused> {
         let held = self.read();
         let entry = held.get(&signer.share).ok_or(Refused::NotArmed)?;
         if entry.stopped {
             return Err(Refused::Stopped);
         }
-        if !entry.validators.contains(&signer.validator) || self.floors.is_waiting(&signer.share) {
+        if !entry.validators.contains(&signer.validator) || self.floors.awaits_clock(&signer.share) {
             return Err(Refused::NotArmed);
         }
         Ok(entry.secret.clone())
@@ -127,7 +127,7 @@ impl KeyRing {
     }
 
     /// Returns the number of shares that can sign.
-    pub(crate) fn ready(&self) -> usize {
+    pub(crate) fn ready_count(&self) -> usize {
         let held = self.read().values().filter(|held| !held.stopped && !held.validators.is_empty()).count();
         held.saturating_sub(self.floors.count(Certainty::OpenTime))
     }

@@ -42,7 +42,7 @@ impl Vault {
         committees: &[(CommitteeId, RunnerRole)],
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
-        let _timing = self.timing(Awaited::History);
+        let _timing = self.start_timing(Awaited::History);
         self.history.transact(|transaction| {
             let last = Tables(&mut *transaction).slot(HistoryTable::Binding, LAST_SLOT)?;
             if !last.is_some_and(|last| (slot..=slot.saturating_add(max_slots_ahead)).contains(&last)) {

@@ -26,7 +26,7 @@ impl OpenFloors {
 
     /// Sets a share's incomplete watermark floor. If it has one already, each value becomes the maximum of
     /// both.
-    pub(crate) fn open(&self, share: PublicKeyBytes, floor: Floor) {
+    pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: Floor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
         let (source, target) = (old.source.max(floor.source), old.target.max(floor.target));
@@ -38,7 +38,7 @@ impl OpenFloors {
     }
 
     /// Removes the in-memory floors that are now stored on disk, except those that have changed meanwhile.
-    pub(crate) fn close(&self, stored: &[(PublicKeyBytes, Floor)]) {
+    pub(crate) fn remove_stored(&self, stored: &[(PublicKeyBytes, Floor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
             if all.get(share) == Some(floor) {
@@ -48,7 +48,7 @@ impl OpenFloors {
     }
 
     /// Returns `true` if the share must not sign because its watermark floor still lacks the current slot.
-    pub(crate) fn is_waiting(&self, share: &PublicKeyBytes) -> bool {
+    pub(crate) fn awaits_clock(&self, share: &PublicKeyBytes) -> bool {
         self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
     }
 

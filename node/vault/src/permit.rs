@@ -90,7 +90,7 @@ impl Permit {
     }
 
     /// Attaches the signature that the remote signer returned.
-    pub(crate) const fn signed_remotely(self, signature: SignatureBytes) -> Self {
+    pub(crate) const fn with_remote_signature(self, signature: SignatureBytes) -> Self {
         Self { remote: Some(signature), ..self }
     }
 

@@ -66,11 +66,11 @@ impl Vault {
     ) -> Result<(), ArmError> {
         let remote = self.remote.as_ref().ok_or(ArmError::NoRemote)?;
         let watermarks =
-            self.record_armed(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
+            self.store_floors(shares.iter().map(|(share, floor)| (share.signer, *floor)), arming)?;
         for ((share, _), watermarks) in shares.into_iter().zip(watermarks) {
             let signer = share.signer;
             remote.hold(share, watermarks);
-            self.keys.hold(signer, None);
+            self.keys.load(signer, None);
         }
         Ok(())
     }
@@ -86,7 +86,7 @@ impl Vault {
     ) -> Vec<Result<Permit, Refused>> {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
-        let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above(&row.watermarks));
+        let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above_watermarks(&row.watermarks));
         // To save time, the node and the remote signer write their databases in parallel. A member of a
         // standby group records first: if it has lost the lease, its request must not reach the signer.
         let (permits, signatures) =
@@ -96,7 +96,7 @@ impl Vault {
             } else {
                 let permits = record();
                 let allowed = requests.into_iter().zip(&permits);
-                let _timing = self.timing(Awaited::Remote);
+                let _timing = self.start_timing(Awaited::Remote);
                 let signatures = request_signatures(
                     remote,
                     allowed.map(|(request, permit)| permit.as_ref().map(|_| request).map_err(|why| *why)),
@@ -106,7 +106,7 @@ impl Vault {
         permits
             .into_iter()
             .zip(signatures)
-            .map(|(permit, signature)| Ok(permit?.signed_remotely(signature?)))
+            .map(|(permit, signature)| Ok(permit?.with_remote_signature(signature?)))
             .collect()
     }
 
@@ -117,16 +117,16 @@ impl Vault {
         requests: &[Request],
     ) -> Vec<Result<Signed, Refused>> {
         let allowed = |request: &Request| {
-            self.keys.check(&request.signer)?;
+            self.keys.check_can_sign(&request.signer)?;
             if let Message::Object(_, Object::Exit(exit)) = &request.message {
-                self.check_exit(&request.signer, exit)?;
+                self.check_exit_requested(&request.signer, exit)?;
             }
             Ok(request.clone())
         };
         // Builder registrations come in batches of thousands, so their duration says nothing about the
         // signer's latency.
         let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
-        let timing = (!requests.iter().any(is_bulk)).then(|| self.timing(Awaited::Remote));
+        let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(Awaited::Remote));
         let signatures = request_signatures(remote, requests.iter().map(allowed));
         drop(timing);
         let signed = |(Request { signer, message }, signature): (&Request, Result<_, _>)| {

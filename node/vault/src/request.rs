@@ -69,7 +69,7 @@ impl Message {
     }
 
     /// Returns `true` if these watermarks allow signing this message for the first time.
-    pub(crate) fn is_above(&self, watermarks: &Watermarks) -> bool {
+    pub(crate) fn is_above_watermarks(&self, watermarks: &Watermarks) -> bool {
         match self {
             Self::Attestation(data) => {
                 rules::attestation(watermarks, data.source.epoch, data.target.epoch, false).is_ok()

@@ -74,7 +74,7 @@ impl ServedVault {
     /// The database is bound to another chain, genesis time or slot length, or it failed.
     pub fn session(&self, chain: Arc<ChainRules>) -> Result<Session, HistoryError> {
         Tables::transact(&self.history, |tables| {
-            tables.bind(chain.beacon.genesis.genesis_validators_root)?;
+            tables.bind_chain(chain.beacon.genesis.genesis_validators_root)?;
             tables.bind_clock(ChainClock::of(&chain))
         })?;
         let (history, keys) = (Arc::clone(&self.history), Arc::clone(&self.keys));
@@ -96,7 +96,7 @@ impl ServedVault {
     /// Number of shares that can sign.
     #[must_use]
     pub fn ready(&self) -> usize {
-        self.keys.ready()
+        self.keys.ready_count()
     }
 
     /// Returns the number of shares that were stopped by a failed database write.
@@ -122,7 +122,7 @@ impl ServedVault {
     /// Drops a share's secret key. Its stored row is unchanged, because another node may still need the share
     /// and load it again.
     pub fn unload(&self, signer: Signer) {
-        self.keys.release(signer);
+        self.keys.unload(signer);
     }
 }
 
@@ -173,7 +173,7 @@ impl Session {
         // The validator named in the latest load replaces earlier ones. The signer cannot verify it, and
         // watermarks are kept per share, so slashing protection does not depend on it.
         for signer in &loaded {
-            self.vault.keys.release_others(*signer);
+            self.vault.keys.unload_other_validators(*signer);
             loads.shares.insert(signer.share);
         }
         Ok(loaded)

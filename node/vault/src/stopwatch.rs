@@ -30,14 +30,14 @@ impl Vault {
     }
 
     /// Starts a measurement if a stopwatch is set. It ends when the returned guard is dropped.
-    pub(crate) fn timing(&self, awaited: Awaited) -> Option<Box<dyn Send>> {
+    pub(crate) fn start_timing(&self, awaited: Awaited) -> Option<Box<dyn Send>> {
         let stopwatch = self.stopwatch.read().unwrap_or_else(PoisonError::into_inner);
         stopwatch.as_ref().map(|stopwatch| stopwatch.start(awaited))
     }
 
     /// Runs `work` and reports its duration to the stopwatch.
     pub(crate) fn timed<T>(&self, awaited: Awaited, work: impl FnOnce() -> T) -> T {
-        let _timing = self.timing(awaited);
+        let _timing = self.start_timing(awaited);
         work()
     }
 }

@@ -14,8 +14,8 @@ use crate::brake::Brakes;
 use crate::error::{HistoryError, Refused};
 use crate::group::{Fence, SharedRow};
 use crate::history::{
-    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, read_rows, started_key,
-    started_slot, stored_slot,
+    self, AttestationRecord, ChainClock, Tables, Watermarks, WatermarksRow, consensus_key, decode_last_slot,
+    read_rows, stored_slot,
 };
 use crate::keys::KeyRing;
 use crate::object::{Object, ObjectRequest};
@@ -88,14 +88,14 @@ impl Vault {
     ) -> Result<Self, HistoryError> {
         let root = chain.beacon.genesis.genesis_validators_root;
         Tables::transact(&history, |tables| {
-            tables.bind(root)?;
+            tables.bind_chain(root)?;
             if fence.is_none() && tables.position()?.is_some() {
                 return Err(HistoryError::InGroup);
             }
             tables.set_clock(ChainClock::of(&chain))
         })?;
         Ok(Self {
-            brakes: Brakes::of(&history)?,
+            brakes: Brakes::load(&history)?,
             history: Arc::new(history),
             keys: Arc::default(),
             chain,
@@ -124,7 +124,7 @@ impl Vault {
         let mut roots = SigningRoots::new(&self.chain);
         let checked = requests.iter().map(|request| {
             let data = &request.data;
-            self.keys.check(&request.signer)?;
+            self.keys.check_can_sign(&request.signer)?;
             if data.slot > now {
                 return Err(Refused::Future { slot: data.slot, now });
             }
@@ -138,7 +138,7 @@ impl Vault {
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
-            self.permit(&checked, |tables, asked| {
+            self.grant_permits(&checked, |tables, asked| {
                 let verdict = tables.check_and_record_attestation(&asked.signer.share, asked.message)?;
                 Ok((verdict, asked.message.root))
             })
@@ -152,7 +152,7 @@ impl Vault {
     /// Checks and records blocks as [`Vault::permit_attestations`] does attestations.
     pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, Refused>> {
         let checked = requests.iter().map(|request| {
-            self.keys.check(&request.signer)?;
+            self.keys.check_can_sign(&request.signer)?;
             let slot = request.header.slot;
             if slot > now {
                 return Err(Refused::Future { slot, now });
@@ -161,7 +161,7 @@ impl Vault {
         });
         let checked: Vec<_> = checked.collect();
         let record = || {
-            self.permit(&checked, |tables, asked| {
+            self.grant_permits(&checked, |tables, asked| {
                 let root = Message::Block(asked.message).signing_root(&self.chain);
                 let verdict =
                     tables.check_and_record_block(&asked.signer.share, asked.message.slot, &root)?;
@@ -178,7 +178,7 @@ impl Vault {
     pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
         if self.remote.is_some() {
             let signed = |permit: Permit| {
-                self.keys.check(&permit.signer())?;
+                self.keys.check_can_sign(&permit.signer())?;
                 let signature = permit.remote_signature().ok_or(Refused::NotArmed)?;
                 Ok(Signed { signer: permit.signer(), root: permit.root(), signature })
             };
@@ -221,7 +221,7 @@ impl Vault {
             let mut job = self.job(request.signer, request.object.signing_root(request.slot, &self.chain));
             if let Object::Exit(exit) = &request.object
                 && job.secret.is_ok()
-                && let Err(refused) = self.check_exit(&request.signer, exit)
+                && let Err(refused) = self.check_exit_requested(&request.signer, exit)
             {
                 job.secret = Err(refused);
             }
@@ -255,7 +255,7 @@ impl Vault {
         slot: Slot,
         max_slot: Slot,
     ) -> Result<Vec<ConsensusStart>, HistoryError> {
-        let _timing = self.timing(Awaited::History);
+        let _timing = self.start_timing(Awaited::History);
         Tables::transact(&self.history, |tables| {
             self.record_consensus_starts(tables, committees, slot, max_slot)
         })
@@ -279,8 +279,8 @@ impl Vault {
             let started =
                 committees.iter().zip(&answers).filter(|(_, answer)| **answer == ConsensusStart::Started);
             let rows = started
-                .map(|((committee, role), _)| SharedRow::started(&started_key(committee, *role), slot));
-            let _timing = self.timing(Awaited::Fence);
+                .map(|((committee, role), _)| SharedRow::from_start(&consensus_key(committee, *role), slot));
+            let _timing = self.start_timing(Awaited::Fence);
             tables.replicate(&**fence, rows.collect())?;
         }
         Ok(answers)
@@ -300,7 +300,7 @@ impl Vault {
     /// # Errors
     /// The database failed.
     pub fn last_consensus_within(&self, max_slot: Slot) -> Result<Option<Slot>, HistoryError> {
-        let slots = read_rows(&self.history, HistoryTable::Started, &[], |_, value| started_slot(value))?;
+        let slots = read_rows(&self.history, HistoryTable::Started, &[], |_, value| decode_last_slot(value))?;
         Ok(slots.into_iter().filter(|slot| *slot <= max_slot).max())
     }
 
@@ -313,7 +313,7 @@ impl Vault {
         committee: CommitteeId,
         role: RunnerRole,
     ) -> Result<Option<Slot>, HistoryError> {
-        stored_slot(&self.history, HistoryTable::Started, &started_key(&committee, role))
+        stored_slot(&self.history, HistoryTable::Started, &consensus_key(&committee, role))
     }
 
     /// Returns each share's watermarks for the value checks of consensus, or `None` for an unknown share. A
@@ -352,7 +352,7 @@ impl Vault {
     /// Returns the number of shares that can sign.
     #[must_use]
     pub fn ready(&self) -> usize {
-        self.keys.ready()
+        self.keys.ready_count()
     }
 
     /// Returns the identifier and the last commit of the slashing protection database.
@@ -369,7 +369,7 @@ impl Vault {
 
     /// Runs the slashing checks and records the requests in one transaction. Permits are created only after
     /// the commit.
-    fn permit<W>(
+    fn grant_permits<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
         check: impl Fn(
@@ -381,7 +381,7 @@ impl Vault {
         if checked.is_empty() {
             return Vec::new();
         }
-        let _timing = self.timing(Awaited::History);
+        let _timing = self.start_timing(Awaited::History);
         let recorded = Tables::transact(&self.history, |tables| {
             let mut decide = |asked: &Result<Checked<W>, Refused>| match asked {
                 Err(refused) => Ok(Err(*refused)),
@@ -400,7 +400,7 @@ impl Vault {
                 for (Signer { share, .. }, _) in answers.iter().flatten() {
                     rows.extend(tables.watermarks(share)?.map(|row| SharedRow::watermarks(share, &row)));
                 }
-                let _timing = self.timing(Awaited::Fence);
+                let _timing = self.start_timing(Awaited::Fence);
                 tables.replicate(&**fence, rows)?;
             }
             Ok(answers)
@@ -413,13 +413,13 @@ impl Vault {
             }
             // The local database is intact, so the shares are not stopped: they sign again when this node
             // regains the standby group's lease.
-            Err(HistoryError::Fenced) => refuse(checked, Refused::Fenced),
-            Err(error) => self.stop(checked, &error),
+            Err(HistoryError::Fenced) => refuse_all(checked, Refused::Fenced),
+            Err(error) => self.stop_and_refuse(checked, &error),
         }
     }
 
     /// Handles a database failure: stops the shares of the valid requests, and refuses every request.
-    fn stop<W>(
+    fn stop_and_refuse<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
         error: &HistoryError,
@@ -427,7 +427,7 @@ impl Vault {
         let shares = checked.iter().flatten().map(|asked| asked.signer.share);
         self.keys.stop(shares.clone());
         tracing::error!(%error, shares = shares.count(), "slashing protection database failure: these shares cannot sign until it is writable again");
-        refuse(checked, Refused::Stopped)
+        refuse_all(checked, Refused::Stopped)
     }
 
     /// Looks up the secret key with which `signer` is to sign `root`.
@@ -437,7 +437,7 @@ impl Vault {
 }
 
 /// Refuses every request with `why`. A request that was refused earlier keeps its reason.
-fn refuse<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
+fn refuse_all<W>(checked: &[Result<Checked<W>, Refused>], why: Refused) -> Vec<Result<Permit, Refused>> {
     checked.iter().map(|asked| Err(*asked.as_ref().err().unwrap_or(&why))).collect()
 }
 

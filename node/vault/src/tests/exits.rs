@@ -57,15 +57,15 @@ fn beyond_the_bound_a_request_is_refused_until_another_is_done() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     for number in [1, 2] {
-        assert!(vault.put_exit_within(exit(number, 7), 2).unwrap());
+        assert!(vault.put_exit_capped(exit(number, 7), 2).unwrap());
     }
-    assert!(matches!(vault.put_exit_within(exit(3, 7), 2), Err(ExitError::TooMany)));
+    assert!(matches!(vault.put_exit_capped(exit(3, 7), 2), Err(ExitError::TooMany)));
     assert!(
-        vault.put_exit_within(exit(2, 39), 2).unwrap(),
+        vault.put_exit_capped(exit(2, 39), 2).unwrap(),
         "a newer request takes the place of the older one"
     );
     vault.end_exits(&[exit(1, 7)]).unwrap();
-    assert!(vault.put_exit_within(exit(3, 7), 2).unwrap());
+    assert!(vault.put_exit_capped(exit(3, 7), 2).unwrap());
 }
 
 #[test]

@@ -96,11 +96,11 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     let watermarks = vault.watermarks(&[signer(1).share]).unwrap();
     let strangers = |number| crate::Signer { validator: signer(9).validator, ..signer(number) };
     let given = [signer(1), strangers(1), strangers(2), signer(2)];
-    assert_eq!(vault.claim(&given).unwrap(), [strangers(1), signer(2)]);
+    assert_eq!(vault.bind_shares(&given).unwrap(), [strangers(1), signer(2)]);
     vault.disarm(&[signer(1)]).unwrap();
     drop(vault);
     let vault = open(folder.path());
-    assert_eq!(vault.claim(&given).unwrap(), [strangers(1), signer(2)], "after it left, and a restart");
+    assert_eq!(vault.bind_shares(&given).unwrap(), [strangers(1), signer(2)], "after it left, and a restart");
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 
     // Only the audit of a checkpoint says otherwise.
@@ -108,6 +108,6 @@ fn a_share_belongs_to_its_first_validator_for_ever() {
     drop(vault);
     let vault = open(folder.path());
     let given = [signer(1), strangers(1), strangers(7), signer(7)];
-    assert_eq!(vault.claim(&given).unwrap(), [signer(1), strangers(7)]);
+    assert_eq!(vault.bind_shares(&given).unwrap(), [signer(1), strangers(7)]);
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap(), watermarks);
 }
