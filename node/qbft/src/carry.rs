@@ -23,14 +23,14 @@ fn check_embedded_len(message: &ProcessingMessage, limit: usize) -> Result<(), R
 }
 
 /// Refuses a prepare that is too large to embed in the justification of a round change or a proposal.
-pub(crate) fn check_prepare(prepare: &ProcessingMessage) -> Result<(), Refusal> {
+pub(crate) fn check_prepare_size(prepare: &ProcessingMessage) -> Result<(), Refusal> {
     check_embedded_len(prepare, QbftMessage::MAX_PREPARE_LEN)
 }
 
 /// Refuses a round change if it, or one of the prepares that justify it, is too large to embed in a proposal.
-pub(crate) fn check_round_change(round_change: &ProcessingMessage) -> Result<(), Refusal> {
+pub(crate) fn check_round_change_size(round_change: &ProcessingMessage) -> Result<(), Refusal> {
     check_embedded_len(round_change, QbftMessage::MAX_ROUND_CHANGE_LEN)?;
-    round_change.prepared_value_proof()?.iter().try_for_each(check_prepare)
+    round_change.prepared_value_proof()?.iter().try_for_each(check_prepare_size)
 }
 
 /// Strips the full data from a round change without a prepared value. It is never used, and could be
@@ -58,7 +58,7 @@ impl Instance {
         if message.kind() == QbftMessageType::RoundChange && message.prepared_round().is_none() {
             return Arc::new(message.with_full_data(Value::empty()));
         }
-        match self.known_value(&message) {
+        match self.stored_value_for_root(&message) {
             Some(value) => Arc::new(message.with_full_data(value)),
             None => message,
         }
@@ -66,7 +66,7 @@ impl Instance {
 
     /// Returns the full data of a stored message with the same root. Stored full data was checked against its
     /// root.
-    fn known_value(&self, message: &ProcessingMessage) -> Option<Value> {
+    fn stored_value_for_root(&self, message: &ProcessingMessage) -> Option<Value> {
         let containers = [&self.state.proposals, &self.state.round_changes, &self.state.commits];
         let mut kept = containers.into_iter().flat_map(|all| all.rounds()).flat_map(|(_, messages)| messages);
         let same =

@@ -60,7 +60,7 @@ impl Instance {
         if !self.state.commits.add_first(Arc::clone(message)) || self.state.decided {
             return Ok(());
         }
-        let quorum = self.state.commits.same_content(message);
+        let quorum = self.state.commits.identical_messages(message);
         if !self.committee().has_quorum(quorum.signers.len()) {
             return Ok(());
         }

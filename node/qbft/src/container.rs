@@ -78,7 +78,7 @@ impl Container {
     /// Returns the set of messages with the same signed bytes as `like` that has the most signers and no
     /// signer twice.
     #[must_use]
-    pub fn same_content(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
+    pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
         self.longest_where(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
     }
 

@@ -62,7 +62,7 @@ impl Controller {
     pub fn step(&mut self, input: Input) -> Step {
         match input {
             Input::Start { height, value, check } => self.start(height, value, check),
-            Input::Join { height, check } => self.begin(height, check, InstanceInput::Join),
+            Input::Join { height, check } => self.start_instance(height, check, InstanceInput::Join),
             Input::Value { height, value } => self.replace_value(height, value),
             Input::Message(signed) => match ProcessingMessage::new(signed) {
                 Ok(message) => self.process(message),
@@ -78,11 +78,11 @@ impl Controller {
         if let Err(refusal) = check.check(&value) {
             return Step::refused(refusal.into());
         }
-        self.begin(height, check, InstanceInput::Start { value })
+        self.start_instance(height, check, InstanceInput::Start { value })
     }
 
     /// Creates and starts the instance of a new height, and stops all other instances.
-    fn begin(&mut self, height: Slot, check: Arc<dyn ValueCheck>, how: InstanceInput) -> Step {
+    fn start_instance(&mut self, height: Slot, check: Arc<dyn ValueCheck>, how: InstanceInput) -> Step {
         if height < self.height {
             return Step::refused(RefusalCode::StartInstance.into());
         }

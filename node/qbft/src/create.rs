@@ -80,7 +80,7 @@ impl Instance {
         let root = full_data_root(value);
         self.encode_draft(Draft {
             data_round: prepared,
-            round_changes: self.prepared_proof(prepared, root),
+            round_changes: self.encode_prepares(prepared, root),
             full_data: value.clone(),
             ..Draft::new(QbftMessageType::RoundChange, round, root)
         })
@@ -88,7 +88,7 @@ impl Instance {
 
     /// Encodes the stored prepares that justify our prepared value. Without a quorum the list is empty, as in
     /// ssv-spec, and other operators then refuse the round change.
-    fn prepared_proof(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
+    fn encode_prepares(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
         let prepares: Vec<&ProcessingMessage> = self
             .state
             .prepares

@@ -134,7 +134,7 @@ impl Instance {
             return Err(RefusalCode::InstanceAlreadyRunning.into());
         }
         self.state.round = Round::FIRST;
-        self.arm_timer(Round::FIRST, effects);
+        self.start_round_timer(Round::FIRST, effects);
         Ok(())
     }
 
@@ -171,7 +171,7 @@ impl Instance {
             }
             QbftMessageType::Prepare => {
                 self.check_received_prepare(&message)?;
-                carry::check_prepare(&message)?;
+                carry::check_prepare_size(&message)?;
                 self.accept_prepare(message, effects)
             }
             QbftMessageType::Commit => {
@@ -180,7 +180,7 @@ impl Instance {
             }
             QbftMessageType::RoundChange => {
                 self.check_round_change(&message, message.round(), message.full_data())?;
-                carry::check_round_change(&message)?;
+                carry::check_round_change_size(&message)?;
                 self.accept_round_change(message, effects)
             }
             QbftMessageType::Other(_) => Err(RefusalCode::MessageTypeInvalid.into()),
@@ -203,7 +203,7 @@ impl Instance {
     }
 
     /// Asks the caller to start the timer of `round`.
-    pub(crate) fn arm_timer(&self, round: Round, effects: &mut Effects) {
+    pub(crate) fn start_round_timer(&self, round: Round, effects: &mut Effects) {
         effects.push(Effect::ArmTimer { height: self.state.height, round });
     }
 
@@ -211,7 +211,7 @@ impl Instance {
     pub(crate) fn move_to_round(&mut self, round: Round, effects: &mut Effects) {
         self.state.round = round;
         self.state.accepted_proposal = None;
-        self.arm_timer(round, effects);
+        self.start_round_timer(round, effects);
     }
 
     pub(crate) fn committee(&self) -> &Committee {

@@ -45,7 +45,7 @@ impl Instance {
         let root = message.root();
         self.state.accepted_proposal = Some(message);
         if round > self.state.round {
-            self.arm_timer(round, effects);
+            self.start_round_timer(round, effects);
         }
         self.state.round = round;
         let prepare = self.create_prepare(round, root)?;

@@ -42,7 +42,7 @@ impl Instance {
         match message.prepared_round() {
             // Without a prepared round, the root, full data and justification are ignored.
             None => Ok(()),
-            Some(prepared) => self.check_prepared(message, prepared, round, full_data),
+            Some(prepared) => self.check_prepare_quorum(message, prepared, round, full_data),
         }
     }
 
@@ -59,7 +59,7 @@ impl Instance {
 
     /// Checks that a quorum of valid prepares proves that a round change's value was prepared in round
     /// `prepared`.
-    fn check_prepared(
+    fn check_prepare_quorum(
         &self,
         message: &ProcessingMessage,
         prepared: Round,
@@ -110,7 +110,7 @@ impl Instance {
         if self.has_round_change_quorum(round) && self.leads(round) {
             self.leader_status = Some(LeaderStatus::ProposalDue(round));
         }
-        self.follow_partial_quorum(effects)
+        self.jump_to_partial_quorum_round(effects)
     }
 
     /// Proposes in the current round if we lead it and a quorum of round changes justifies a value.
@@ -180,7 +180,7 @@ impl Instance {
     /// Moves to the highest round that f + 1 operators have reached, since one of them is honest. Each
     /// operator counts with its highest round; otherwise one who sends a round change for every round would
     /// hold us back in each.
-    fn follow_partial_quorum(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
+    fn jump_to_partial_quorum_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
         for message in self.state.round_changes.above(self.state.round) {
             for signer in message.signers() {
