@@ -39,7 +39,7 @@ impl Replica {
     /// Whether a share of this machine lacks the floor of the group's last pause. Call after [`Self::follow`].
     pub(crate) async fn lacks_floor(&self, head: &Head) -> Result<bool, StandbyError> {
         let (Some(resumed), vault) = (head.resumed, Arc::clone(&self.vault)) else { return Ok(false) };
-        Ok(spawn_blocking(move || vault.has_share_below(resumed)).await??)
+        Ok(spawn_blocking(move || vault.has_target_below(resumed)).await??)
     }
 
     /// Merges what was written since the last call.

@@ -52,7 +52,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn last_target(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
+    pub fn last_attested_epoch(&self, share: &PublicKeyBytes) -> Result<Option<Epoch>, HistoryError> {
         Ok(history::attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
@@ -80,7 +80,7 @@ impl Vault {
                 if armed {
                     closed.extend(floors.get(&share.share).map(|open| (share.share, open)));
                 } else {
-                    floors.insert_or_raise(share.share, floor.up_to(watermarks.target));
+                    floors.insert_or_raise(share.share, floor.raised_to_target(watermarks.target));
                 }
                 let row = WatermarksRow { armed, validator: share.validator, watermarks };
                 tables.update_watermarks(&share.share, old, row)?;
@@ -98,7 +98,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
-    pub fn claim(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
+    pub fn bind_shares(&self, given: &[Signer]) -> Result<Vec<Signer>, HistoryError> {
         Tables::transact(&self.history, |tables| {
             let mut foreign = Vec::new();
             for signer in given {

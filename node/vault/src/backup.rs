@@ -89,7 +89,7 @@ impl HistoryBackup {
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure.
-    pub fn shares_ahead(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
+    pub fn count_newer_shares(&self, db: &HistoryDb) -> Result<usize, HistoryError> {
         if let Some((found, expected)) = history::bound_chain(db)?.zip(self.genesis_validators_root)
             && found != expected
         {
@@ -146,7 +146,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn is_provisional(&self) -> Result<bool, HistoryError> {
+    pub fn may_have_run_elsewhere(&self) -> Result<bool, HistoryError> {
         Ok(self.is_restored()? || self.last_consensus()?.is_none())
     }
 

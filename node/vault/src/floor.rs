@@ -81,7 +81,7 @@ pub struct Floor {
     pub certainty: Certainty,
 }
 
-/// Which parts of a watermark floor are final. [`crate::Vault::settle`] completes the others later.
+/// Which parts of a watermark floor are final. [`crate::Vault::complete_floors`] completes the others later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
     /// The floor is complete.
@@ -132,7 +132,7 @@ impl Floor {
     /// Raises an incomplete watermark floor to the share's stored target watermark. After a restart, that
     /// watermark is the only record of a new validator's waiting period.
     #[must_use]
-    pub fn up_to(self, target: Epoch) -> Self {
+    pub fn raised_to_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);
         let plain = if self.certainty == Certainty::OpenSource { target.saturating_sub(1) } else { Epoch(0) };
         Self { source: self.source.max(plain), target, ..self }

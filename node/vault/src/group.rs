@@ -95,7 +95,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed.
-    pub fn has_share_below(&self, target: Epoch) -> Result<bool, HistoryError> {
+    pub fn has_target_below(&self, target: Epoch) -> Result<bool, HistoryError> {
         let is_below = |(share, row): &(PublicKeyBytes, WatermarksRow)| {
             row.watermarks.target < target && (row.armed || self.keys.floors.get(share).is_some())
         };

@@ -84,7 +84,7 @@ impl OpenFloors {
 impl Vault {
     /// Returns the number of shares whose watermark floor is incomplete in the given way.
     #[must_use]
-    pub fn open_floors(&self, certainty: Certainty) -> usize {
+    pub fn count_open_floors(&self, certainty: Certainty) -> usize {
         self.keys.floors.count(certainty)
     }
 
@@ -95,7 +95,7 @@ impl Vault {
     ///
     /// # Errors
     /// The database failed. The floors stay incomplete then.
-    pub fn settle(
+    pub fn complete_floors(
         &self,
         present: Option<(Epoch, Slot)>,
         justified: Option<Epoch>,

@@ -56,7 +56,7 @@ impl Message {
 
     /// Returns the watermarks that a share has after it signs this message.
     #[must_use]
-    pub fn raise(&self, watermarks: Watermarks) -> Watermarks {
+    pub fn watermarks_after(&self, watermarks: Watermarks) -> Watermarks {
         match self {
             Self::Attestation(data) => Watermarks {
                 source: watermarks.source.max(data.source.epoch),

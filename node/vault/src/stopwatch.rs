@@ -25,7 +25,7 @@ pub trait Stopwatch: Send + Sync {
 
 impl Vault {
     /// Sets the stopwatch that measures how long signing waits for the disk, etcd and the remote signer.
-    pub fn time_with(&self, stopwatch: Arc<dyn Stopwatch>) {
+    pub fn set_stopwatch(&self, stopwatch: Arc<dyn Stopwatch>) {
         *self.stopwatch.write().unwrap_or_else(PoisonError::into_inner) = Some(stopwatch);
     }
 

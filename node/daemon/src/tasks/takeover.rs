@@ -53,7 +53,7 @@ impl Takeover {
         // A record that a clock far ahead has left says nothing of how long ago that was.
         let reach = chain.slot_at(unix_millis().saturating_add(LONG_ABSENCE_MILLIS)).unwrap_or_default();
         let (is_provisional, spoken) = spawn_blocking(move || {
-            anyhow::Ok((asked.is_provisional()?, asked.last_consensus_within(reach)?))
+            anyhow::Ok((asked.may_have_run_elsewhere()?, asked.last_consensus_within(reach)?))
         })
         .await??;
         let silent_for = unix_millis().saturating_sub(chain.slot_start_millis(spoken.unwrap_or_default()));

@@ -182,7 +182,7 @@ impl Group {
                 let _ = vault.arm(vec![share()], floor, arming);
             }
             Step::Settle(_, knows, _) => {
-                let _ = vault.settle(Some((epoch(old.epoch), Slot(0))), old.justified(knows));
+                let _ = vault.complete_floors(Some((epoch(old.epoch), Slot(0))), old.justified(knows));
             }
             Step::Raise(_, knows, _) | Step::Prepare { before: Before::Raises(knows), .. } => {
                 let _ = vault.raise_all(old.present(knows));
@@ -244,7 +244,7 @@ impl Group {
             }
             Step::Replace(_) => {
                 let early = Vault::open(Disk::default().history(), Arc::clone(&self.chain)).unwrap();
-                early.claim(&[signer]).unwrap();
+                early.bind_shares(&[signer]).unwrap();
                 let backup = HistoryBackup::of(early.history()).unwrap();
                 *process = Process::default();
                 self.restart(name, |history| backup.restore(history).unwrap());
@@ -291,7 +291,7 @@ impl Group {
             same("being stopped", &!vault.stopped().is_empty(), &(share.key == Key::Stopped))?;
             let open = [Certainty::OpenTime, Certainty::OpenSource]
                 .into_iter()
-                .find(|kind| vault.open_floors(*kind) > 0);
+                .find(|kind| vault.count_open_floors(*kind) > 0);
             same("the open floor", &open, &share.open.map(Open::certainty))?;
             // Only a recovery or a restart shows whether a failed commit has landed.
             if share.has_failed {
@@ -308,7 +308,7 @@ impl Group {
                 .map(|watermarks| number(watermarks.source));
             let open_source = share.open.map_or(0, |open| open.source);
             same("the source in force", &source, &share.disk.map(|row| row.source.max(open_source)))?;
-            let is_below = vault.has_share_below(epoch(state.epoch)).unwrap();
+            let is_below = vault.has_target_below(epoch(state.epoch)).unwrap();
             same("being below the present", &is_below, &share.is_below(state.epoch))?;
         }
         Ok(())

@@ -107,7 +107,7 @@ impl Share {
         self.read().filter(|row| row.armed || self.open.is_some())
     }
 
-    /// `Vault::has_share_below`.
+    /// `Vault::has_target_below`.
     pub fn is_below(self, target: u8) -> bool {
         self.in_use().is_some_and(|row| row.target < target)
     }
@@ -141,7 +141,7 @@ impl Share {
         let is_closed = kept.is_some() || floor.certainty == Certainty::Known;
         let row = kept.unwrap_or_else(|| raised(model, self.disk, floor, is_closed));
         if !is_closed {
-            self.open(floor.up_to(epoch(row.target)));
+            self.open(floor.raised_to_target(epoch(row.target)));
         }
         if self.commit_change(Some(row), commit)? {
             self.open = self.open.filter(|_| !is_closed);
@@ -150,7 +150,7 @@ impl Share {
         Some(())
     }
 
-    /// `Vault::settle`, in epoch `now`.
+    /// `Vault::complete_floors`, in epoch `now`.
     pub fn settle(
         &mut self,
         model: &Floors,

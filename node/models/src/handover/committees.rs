@@ -136,7 +136,8 @@ impl World {
     /// A share whose floor was open gets that of this moment.
     pub fn restart(&mut self) {
         let share = self.share.take().unwrap();
-        let floor = Floor::now(Epoch(epoch(self.slot)), Slot(self.slot), None).up_to(share.watermarks.1);
+        let floor =
+            Floor::now(Epoch(epoch(self.slot)), Slot(self.slot), None).raised_to_target(share.watermarks.1);
         self.share = Some(match share.open {
             Some(_) => Share::under(floor, Some(share.watermarks)),
             None => Share { handover: None, ..share },

@@ -91,7 +91,7 @@ impl ShareArmer {
             let mut is_logged = false;
             loop {
                 let failure = self.justified.refresh(&beacon).await;
-                let shares = self.vault.open_floors(Certainty::OpenSource);
+                let shares = self.vault.count_open_floors(Certainty::OpenSource);
                 let failure = failure.filter(|_| shares > 0);
                 if let Some(error) = failure.as_ref().filter(|_| !is_logged) {
                     tracing::warn!(
@@ -127,10 +127,10 @@ impl ShareArmer {
     /// The database failed.
     pub fn retry_pending(&self) -> Result<(), HistoryError> {
         self.vault.recover()?;
-        let is_waiting = self.vault.open_floors(Certainty::OpenTime) > 0;
+        let is_waiting = self.vault.count_open_floors(Certainty::OpenTime) > 0;
         let now = is_waiting.then(|| self.checked_slot(None).ok()).flatten();
         let floor = now.map(|now| self.floor_without_history(now, None));
-        self.vault.settle(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
+        self.vault.complete_floors(floor.map(|floor| (floor.target, floor.slot)), self.justified.get())
     }
 
     /// Raises the watermarks of all loaded shares to the current epoch and slot, for a node that takes over
@@ -223,7 +223,7 @@ impl Armer for ShareArmer {
     /// Binds each share to its validator, and returns those that already belong to another validator.
     fn claim(&self, given: &[SharePlace]) -> Result<Vec<SharePlace>, ArmFailed> {
         let signers: Vec<Signer> = given.iter().map(to_signer).collect();
-        let foreign = self.recovered_vault().claim(&signers)?;
+        let foreign = self.recovered_vault().bind_shares(&signers)?;
         Ok(foreign.into_iter().map(|Signer { validator, share }| SharePlace { validator, share }).collect())
     }
 
@@ -259,7 +259,7 @@ impl Armer for ShareArmer {
         if !encrypted.is_empty() {
             self.recovered_vault().arm_encrypted(encrypted, how)?;
         }
-        if let (Err(doubt), shares @ 1..) = (now, self.vault.open_floors(Certainty::OpenTime)) {
+        if let (Err(doubt), shares @ 1..) = (now, self.vault.count_open_floors(Certainty::OpenTime)) {
             tracing::warn!(shares, "shares are waiting to be activated: {doubt}");
         }
         Ok(())

@@ -375,7 +375,7 @@ fn the_vault_times_the_signer_apart_from_its_own_disk() {
     }
     let (runtime, noted) = (runtime(), Arc::new(Noted::default()));
     let vault = node(&start(&runtime, routes(), chain()).0, 1);
-    vault.time_with(Arc::clone(&noted) as _);
+    vault.set_stopwatch(Arc::clone(&noted) as _);
     sign(&vault, vote(19, 20, 1)).unwrap();
     assert_eq!(*noted.0.lock().unwrap(), [(Awaited::History, false), (Awaited::Remote, false)]);
 }

@@ -169,7 +169,7 @@ impl Member {
         };
         spawn_blocking(merge).await.ok()?.ok()?;
         let resumed = with(|world| world.etcd.resumed).filter(|_| !has_paused);
-        let lacks_floor = resumed.map_or(Ok(false), |epoch| vault.has_share_below(epoch)).ok()?;
+        let lacks_floor = resumed.map_or(Ok(false), |epoch| vault.has_target_below(epoch)).ok()?;
         if lacks_floor {
             raise()?;
         }

@@ -133,7 +133,7 @@ impl Client {
         let note = |(request, answer): (&Request, Result<vault::Signed, Refused>)| {
             if let Some(wanted) = self.shares().get_mut(&request.signer.share) {
                 match answer {
-                    Ok(_) => wanted.watermarks = request.message.raise(wanted.watermarks),
+                    Ok(_) => wanted.watermarks = request.message.watermarks_after(wanted.watermarks),
                     Err(Refused::NotArmed) => wanted.loaded = None,
                     Err(_) => {}
                 }

@@ -191,7 +191,7 @@ async fn the_floor_after_a_pause_is_not_raised_again_for_a_share_that_has_it() {
     let epoch = SlotClock::new(chain()).epoch();
     let raise = |vault: &Vault| vault.raise_all(Floor::known(epoch, epoch.next(), Slot(0))).unwrap();
     let founder = founder_after_a_pause(&server, raise).await;
-    assert_eq!(founder.node.vault.open_floors(vault::Certainty::OpenSource), 0, "raising opens it");
+    assert_eq!(founder.node.vault.count_open_floors(vault::Certainty::OpenSource), 0, "raising opens it");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -221,7 +221,7 @@ async fn the_floor_after_a_pause_reaches_shares_that_a_failed_write_has_stopped(
         .raise_to_present()
         .unwrap();
     vault.recover().unwrap();
-    assert!(!vault.has_share_below(epoch).unwrap());
+    assert!(!vault.has_target_below(epoch).unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -149,7 +149,7 @@ async fn an_open_source_floor_holds_for_the_successor_and_a_closed_one_costs_it_
     assert!(first.take_over_sharing(&server, true).await.unwrap());
     assert!(second.take_over(&server).await.unwrap());
     assert!(vote(&second.vault, (3, 21), 1).is_err(), "it would surround a vote made in the pause");
-    block_in_place(|| second.vault.settle(None, Some(Epoch(3)))).unwrap();
+    block_in_place(|| second.vault.complete_floors(None, Some(Epoch(3)))).unwrap();
     vote(&second.vault, (3, 21), 1).unwrap();
 
     let third = server.node(folder());

@@ -51,7 +51,7 @@ async fn nothing_is_signed_over_an_etcd_that_has_lost_data() {
     assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Lost)));
     dissolve(&group, &db(&folder), true).await.unwrap();
     assert!(matches!(found(&group, &db(&folder)).await, Err(StandbyError::Incomplete)));
-    assert!(alone(&folder).is_provisional().unwrap());
+    assert!(alone(&folder).may_have_run_elsewhere().unwrap());
 }
 
 #[tokio::test(flavor = "multi_thread")]

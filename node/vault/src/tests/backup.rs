@@ -15,7 +15,7 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
     let old = armed(there.path(), 1);
     old.begin_consensus(&[(CommitteeId([1; 32]), RunnerRole::Committee)], Slot(352)).unwrap();
     old.put_exit(PendingExit { validator: signer(1).validator, slot: Slot(400) }).unwrap();
-    assert!(!old.is_provisional().unwrap());
+    assert!(!old.may_have_run_elsewhere().unwrap());
     let backup = HistoryBackup::of(old.history()).unwrap();
     assert!(signs(&old, 19, 20));
 
@@ -29,10 +29,10 @@ fn a_restored_share_signs_nothing_that_the_old_machine_may_have_signed() {
     drop(new);
     let new = open(here.path());
     new.arm(vec![share(1)], floor(29, 30), Arming::Resume).unwrap();
-    assert!(new.is_provisional().unwrap());
+    assert!(new.may_have_run_elsewhere().unwrap());
     new.raise_all(floor(29, 30)).unwrap();
     new.confirm_restore().unwrap();
-    assert!(!signs(&new, 29, 30) && signs(&new, 30, 31) && !new.is_provisional().unwrap());
+    assert!(!signs(&new, 29, 30) && signs(&new, 30, 31) && !new.may_have_run_elsewhere().unwrap());
 }
 
 #[test]
@@ -40,10 +40,10 @@ fn an_older_backup_is_recognised_and_lowers_no_watermark() {
     let (folder, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let vault = armed(folder.path(), 2);
     let backup = HistoryBackup::of(vault.history()).unwrap();
-    assert_eq!(backup.shares_ahead(vault.history()).unwrap(), 0);
+    assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 0);
     assert!(signs(&vault, 19, 20));
     vault.arm(vec![share(3)], floor(0, 1), Arming::Anew).unwrap();
-    assert_eq!(backup.shares_ahead(vault.history()).unwrap(), 2);
+    assert_eq!(backup.count_newer_shares(vault.history()).unwrap(), 2);
     backup.restore(vault.history()).unwrap();
     assert!(!signs(&vault, 18, 19));
 

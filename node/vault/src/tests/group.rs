@@ -131,7 +131,10 @@ fn a_source_floor_that_the_last_machine_had_open_holds_at_the_next() {
     vault.inherit_open_floors(&rows).unwrap();
 
     assert_eq!(are_armed(&vault, [1, 2, 3]), [false, true, true], "a restart gives share 1 a new floor");
-    assert_eq!([Certainty::OpenSource, Certainty::OpenTime].map(|kind| vault.open_floors(kind)), [1, 1]);
+    assert_eq!(
+        [Certainty::OpenSource, Certainty::OpenTime].map(|kind| vault.count_open_floors(kind)),
+        [1, 1]
+    );
     assert!(!grants(&vault, attestation(1, 118, 121, 1)) && grants(&vault, attestation(1, 119, 121, 1)));
 }
 
@@ -152,7 +155,7 @@ fn a_stopped_node_keeps_armed_only_the_shares_that_have_the_floors_of_its_group(
 fn only_a_share_that_is_armed_or_has_an_open_floor_is_below_an_epoch() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    let below = || [9, 10, 11].map(|target| vault.has_share_below(Epoch(target)).unwrap());
+    let below = || [9, 10, 11].map(|target| vault.has_target_below(Epoch(target)).unwrap());
     assert_eq!(below(), [false, false, true]);
     vault.disarm(&[signer(1)]).unwrap();
     assert_eq!(below(), [false; 3]);

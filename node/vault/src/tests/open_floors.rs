@@ -24,13 +24,13 @@ fn the_plain_rule_holds_until_the_justified_epoch_is_told() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
-    vault.settle(None, None).unwrap();
+    vault.complete_floors(None, None).unwrap();
     assert!(!permits(&vault, 118, 121));
     assert_eq!(vault.watermarks(&[signer(1).share]).unwrap()[0].unwrap().source, Epoch(119));
     assert_eq!(stored_source(&vault), Epoch(0));
 
-    vault.settle(None, Some(Epoch(10))).unwrap();
-    assert_eq!((stored_source(&vault), vault.open_floors(Certainty::OpenSource)), (Epoch(10), 0));
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
+    assert_eq!((stored_source(&vault), vault.count_open_floors(Certainty::OpenSource)), (Epoch(10), 0));
     assert!(!permits(&vault, 9, 121) && !permits(&vault, 10, 120));
     assert!(permits(&vault, 10, 121));
     assert!(vault.are_armed(&[signer(1).share]).unwrap());
@@ -42,7 +42,7 @@ fn an_attestation_under_the_plain_rule_closes_the_floor() {
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
     assert!(permits(&vault, 120, 121));
-    vault.settle(None, None).unwrap();
+    vault.complete_floors(None, None).unwrap();
     assert!(vault.are_armed(&[signer(1).share]).unwrap());
     assert!(!permits(&vault, 10, 122));
 }
@@ -73,7 +73,7 @@ fn what_a_share_has_signed_outlasts_an_open_floor() {
     let vault = super::armed(folder.path(), 1);
     assert!(permits(&vault, 50, 51));
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
-    vault.settle(None, Some(Epoch(10))).unwrap();
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!permits(&vault, 10, 121));
 }
 
@@ -84,7 +84,7 @@ fn a_takeover_raises_an_open_floor() {
     vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
     vault.raise_all(Floor::now(Epoch(122), Slot(122 * 32), None)).unwrap();
     assert!(!permits(&vault, 120, 123));
-    vault.settle(None, Some(Epoch(10))).unwrap();
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!permits(&vault, 10, 122) && permits(&vault, 10, 123));
 }
 
@@ -94,8 +94,8 @@ fn a_share_that_waits_for_the_time_signs_nothing_and_its_wait_survives_a_restart
     let waiting = Floor::waiting(&chain(7).network, Some(Epoch(120)));
     let vault = open(folder.path());
     vault.arm(vec![share(1)], waiting, Arming::Anew).unwrap();
-    vault.settle(None, Some(Epoch(10))).unwrap();
-    assert_eq!((vault.ready(), vault.open_floors(Certainty::OpenTime)), (0, 1));
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
+    assert_eq!((vault.ready(), vault.count_open_floors(Certainty::OpenTime)), (0, 1));
     assert!(!permits(&vault, 10, 200));
     assert_eq!(vault.sign_sync_messages(LATE, Root::ZERO, &[signer(1)]), [Err(Refused::NotArmed)]);
     drop(vault);
@@ -112,10 +112,10 @@ fn a_share_that_waited_gets_the_floor_of_the_moment_when_the_wait_ends() {
     let folder = tempfile::tempdir().unwrap();
     let vault = open(folder.path());
     vault.arm(vec![share(1)], Floor::waiting(&chain(7).network, Some(Epoch(120))), Arming::Anew).unwrap();
-    vault.settle(Some((Epoch(130), Slot(130 * 32))), None).unwrap();
+    vault.complete_floors(Some((Epoch(130), Slot(130 * 32))), None).unwrap();
     assert_eq!(vault.ready(), 1);
     assert!(!permits(&vault, 128, 131), "the source is still open");
-    vault.settle(None, Some(Epoch(10))).unwrap();
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!permits(&vault, 10, 130) && permits(&vault, 10, 131));
 }
 
@@ -125,7 +125,7 @@ fn a_share_that_was_disarmed_is_not_armed_by_a_late_answer() {
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
     vault.disarm(&[signer(1)]).unwrap();
-    vault.settle(None, Some(Epoch(10))).unwrap();
+    vault.complete_floors(None, Some(Epoch(10))).unwrap();
     assert!(!vault.are_armed(&[signer(1).share]).unwrap());
 }
 
@@ -135,7 +135,7 @@ fn a_takeover_without_the_justified_epoch_surrounds_no_attestation_made_elsewher
     let vault = super::armed(folder.path(), 1);
     vault.raise_all(unknown()).unwrap();
     assert!(!permits(&vault, 10, 121));
-    vault.settle(None, Some(Epoch(118))).unwrap();
+    vault.complete_floors(None, Some(Epoch(118))).unwrap();
     assert!(!permits(&vault, 10, 121) && permits(&vault, 118, 121));
 }
 
@@ -180,7 +180,7 @@ fn a_restart_in_the_epoch_of_a_move_settles_on_the_floor_of_the_move() {
     open(folder.path()).arm(vec![share(1)], moved, Arming::Anew).unwrap();
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Resume).unwrap();
-    vault.settle(None, Some(Epoch(120))).unwrap();
+    vault.complete_floors(None, Some(Epoch(120))).unwrap();
     assert!(!permits(&vault, 119, 122) && permits(&vault, 120, 122));
 }
 
@@ -198,6 +198,6 @@ fn arming_at_a_known_floor_closes_the_open_one() {
     let vault = open(folder.path());
     vault.arm(vec![share(1)], unknown(), Arming::Anew).unwrap();
     vault.arm(vec![share(1)], super::floor(10, 120), Arming::Anew).unwrap();
-    assert_eq!(vault.open_floors(Certainty::OpenSource), 0);
+    assert_eq!(vault.count_open_floors(Certainty::OpenSource), 0);
     assert!(permits(&vault, 10, 121));
 }

@@ -163,7 +163,7 @@ fn a_source_may_be_the_target() {
 fn the_last_target_is_that_of_an_attestation_and_never_a_floor() {
     let folder = tempfile::tempdir().unwrap();
     let vault = armed(folder.path(), 1);
-    assert_eq!(vault.last_target(&signer(1).share).unwrap(), None);
+    assert_eq!(vault.last_attested_epoch(&signer(1).share).unwrap(), None);
     assert!(
         vault
             .permit_attestations(LATE, &[attestation(1, 9, 11, 1), attestation(1, 9, 12, 1)])
@@ -171,5 +171,5 @@ fn the_last_target_is_that_of_an_attestation_and_never_a_floor() {
             .all(Result::is_ok)
     );
     vault.raise_all(super::floor(19, 20)).unwrap();
-    assert_eq!(vault.last_target(&signer(1).share).unwrap(), Some(Epoch(12)));
+    assert_eq!(vault.last_attested_epoch(&signer(1).share).unwrap(), Some(Epoch(12)));
 }

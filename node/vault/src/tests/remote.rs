@@ -107,9 +107,9 @@ fn a_signed_message_raises_its_own_watermarks_and_lowers_none() {
         |source, target, slot| Watermarks { source: Epoch(source), target: Epoch(target), slot: Slot(slot) };
     let block = |slot| Message::Block(BeaconBlockHeader { slot: Slot(slot), ..permits::block(0, 1).header });
     let before = watermarks(9, 10, 320);
-    assert_eq!(Message::Attestation(data(10, 12, 1)).raise(before), watermarks(10, 12, 320));
-    assert_eq!(block(321).raise(before), watermarks(9, 10, 321));
+    assert_eq!(Message::Attestation(data(10, 12, 1)).watermarks_after(before), watermarks(10, 12, 320));
+    assert_eq!(block(321).watermarks_after(before), watermarks(9, 10, 321));
     for message in [Message::Attestation(data(3, 4, 1)), block(5), Message::Sync(LATE, Root::ZERO)] {
-        assert_eq!(message.raise(before), before);
+        assert_eq!(message.watermarks_after(before), before);
     }
 }

@@ -232,7 +232,7 @@ impl Restored {
         };
         let db = HistoryDb::open(folder).map_err(databases::unopened)?;
         databases::note_migration(db.was_migrated(), DatabaseFile::History, folder, out);
-        let ahead = saved.shares_ahead(&db)?;
+        let ahead = saved.count_newer_shares(&db)?;
         if ahead > 0 {
             return Err(decide(format!(
                 "the backup is older than {shown}, which has newer records for {}: no data was restored. Start the node with \

@@ -73,7 +73,7 @@ impl Signer {
     ) -> Self {
         let (directory, waits) = (Arc::default(), CallTimer::default());
         let (handovers, times) = (freshness.handovers(), SigningTimes::default());
-        vault.time_with(Arc::new(times.clone()));
+        vault.set_stopwatch(Arc::new(times.clone()));
         Self { vault, clock, watch, freshness, handovers, beacon: None, directory, pool: None, waits, times }
     }
 
@@ -131,7 +131,7 @@ impl Signer {
     /// Returns `true` unless the validator has moved here and its former operators could still sign on
     /// another branch. `source` is the source epoch of an attestation, and `None` for a block.
     fn is_handed_over(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
-        let last_target = |share: &PublicKeyBytes| self.vault.last_target(share).ok().flatten();
+        let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
     }
 
@@ -142,13 +142,13 @@ impl Signer {
 
     /// Returns how many shares cannot sign until the local clock is confirmed.
     pub(crate) fn shares_awaiting_clock(&self) -> usize {
-        self.vault.open_floors(Certainty::OpenTime)
+        self.vault.count_open_floors(Certainty::OpenTime)
     }
 
     /// Returns how many shares use a provisional source floor until a beacon node reports the justified
     /// epoch.
     pub(crate) fn shares_awaiting_source(&self) -> usize {
-        self.vault.open_floors(Certainty::OpenSource)
+        self.vault.count_open_floors(Certainty::OpenSource)
     }
 
     /// Returns how many validators that moved here from other operators must still wait before they sign.
