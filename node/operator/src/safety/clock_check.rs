@@ -110,7 +110,7 @@ impl TimeEvidence {
 /// Returns the current slot by our clock (`now`, in Unix milliseconds). If our clock is certainly behind the
 /// beacon nodes' clocks, returns the latest slot that theirs may show.
 pub(crate) fn slot_by_clocks(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Slot {
-    let dates = ClockState::default().after(&evidence.clocks);
+    let dates = ClockState::default().next_state(&evidence.clocks);
     let behind = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead < 0);
     let behind = behind.map_or(0, |ahead| ahead.unsigned_abs().saturating_add(dates.error_millis));
     rules.slot_at(now.saturating_add(behind)).unwrap_or(Slot(0))
@@ -148,7 +148,7 @@ impl SigningHorizon {
     /// to its next slot. The watermark floor after a restore from backup covers no more than that.
     pub(crate) fn at(rules: &ChainRules, now: u64, evidence: &TimeEvidence) -> Self {
         let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-        let dates = ClockState::default().after(&evidence.clocks);
+        let dates = ClockState::default().next_state(&evidence.clocks);
         let ahead = dates.ahead_millis.filter(|ahead| dates.is_off && *ahead > 0);
         let ahead = ahead.map_or(0, |ahead| ahead.unsigned_abs().saturating_sub(dates.error_millis));
         // The newest block is a lower bound of the time, in case the beacon nodes' clocks are the wrong ones.
@@ -183,7 +183,7 @@ pub(crate) fn current_slot(
 ) -> Result<Slot, ClockDoubt> {
     let head = evidence.newest_block.ok_or(ClockDoubt::NoHeadBlock)?;
     let slot_at = |millis| rules.slot_at(millis).unwrap_or(Slot(0));
-    let dates = ClockState::default().after(&evidence.clocks);
+    let dates = ClockState::default().next_state(&evidence.clocks);
     let is_off = dates.is_beyond(Duration::from_millis(rules.network.slot_millis()));
     let ahead_millis = dates.ahead_millis.filter(|_| is_off).unwrap_or(0);
     // A block in this or the previous slot confirms our clock, whatever `Date` header a proxy sends.

@@ -48,7 +48,7 @@ pub(crate) enum AlarmChange {
 impl ClockState {
     /// Returns the next state, given each beacon node's latest clock offset.
     #[must_use]
-    pub fn after(self, nodes: &[ClockOffset]) -> Self {
+    pub fn next_state(self, nodes: &[ClockOffset]) -> Self {
         let Some(offset) = median(nodes) else { return Self { ahead_millis: None, error_millis: 0, ..self } };
         let (ahead, alarm) = (offset.ahead_micros.unsigned_abs(), micros(ALARM_OFFSET));
         let certain = ahead.saturating_sub(offset.error_micros);
@@ -147,7 +147,7 @@ mod tests {
             (-200, 20, true),
             (0, 200, false),
         ] {
-            state = state.after(&[offset(ahead, error)]);
+            state = state.next_state(&[offset(ahead, error)]);
             assert_eq!((state.ahead_millis, state.is_off), (Some(ahead), is_off), "{ahead}");
             assert_eq!(state.problem().is_some(), is_off);
         }
@@ -155,14 +155,15 @@ mod tests {
 
     #[test]
     fn the_problem_says_which_way_and_what_to_do() {
-        let text = |ahead| ClockState::default().after(&[offset(ahead, 12)]).problem().unwrap().to_string();
+        let text =
+            |ahead| ClockState::default().next_state(&[offset(ahead, 12)]).problem().unwrap().to_string();
         assert!(text(-200).contains("200 ms behind") && text(-200).contains("12 ms"), "{}", text(-200));
         assert!(text(2_000).contains("2000 ms ahead of") && text(2_000).contains("chrony"));
     }
 
     #[test]
     fn a_small_offset_is_an_alarm_and_a_big_one_stands_in_the_way() {
-        let state = |ahead, error| ClockState::default().after(&[offset(ahead, error)]);
+        let state = |ahead, error| ClockState::default().next_state(&[offset(ahead, error)]);
         assert!(state(-400, 5).problem().is_some() && !state(-400, 5).exceeds_gossip_disparity());
         assert!(state(-501, 5).exceeds_gossip_disparity());
         assert!(!state(600, 550).exceeds_gossip_disparity(), "it is not certain that it is off at all");
@@ -173,7 +174,7 @@ mod tests {
     fn one_node_with_a_bad_clock_is_outvoted() {
         let ahead = |nodes: &[i64]| {
             let nodes: Vec<_> = nodes.iter().map(|ahead| offset(*ahead, 5)).collect();
-            let state = ClockState::default().after(&nodes);
+            let state = ClockState::default().next_state(&nodes);
             (state.ahead_millis, state.is_off)
         };
         assert_eq!(ahead(&[3, 5_000]), (Some(3), false));
@@ -186,10 +187,10 @@ mod tests {
 
     #[test]
     fn without_witnesses_nothing_is_known_and_an_alarm_stays() {
-        let off = ClockState::default().after(&[offset(500, 5)]);
-        let blind = off.after(&[]);
+        let off = ClockState::default().next_state(&[offset(500, 5)]);
+        let blind = off.next_state(&[]);
         assert_eq!((blind.ahead_millis, blind.is_off, blind.problem()), (None, true, None));
-        assert_eq!(ClockState::default().after(&[]), ClockState::default());
+        assert_eq!(ClockState::default().next_state(&[]), ClockState::default());
     }
 
     #[test]

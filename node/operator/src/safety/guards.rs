@@ -199,7 +199,7 @@ impl Monitors {
     fn check_clock(&self) {
         let offsets: Vec<_> = self.beacon.status().nodes.iter().filter_map(|node| node.clock).collect();
         let before = self.guards.clock();
-        let state = before.after(&offsets);
+        let state = before.next_state(&offsets);
         self.guards.clock.store(Arc::new(state));
         match before.alarm_change(state) {
             Some(AlarmChange::Raised) => {

@@ -13,7 +13,7 @@ use super::*;
 use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
 use crate::pool::Priority;
-use crate::safety::doppelganger::Tick;
+use crate::safety::doppelganger::EpochTick;
 use crate::schedule::ranking::{Ranking, preferred};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
@@ -322,7 +322,10 @@ async fn a_newcomer_in_the_doppelganger_check_is_a_note_while_others_sign() {
         assert_eq!(joined.rank(), rank);
         for (cleared, is_note) in [(None, false), (Some(8), false), (Some(7), true)] {
             let watch = DoppelgangerWatch::new(true);
-            watch.tick(Tick { epoch: Epoch(100), is_last_slot: false }, &[7, 8].map(ValidatorIndex).into());
+            watch.tick(
+                EpochTick { epoch: Epoch(100), is_last_slot: false },
+                &[7, 8].map(ValidatorIndex).into(),
+            );
             cleared.into_iter().for_each(|index| watch.clear_by_quorum(ValidatorIndex(index)));
             let status = Overview { guards: Arc::new(Guards::new(watch)), ..joined.overview() }.status();
             let report = health::judge(status.reasons(3), health::Role::Operator);

@@ -8,11 +8,11 @@ use types::{SignatureBytes, TreeHash, signing};
 
 use super::promise::run;
 use super::*;
-use crate::safety::doppelganger::Tick;
+use crate::safety::doppelganger::EpochTick;
 
 pub(super) fn watching() -> DoppelgangerWatch {
     let watch = DoppelgangerWatch::new(true);
-    let tick = Tick { epoch: Epoch(100), is_last_slot: false };
+    let tick = EpochTick { epoch: Epoch(100), is_last_slot: false };
     assert!(watch.tick(tick, &[VALIDATOR].into()).is_some());
     watch
 }

@@ -28,9 +28,9 @@ fn head(slot: u64) -> TimeEvidence {
 
 #[test]
 fn an_offset_exactly_at_a_bound_is_within_it() {
-    let state = |ahead, error| ClockState::default().after(&offset(ahead, error));
+    let state = |ahead, error| ClockState::default().next_state(&offset(ahead, error));
     assert_eq!([105, 106].map(|ahead| state(ahead, 5).is_off), [false, true]);
-    assert_eq!([50, 51].map(|ahead| state(200, 5).after(&offset(ahead, 5)).is_off), [false, true]);
+    assert_eq!([50, 51].map(|ahead| state(200, 5).next_state(&offset(ahead, 5)).is_off), [false, true]);
     assert_eq!([20, 21].map(|ahead| state(ahead, 20).send_delay_millis()), [0, 21]);
     assert_eq!([305, 306].map(|ahead| state(ahead, 5).is_beyond(Duration::from_millis(300))), [false, true]);
     assert_eq!([500, 501].map(|ahead| state(ahead, 5).exceeds_gossip_disparity()), [false, true]);
@@ -38,7 +38,7 @@ fn an_offset_exactly_at_a_bound_is_within_it() {
 
 #[test]
 fn an_offset_that_is_no_longer_known_has_no_error() {
-    assert_eq!(ClockState::default().after(&offset(10, 5)).after(&[]), ClockState::default());
+    assert_eq!(ClockState::default().next_state(&offset(10, 5)).next_state(&[]), ClockState::default());
 }
 
 #[test]
