@@ -158,11 +158,7 @@ impl Consensus {
     }
 
     /// Returns `true` if QBFT would accept this proposal if we joined the instance now. Changes no state.
-    pub(crate) fn would_accept_proposal(
-        &self,
-        proposal: &SignedSsvMessage,
-        check: Arc<dyn ValueCheck>,
-    ) -> bool {
+    pub(crate) fn would_accept(&self, proposal: &SignedSsvMessage, check: Arc<dyn ValueCheck>) -> bool {
         let mut trial = self.controller.clone();
         let begun = trial.step(qbft::Input::Join { height: self.slot, check });
         begun.refusal.is_none() && trial.step(qbft::Input::Message(proposal.clone())).refusal.is_none()

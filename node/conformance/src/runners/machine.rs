@@ -45,7 +45,7 @@ impl RunnerUnderTest {
             Duty::Committee(duty) => {
                 let setup = env.committee_setup(duty.slot);
                 let made = match past.controller {
-                    Some(earlier) => CommitteeRunner::with_controller(earlier, setup, duty.clone()),
+                    Some(earlier) => CommitteeRunner::new_reusing(earlier, setup, duty.clone()),
                     None => CommitteeRunner::new(setup, duty.clone()),
                 };
                 made.map(|runner| Machine::Committee(Box::new(runner)))

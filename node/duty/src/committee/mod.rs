@@ -20,7 +20,7 @@
 //! * Messages that arrive too early are buffered (see [`crate::waiting`]).
 //! * An invalid partial signature is dropped and reported, and the next valid one completes the quorum.
 //! * Each validator duty ends with exactly one [`Outcome`](crate::Outcome).
-//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::with_controller`]). A slot that the
+//! * A runner may be given the QBFT controller of earlier slots ([`CommitteeRunner::new_reusing`]). A slot that the
 //!   controller has already reached is refused with `DutyAlreadyPassed`.
 //!
 //! Sources: ssv-spec `ssv/committee.go`, `ssv/committee_runner.go`, `ssv/runner.go`,
@@ -116,7 +116,7 @@ impl CommitteeRunner {
     /// errors of [`CommitteeDuty::validate`].
     pub fn new(setup: Setup, duty: CommitteeDuty) -> Result<Self, Refusal> {
         let earlier = Controller::new(setup.common.qbft_config(), setup.message_id());
-        Self::with_controller(earlier, setup, duty)
+        Self::new_reusing(earlier, setup, duty)
     }
 
     /// Creates a runner that reuses the QBFT controller of the committee's earlier slots. The duty cannot
@@ -124,11 +124,7 @@ impl CommitteeRunner {
     ///
     /// # Errors
     /// The same as for [`CommitteeRunner::new`].
-    pub fn with_controller(
-        earlier: Controller,
-        setup: Setup,
-        mut duty: CommitteeDuty,
-    ) -> Result<Self, Refusal> {
+    pub fn new_reusing(earlier: Controller, setup: Setup, mut duty: CommitteeDuty) -> Result<Self, Refusal> {
         setup.common.retain_known_validators(&mut duty.validator_duties)?;
         duty.validate(setup.common.fork)?;
         let pending =
@@ -167,7 +163,7 @@ impl CommitteeRunner {
         self.consensus.controller()
     }
 
-    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::with_controller`] for a later
+    /// Consumes the runner and returns its QBFT controller, to pass to [`CommitteeRunner::new_reusing`] for a later
     /// slot.
     #[cfg(feature = "restore")]
     #[must_use]

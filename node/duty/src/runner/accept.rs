@@ -114,7 +114,7 @@ impl Runner {
         }
         match message.kind() {
             QbftMessageType::Proposal => {
-                self.consensus.would_accept_proposal(message.signed(), self.setup.value_check(&self.plan))
+                self.consensus.would_accept(message.signed(), self.setup.value_check(&self.plan))
             }
             QbftMessageType::RoundChange => {
                 self.round_change_senders.insert(signer);

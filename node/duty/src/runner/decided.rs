@@ -44,8 +44,8 @@ pub(super) fn read_decision(plan: &Plan, setup: &RunnerSetup, bytes: &[u8]) -> R
             PresetName::Minimal => read_contributions::<Minimal>(duty, setup, bytes),
         },
         Plan::AggregatorCommittee(duty) => match setup.preset {
-            PresetName::Mainnet => read_aggregator_committee::<Mainnet>(duty.slot, setup, bytes),
-            PresetName::Minimal => read_aggregator_committee::<Minimal>(duty.slot, setup, bytes),
+            PresetName::Mainnet => read_aggregators::<Mainnet>(duty.slot, setup, bytes),
+            PresetName::Minimal => read_aggregators::<Minimal>(duty.slot, setup, bytes),
         },
         Plan::Registration(..) | Plan::Exit(..) => Err(Refusal::WrongPhase),
     }
@@ -128,11 +128,7 @@ fn contribution_object<P: Preset>(
 /// Decodes aggregator committee data into objects to sign, aggregates before contributions, for every
 /// validator whose keys we have, even one that is not in our duty. Of conflicting objects for one validator,
 /// the first is kept.
-fn read_aggregator_committee<P: Preset>(
-    slot: Slot,
-    setup: &RunnerSetup,
-    bytes: &[u8],
-) -> Result<Decision, Refusal> {
+fn read_aggregators<P: Preset>(slot: Slot, setup: &RunnerSetup, bytes: &[u8]) -> Result<Decision, Refusal> {
     let data =
         AggregatorCommitteeConsensusData::<P>::from_ssz_bytes(bytes).map_err(|_| Refusal::Undecodable)?;
     let mut items = Vec::new();

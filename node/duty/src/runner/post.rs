@@ -125,7 +125,7 @@ impl Runner {
     /// If any signature failed verification, [`RefusalCode::PostConsensusQuorumWithInvalidSignatures`] in an
     /// aggregator committee duty and [`RefusalCode::ReconstructSignature`] otherwise. The rest are still
     /// submitted.
-    pub(super) fn on_post_consensus_recombined(
+    pub(super) fn on_post_recombined(
         &mut self,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,

@@ -67,7 +67,7 @@ impl Runner {
     ///
     /// # Errors
     /// [`RefusalCode::ReconstructSignature`] if any signature failed verification. The others are still used.
-    pub(super) fn on_pre_consensus_recombined(
+    pub(super) fn on_pre_recombined(
         &mut self,
         results: Vec<Recombined>,
         out: &mut Vec<Effect>,
@@ -96,13 +96,11 @@ impl Runner {
                     out.push(Effect::Fetch(Fetch::Block { slot, randao_reveal }));
                 }
             }
-            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => {
-                self.select_aggregators_and_fetch(fresh, out)
-            }
+            Plan::Aggregation(_) | Plan::AggregatorCommittee(_) => self.fetch_for_aggregators(fresh, out),
             Plan::Contribution(_) => {
                 let all = self.pre_expected.distinct_ids();
                 if all.iter().all(|id| self.proofs.contains_key(id)) {
-                    self.select_aggregators_and_fetch(&all, out);
+                    self.fetch_for_aggregators(&all, out);
                 }
             }
         }
@@ -129,7 +127,7 @@ impl Runner {
     /// aggregator committee duty orders them by signing root and then validator, and a single-validator duty
     /// keeps its own order. An aggregator committee duty fetches again, for all validators, if a later proof
     /// changes the selection; one invalid partial signature is enough to delay a proof.
-    fn select_aggregators_and_fetch(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
+    fn fetch_for_aggregators(&mut self, fresh: &BTreeSet<SignatureId>, out: &mut Vec<Effect>) {
         let asks_once = self.fetching && !self.is_aggregator_committee();
         if asks_once || self.consensus.is_started() || self.consensus.is_decided() {
             return;

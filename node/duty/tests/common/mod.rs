@@ -318,7 +318,7 @@ impl Sim {
     pub fn after(&self, place: usize, earlier: Controller, slot: Slot) -> CommitteeRunner {
         let mut duty = CommitteeDuty { slot, ..self.duty.clone() };
         duty.validator_duties.iter_mut().for_each(|entry| entry.slot = slot);
-        CommitteeRunner::with_controller(earlier, self.setups[place].clone(), duty).unwrap()
+        CommitteeRunner::new_reusing(earlier, self.setups[place].clone(), duty).unwrap()
     }
 
     /// Replaces a node's runner by one with the same progress.
