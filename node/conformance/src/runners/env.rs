@@ -7,8 +7,8 @@ use std::sync::Arc;
 use anyhow::Result;
 use crypto::bls::sign;
 use duty::runner::{
-    Claim, Domains, Plan, ProposalForm, RunnerSetup, Selection, ShareRequest, ShareTask, Subject,
-    ValueCheckContext,
+    Domains, Plan, ProposalForm, RunnerSetup, Selection, SelectionInput, SelectionScope, ShareRequest,
+    ShareTask, ValueCheckContext,
 };
 use duty::{CommonSetup, Setup, SignRequest, Signed, SigningObject, SigningTask, Withheld};
 use qbft::Committee;
@@ -34,10 +34,10 @@ pub(super) struct Aggregators {
 }
 
 impl Selection for Aggregators {
-    fn selects(&self, claim: &Claim) -> bool {
+    fn selects(&self, claim: &SelectionInput) -> bool {
         match claim.subject {
-            Subject::Committee(index) => self.committees.get(&index.get()).copied().unwrap_or(true),
-            Subject::Subcommittee(_) => {
+            SelectionScope::Committee(index) => self.committees.get(&index.get()).copied().unwrap_or(true),
+            SelectionScope::Subcommittee(_) => {
                 self.proofs.as_ref().is_none_or(|proofs| proofs.get(&claim.proof) == Some(&true))
             }
         }

@@ -8,7 +8,7 @@ use types::{Mainnet, Minimal, OperatorId, PartialSignatureMessages, PresetName, 
 use super::object::ShareObject;
 use super::own_block::OwnBlock;
 use super::request::{Fetch, Fetched, SignedShareObject, Submission};
-use super::selection::{Claim, Subject, attestation_modulo, subcommittee_of, sync_modulo};
+use super::selection::{SelectionInput, SelectionScope, attestation_modulo, subcommittee_of, sync_modulo};
 use super::setup::Plan;
 use super::value::{self, SelectedAggregator};
 use super::{Runner, duty_key};
@@ -174,7 +174,8 @@ impl Runner {
             return Vec::new();
         };
         let validator = id.validator;
-        let selects = |subject, modulo| self.setup.selection.selects(&Claim { subject, proof, modulo });
+        let selects =
+            |subject, modulo| self.setup.selection.selects(&SelectionInput { subject, proof, modulo });
         let mut selected = Vec::new();
         let is_meant = |duty: &&ValidatorDuty| {
             duty.validator_index == validator && task.object.selection_role() == Some(duty.role)
@@ -182,14 +183,14 @@ impl Runner {
         for duty in self.plan.entries().iter().filter(is_meant) {
             if let ShareObject::SyncSelection(data) = &task.object {
                 let subcommittee = data.subcommittee_index;
-                if selects(Subject::Subcommittee(subcommittee), sync_modulo(self.setup.preset)) {
+                if selects(SelectionScope::Subcommittee(subcommittee), sync_modulo(self.setup.preset)) {
                     let one = SelectedAggregator::Contributor { validator, subcommittee, proof };
                     selected
                         .extend(std::iter::repeat_n(one, self.positions_in_subcommittee(duty, subcommittee)));
                 }
             } else {
                 let committee = duty.committee_index;
-                if selects(Subject::Committee(committee), attestation_modulo(duty)) {
+                if selects(SelectionScope::Committee(committee), attestation_modulo(duty)) {
                     selected.push(SelectedAggregator::Aggregator { validator, committee, proof });
                 }
             }

@@ -8,7 +8,7 @@ use types::{CommitteeIndex, PresetName, SignatureBytes, ValidatorDuty};
 
 /// The beacon committee or sync subcommittee for which a validator may be selected as aggregator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Subject {
+pub enum SelectionScope {
     /// Attestations of a beacon committee.
     Committee(CommitteeIndex),
     /// Sync committee messages of a subcommittee.
@@ -17,9 +17,9 @@ pub enum Subject {
 
 /// The inputs for deciding whether a validator is an aggregator: its selection proof and the modulo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Claim {
+pub struct SelectionInput {
     /// The beacon committee or sync subcommittee to aggregate for.
-    pub subject: Subject,
+    pub subject: SelectionScope,
     /// The selection proof: the validator's signature over the slot, or over the slot and subcommittee.
     pub proof: SignatureBytes,
     /// On average, one in `modulo` validators is selected.
@@ -29,7 +29,7 @@ pub struct Claim {
 /// Decides whether a selection proof makes its validator an aggregator. Tests substitute their own rule.
 pub trait Selection: Send + Sync {
     /// Returns `true` if the validator is an aggregator.
-    fn selects(&self, claim: &Claim) -> bool;
+    fn selects(&self, claim: &SelectionInput) -> bool;
 }
 
 impl fmt::Debug for dyn Selection {
@@ -41,10 +41,10 @@ impl fmt::Debug for dyn Selection {
 /// The beacon chain's `is_aggregator` rule: the first eight bytes of the selection proof's SHA-256, read as a
 /// little-endian integer, are divisible by the modulo.
 #[derive(Debug, Clone, Copy)]
-pub struct ByProof;
+pub struct SpecSelection;
 
-impl Selection for ByProof {
-    fn selects(&self, claim: &Claim) -> bool {
+impl Selection for SpecSelection {
+    fn selects(&self, claim: &SelectionInput) -> bool {
         let digest: [u8; 32] = Sha256::digest(claim.proof).into();
         let [a, b, c, d, e, f, g, h, ..] = digest;
         u64::from_le_bytes([a, b, c, d, e, f, g, h]).checked_rem(claim.modulo) == Some(0)
@@ -78,14 +78,17 @@ mod tests {
     fn one_in_so_many() {
         assert_eq!(sync_modulo(PresetName::Mainnet), 8);
         assert_eq!(sync_modulo(PresetName::Minimal), 1);
-        let claim =
-            |n, modulo| Claim { subject: Subject::Subcommittee(0), proof: SignatureBytes([n; 96]), modulo };
-        let selected = |modulo| (0..200).filter(|n| ByProof.selects(&claim(*n, modulo))).count();
+        let claim = |n, modulo| SelectionInput {
+            subject: SelectionScope::Subcommittee(0),
+            proof: SignatureBytes([n; 96]),
+            modulo,
+        };
+        let selected = |modulo| (0..200).filter(|n| SpecSelection.selects(&claim(*n, modulo))).count();
         assert_eq!(selected(1), 200);
         assert!((10..50).contains(&selected(8)));
         // SHA-256 of 96 zero bytes begins 2ea9ab9198d1638007400cd2.
-        assert!(ByProof.selects(&claim(0, 0x8063_d198_91ab_a92e)));
-        assert!(!ByProof.selects(&claim(0, 0)));
+        assert!(SpecSelection.selects(&claim(0, 0x8063_d198_91ab_a92e)));
+        assert!(!SpecSelection.selects(&claim(0, 0)));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use duty::runner::{
-    ByProof, Domains, Plan as RunnerPlan, PreviousDuty, ProposalForm, RunnerSetup, ShareObject,
+    Domains, Plan as RunnerPlan, PreviousDuty, ProposalForm, RunnerSetup, ShareObject, SpecSelection,
     ValueCheckContext,
 };
 use duty::sign_only::{self, SignOnly};
@@ -222,7 +222,7 @@ impl RunnerFactory<'_> {
             preset: network.preset,
             beacon_fork: self.rules.beacon.fork_at(epoch),
             proposal_form: ProposalForm::Blinded,
-            selection: Arc::new(ByProof),
+            selection: Arc::new(SpecSelection),
             facts: ValueCheckContext { current_epoch: network.epoch_of(self.slot), highest_block },
         }
     }
