@@ -263,7 +263,7 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
         if clock.now().is_some() && identity.own_slots().is_none() {
             let presence =
                 if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
-            identity.duplicate_detector().set_search_stage(presence);
+            identity.duplicate_detector().set_stage(presence);
         }
     }
     Ok((spoken, used))
@@ -393,7 +393,7 @@ impl Overview {
     /// Returns the task that measures how long work waits for the processor.
     pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
         let slot_millis = self.clock.slot_millis();
-        lag::monitor_cpu_lag(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
+        lag::monitor(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }
 }
 

@@ -110,7 +110,7 @@ impl Intake {
         let rules = self.context.clock.rules();
         // In a standby group, slot claims decide which instance owns a slot, so clock jumps need no
         // allowance.
-        let gained = if identity.own_slots().is_some() { 0 } else { detector.clock_jump_slots(rules) };
+        let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_jumped(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
             && *detector.search_stage().borrow() == SearchStage::Active

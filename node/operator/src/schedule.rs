@@ -374,10 +374,7 @@ impl Schedule {
     /// Delays the slot's first messages if our clock is ahead. They are sent only once, and peers drop
     /// messages that are early by their own clocks.
     async fn wait_for_peers_clocks(&self, slot: Slot) {
-        self.context
-            .clock
-            .sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_millis())
-            .await;
+        self.context.clock.sleep_until_slot_offset(slot, self.context.guards.clock().send_delay_ms()).await;
     }
 
     /// Persists in one write, before the slot's first message, that the slot is used and which consensus

@@ -86,7 +86,7 @@ impl DuplicateSearcher {
             config.bootnodes.extend(context.network.known().await.unwrap_or_default());
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
-                    context.identity.duplicate_detector().set_search_stage(SearchStage::Hidden { peers: 0 });
+                    context.identity.duplicate_detector().set_stage(SearchStage::Hidden { peers: 0 });
                     let search = Search { searcher: self, network, events: Some(events), slots: 0 };
                     search.join_topics().await;
                     return search;
@@ -96,7 +96,7 @@ impl DuplicateSearcher {
                 }
             }
         }
-        context.identity.duplicate_detector().set_search_stage(SearchStage::Silent);
+        context.identity.duplicate_detector().set_stage(SearchStage::Silent);
         Search { searcher: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
@@ -172,8 +172,7 @@ impl Search<'_> {
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
         // An answer would be disregarded in a slot that we have used before, or right after a clock jump.
-        let is_deaf =
-            || context.identity.own_slots().is_none() && detector.clock_jump_slots(clock.rules()) > 0;
+        let is_deaf = || context.identity.own_slots().is_none() && detector.slots_jumped(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
         let found = if is_deaf() { SearchOutcome::Inconclusive } else { found };
@@ -181,7 +180,7 @@ impl Search<'_> {
             std::future::pending::<()>().await;
         }
         if found != SearchOutcome::Inconclusive {
-            detector.set_search_stage(SearchStage::Active);
+            detector.set_stage(SearchStage::Active);
         }
         (slot, found)
     }
@@ -246,11 +245,7 @@ impl Search<'_> {
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
             let peers = connected.clone().count();
-            self.searcher
-                .context
-                .identity
-                .duplicate_detector()
-                .set_search_stage(SearchStage::Hidden { peers });
+            self.searcher.context.identity.duplicate_detector().set_stage(SearchStage::Hidden { peers });
         }
         let is_long = self.slots > MAX_MESH_WAIT_SLOTS;
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
@@ -292,7 +287,7 @@ impl Search<'_> {
         {
             tracing::debug!(%error, "duplicate instance check: cannot import the peers that were found");
         }
-        context.identity.duplicate_detector().set_search_stage(SearchStage::Silent);
+        context.identity.duplicate_detector().set_stage(SearchStage::Silent);
     }
 
     /// Listens until `twelfths` of `slot` plus `more` milliseconds. Returns `false` if the clock was set

@@ -33,7 +33,7 @@ fn verified_signer(context: &Context, data: &[u8]) -> Option<(CommitteeId, Opera
     }
     let slot = QbftMessage::from_ssz_bytes(&signed.data).ok()?.height;
     let is_evidence =
-        context.guards.quorums.is_new_early_message(committee.id, *signer, slot, context.clock.slot())
+        context.guards.quorums.is_new_early_msg(committee.id, *signer, slot, context.clock.slot())
             && committee.keys.verify(*signer, &signed.signed_digest(), signature);
     is_evidence.then_some((committee.id, *signer, slot))
 }

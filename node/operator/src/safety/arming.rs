@@ -17,7 +17,7 @@ use types::{Epoch, PublicKeyBytes, Slot};
 use vault::{ArmShare, Certainty, EncryptedShare, ExitError, Floor, HistoryError, Signer, Vault};
 
 use crate::clock::{SlotClock, unix_millis};
-use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible_block_time};
+use crate::safety::clock_check::{ClockDoubt, TimeEvidence, current_slot, is_plausible};
 use crate::state::exits;
 
 /// Sentinel for an unknown justified epoch.
@@ -177,9 +177,8 @@ impl ShareArmer {
         let since = match arming {
             Arming::Resume => None,
             Arming::Anew => {
-                let time = since.filter(|time| {
-                    is_plausible_block_time(rules, unix_millis(), *time, &(self.evidence)())
-                })?;
+                let time =
+                    since.filter(|time| is_plausible(rules, unix_millis(), *time, &(self.evidence)()))?;
                 rules.epoch_at(time.saturating_mul(1_000))
             }
         };

@@ -125,12 +125,7 @@ pub(crate) fn max_plausible_slot(rules: &ChainRules, now: u64, evidence: &TimeEv
 
 /// Returns `true` if `block_time` (Unix seconds) is at most one slot after our clock or the beacon nodes'
 /// newest block, whichever is later.
-pub(crate) fn is_plausible_block_time(
-    rules: &ChainRules,
-    now: u64,
-    block_time: u64,
-    evidence: &TimeEvidence,
-) -> bool {
+pub(crate) fn is_plausible(rules: &ChainRules, now: u64, block_time: u64, evidence: &TimeEvidence) -> bool {
     let known = rules.slot_at(now).max(evidence.newest_block).unwrap_or_default();
     rules.slot_at(block_time.saturating_mul(1_000)) <= Some(known.next())
 }

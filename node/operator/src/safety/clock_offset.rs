@@ -78,7 +78,7 @@ impl ClockState {
 
     /// Returns the delay in milliseconds for a slot's first messages, so that peers do not reject them as too
     /// early when our clock is ahead.
-    pub(crate) fn send_delay_millis(self) -> u64 {
+    pub(crate) fn send_delay_ms(self) -> u64 {
         u64::try_from(self.known_ahead_millis()).unwrap_or(0)
     }
 
@@ -210,7 +210,7 @@ mod tests {
     #[test]
     fn first_messages_wait_for_a_known_lead_only() {
         let lead = |ahead, error_millis| {
-            ClockState { ahead_millis: Some(ahead), error_millis, is_off: false }.send_delay_millis()
+            ClockState { ahead_millis: Some(ahead), error_millis, is_off: false }.send_delay_ms()
         };
         assert_eq!([lead(200, 20), lead(200, 400), lead(-200, 20), lead(9_000, 20)], [200, 0, 0, 500]);
     }

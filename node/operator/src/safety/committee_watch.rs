@@ -64,8 +64,7 @@ impl CommitteeWatch {
         let mut counts = count_validators(sources, now);
         let is_in_chain =
             |id, slot| ledger.committee_duty_record(slot, id).is_some_and(|record| record.included.is_some());
-        let mut verdicts =
-            quorums.evaluate_health(directory, now, |id| counts.contains_key(&id), is_in_chain);
+        let mut verdicts = quorums.check_health(directory, now, |id| counts.contains_key(&id), is_in_chain);
         let acknowledged = self.acknowledged.load();
         let all = directory.own_committees().map(|committee| {
             let ValidatorCounts { by_owner, is_active } = counts.remove(&committee.id).unwrap_or_default();

@@ -163,11 +163,7 @@ impl Doppelganger {
 
     /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live. A
     /// response that arrives after the next query is ignored.
-    pub(crate) fn apply_liveness(
-        &mut self,
-        epoch: Epoch,
-        alive: &[(ValidatorIndex, bool)],
-    ) -> Vec<ValidatorIndex> {
+    pub(crate) fn on_reply(&mut self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
         if self.asked.take_if(|asked| *asked == epoch).is_none() {
             return Vec::new();
         }
@@ -274,12 +270,8 @@ impl DoppelgangerWatch {
     }
 
     /// Applies the liveness response for `epoch`, and returns the uncleared validators that were live.
-    pub(crate) fn apply_liveness(
-        &self,
-        epoch: Epoch,
-        alive: &[(ValidatorIndex, bool)],
-    ) -> Vec<ValidatorIndex> {
-        self.lock().map(|mut rules| rules.apply_liveness(epoch, alive)).unwrap_or_default()
+    pub(crate) fn on_reply(&self, epoch: Epoch, alive: &[(ValidatorIndex, bool)]) -> Vec<ValidatorIndex> {
+        self.lock().map(|mut rules| rules.on_reply(epoch, alive)).unwrap_or_default()
     }
 
     /// Records that the last liveness query failed on all beacon nodes.
@@ -339,7 +331,7 @@ mod tests {
 
     fn answer(rules: &mut Doppelganger, epoch: u64, alive: &[ValidatorIndex]) {
         let all: Vec<_> = [A, B].into_iter().map(|index| (index, alive.contains(&index))).collect();
-        assert_eq!(rules.apply_liveness(Epoch(epoch), &all).len(), alive.len());
+        assert_eq!(rules.on_reply(Epoch(epoch), &all).len(), alive.len());
     }
 
     #[test]
@@ -451,11 +443,11 @@ mod tests {
         let (mut rules, own) = (Doppelganger::default(), own(&[A]));
         assert!(rules.tick(first(10), &own).is_some());
         assert_eq!(rules.tick(last(11), &own), question(10, &[A]));
-        assert!(rules.apply_liveness(Epoch(9), &[(A, false)]).is_empty());
+        assert!(rules.on_reply(Epoch(9), &[(A, false)]).is_empty());
         assert!(rules.tick(last(12), &own).is_some());
         answer(&mut rules, 11, &[]);
         assert!(!rules.is_safe(A));
-        assert!(rules.apply_liveness(Epoch(11), &[(A, false)]).is_empty());
+        assert!(rules.on_reply(Epoch(11), &[(A, false)]).is_empty());
         assert!(!rules.is_safe(A), "an answer counts once");
         assert!(rules.tick(last(13), &own).is_some());
         answer(&mut rules, 12, &[]);
@@ -501,7 +493,7 @@ mod tests {
         watch.record_query_failure();
         assert!(watch.status().unwrap().is_unanswered);
         watch.tick(last(11), &own).unwrap();
-        watch.apply_liveness(Epoch(10), &[(A, false)]);
+        watch.on_reply(Epoch(10), &[(A, false)]);
         assert_eq!(watch.status(), Some(DoppelgangerStatus { watched: 1, alive: 0, is_unanswered: false }));
     }
 }

@@ -178,7 +178,7 @@ impl DuplicateDetector {
     /// Returns the number of slots by which the wall clock has jumped forward since [`Self::detect_after`],
     /// or 0 if that is at most an epoch. After such a jump the start slot was too early, so messages of an
     /// earlier process may be for that many more slots.
-    pub(crate) fn clock_jump_slots(&self, rules: &ChainRules) -> u64 {
+    pub(crate) fn slots_jumped(&self, rules: &ChainRules) -> u64 {
         let Some((steady, wall)) = self.sent.lock().begun else { return 0 };
         let gain = Duration::from_millis(unix_millis().saturating_sub(wall)).saturating_sub(steady.elapsed());
         let slots = u64::try_from(gain.as_millis()).unwrap_or(u64::MAX).div_ceil(rules.network.slot_millis());
@@ -186,7 +186,7 @@ impl DuplicateDetector {
     }
 
     /// Publishes this node's stage in the search for a duplicate instance.
-    pub(crate) fn set_search_stage(&self, presence: SearchStage) {
+    pub(crate) fn set_stage(&self, presence: SearchStage) {
         self.has_worked.fetch_or(presence == SearchStage::Active, Ordering::Relaxed);
         self.presence.send_replace(presence);
     }
@@ -332,12 +332,12 @@ mod tests {
         let slot = rules.network.slot_millis();
         let gained = |millis| {
             detector.sent.lock().begun = Some((Instant::now(), unix_millis() - millis));
-            detector.clock_jump_slots(&rules)
+            detector.slots_jumped(&rules)
         };
         let epoch = rules.network.slots_per_epoch() * slot;
         assert_eq!([2 * slot, epoch - slot / 2, 100 * slot - slot / 2].map(gained), [0, 0, 100]);
         detector.detect_after(Slot(110));
-        assert_eq!(detector.clock_jump_slots(&rules), 0);
+        assert_eq!(detector.slots_jumped(&rules), 0);
     }
 
     #[test]

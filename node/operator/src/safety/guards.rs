@@ -84,12 +84,8 @@ impl Guards {
         (operator, theirs): (OperatorId, Root),
         ours: &types::beacon::ValidatorRegistration,
     ) {
-        let guess = self.mismatch_search(
-            rules,
-            directory.own(&ours.pubkey),
-            BeaconDomainType::ApplicationBuilder,
-            slot,
-        );
+        let guess =
+            self.diff_search(rules, directory.own(&ours.pubkey), BeaconDomainType::ApplicationBuilder, slot);
         let difference = guess.difference(ours, theirs);
         self.disagreements.record(operator, slot, ours.pubkey, difference);
         tracing::warn!(
@@ -110,12 +106,8 @@ impl Guards {
         ours: &ProposerPreferences,
     ) {
         let slot = ours.proposal_slot;
-        let guess = self.mismatch_search(
-            rules,
-            directory.own(&validator),
-            BeaconDomainType::ProposerPreferences,
-            slot,
-        );
+        let guess =
+            self.diff_search(rules, directory.own(&validator), BeaconDomainType::ProposerPreferences, slot);
         let difference = guess.difference_of_preferences(ours, theirs);
         self.disagreements.record(operator, slot, validator, difference);
         tracing::warn!(
@@ -127,7 +119,7 @@ impl Guards {
 
     /// Returns the candidate values for finding out how another operator's builder registration or proposer
     /// preferences differ from ours.
-    pub(crate) fn mismatch_search(
+    pub(crate) fn diff_search(
         &self,
         rules: &ChainRules,
         own: Option<&Arc<OwnValidator>>,
@@ -270,7 +262,7 @@ impl Monitors {
         let watch = &self.guards.watch;
         match tokio::time::timeout(left, self.beacon.liveness(epoch, &validators)).await {
             Ok(Ok(alive)) => {
-                for validator in watch.apply_liveness(epoch, &alive) {
+                for validator in watch.on_reply(epoch, &alive) {
                     tracing::warn!(
                         %epoch, %validator,
                         "doppelganger check continues: validator is live without this node's signature; its committee or a duplicate instance is signing"

@@ -63,12 +63,7 @@ impl Lag {
 }
 
 /// Measures CPU lag in an endless loop. While the lag is high, duty records are written to disk less often.
-pub(crate) async fn monitor_cpu_lag(
-    guards: Arc<Guards>,
-    pool: CryptoPool,
-    journal: JournalWriter,
-    slot_millis: u64,
-) {
+pub(crate) async fn monitor(guards: Arc<Guards>, pool: CryptoPool, journal: JournalWriter, slot_millis: u64) {
     let (pause, longest) = (slot_millis / SAMPLES_PER_SLOT, slot_millis / SAMPLE_CAP_DIVISOR);
     let mut samples = VecDeque::with_capacity(SAMPLES);
     loop {

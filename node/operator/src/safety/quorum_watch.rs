@@ -233,7 +233,7 @@ impl QuorumWatch {
 
     /// Returns `true` if this operator's message for a future slot is new evidence that our clock is behind.
     /// It is not if the operator's messages also arrive on time.
-    pub(crate) fn is_new_early_message(
+    pub(crate) fn is_new_early_msg(
         &self,
         committee: CommitteeId,
         operator: OperatorId,
@@ -303,7 +303,7 @@ impl QuorumWatch {
     /// Returns the health of each of our committees that is active and has had recent duties, and drops the
     /// state of the others. Call it once per slot. `is_in_chain` returns whether a block includes the
     /// committee's attestations of a slot.
-    pub(crate) fn evaluate_health(
+    pub(crate) fn check_health(
         &self,
         directory: &Directory,
         now: Slot,

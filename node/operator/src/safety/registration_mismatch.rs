@@ -224,7 +224,7 @@ mod tests {
         }
     }
 
-    fn mismatch_search() -> MismatchSearch {
+    fn diff_search() -> MismatchSearch {
         MismatchSearch {
             recipients: vec![Address::repeat_byte(1), Address::repeat_byte(2), Address::ZERO],
             epoch_seconds: 384,

@@ -119,7 +119,7 @@ impl Schedule {
         }
         search.end();
         detector.set_search_overdue(false);
-        detector.set_search_stage(SearchStage::Active);
+        detector.set_stage(SearchStage::Active);
         silent
     }
 

@@ -248,7 +248,7 @@ async fn of_two_that_ask_at_once_none_goes_on() {
     let intake = intake(&world);
     let identity = world.context.identity.clone();
     identity.duplicate_detector().detect_after(world.slot.saturating_sub(1));
-    identity.duplicate_detector().set_search_stage(SearchStage::Silent);
+    identity.duplicate_detector().set_stage(SearchStage::Silent);
     let asked = || question(world.id().message_id, world.slot, Round(1));
     let (own, theirs) = (identity.sign(asked()).unwrap(), made_elsewhere(&world, asked()));
     bring(&mut world, &other, &intake, &theirs).await;

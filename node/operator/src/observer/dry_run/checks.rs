@@ -211,7 +211,7 @@ impl DryRunTask {
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
             let own = state.directory.own(&duty.public_key);
-            self.node.guards.mismatch_search(self.node.clock.rules(), own, domain, state.slot)
+            self.node.guards.diff_search(self.node.clock.rules(), own, domain, state.slot)
         };
         for plan in state.plans.values() {
             let compare =

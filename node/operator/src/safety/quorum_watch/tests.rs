@@ -22,7 +22,7 @@ fn change_own(directory: &mut Directory, change: impl Fn(&mut OwnValidator)) {
 /// The verdict on the only committee.
 fn health(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Option<Health> {
     let is_at_work = |_| directory.own_validators().any(|own| !own.liquidated);
-    watch.evaluate_health(directory, now, is_at_work, |_, _| false).into_values().next()
+    watch.check_health(directory, now, is_at_work, |_, _| false).into_values().next()
 }
 
 fn shortages(watch: &QuorumWatch, directory: &Directory, now: Slot) -> Vec<Health> {
@@ -120,7 +120,7 @@ fn nobody_is_named_while_the_attestations_are_in_the_chain_or_this_node_is_deaf(
         let ((directory, id), watch) = (directory(), QuorumWatch::default());
         (1..20).for_each(|slot| watch.record_duty(id, Slot(slot)));
         watch.record_disconnected(if is_deaf { std::slice::from_ref(&id) } else { &[] }, Slot(19));
-        let verdicts = watch.evaluate_health(&directory, Slot(20), |_| true, |_, _| is_in_chain);
+        let verdicts = watch.check_health(&directory, Slot(20), |_| true, |_, _| is_in_chain);
         assert_eq!((verdicts[&id].state, verdicts[&id].silent.is_empty()), (state, state == State::NotHeard));
     }
 }
@@ -157,13 +157,10 @@ fn two_operators_of_four_show_that_the_clock_is_behind_until_they_are_heard_in_t
     watch.record_duty(other, Slot(11));
     watch.record_decision(other, Slot(11));
     assert_eq!((ahead(13), ahead(14)), (None, Some(Slot(17))), "another committee has this node's time");
-    assert!(watch.is_new_early_message(id, OperatorId(3), Slot(18), Slot(14)));
+    assert!(watch.is_new_early_msg(id, OperatorId(3), Slot(18), Slot(14)));
     watch.hear(id, &[OperatorId(3)], Slot(10));
     assert_eq!(ahead(14), None, "its early message was a replay");
-    assert!(
-        !watch.is_new_early_message(id, OperatorId(3), Slot(18), Slot(14)),
-        "a forgery costs nothing now"
-    );
+    assert!(!watch.is_new_early_msg(id, OperatorId(3), Slot(18), Slot(14)), "a forgery costs nothing now");
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn the_state_of_a_search_is_seen_by_all_who_share_the_voice() {
     let searcher = DuplicateDetector::default();
     let other = searcher.clone();
     for (presence, is_overdue) in [(SearchStage::Hidden { peers: 3 }, true), (SearchStage::Active, false)] {
-        searcher.set_search_stage(presence);
+        searcher.set_stage(presence);
         searcher.set_search_overdue(is_overdue);
         assert_eq!((*other.search_stage().borrow(), other.is_search_overdue()), (presence, is_overdue));
     }

@@ -9,7 +9,7 @@ use super::log::Log;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
 use crate::safety::guards::Guards;
-use crate::safety::lag::monitor_cpu_lag;
+use crate::safety::lag::monitor;
 
 #[tokio::test(start_paused = true)]
 async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is_told_once() {
@@ -20,7 +20,7 @@ async fn a_pool_that_is_stuck_starves_the_node_with_the_third_sample_and_that_is
     }
     let journal = JournalWriter::start(Arc::default(), DutyLog::open(folder.path()).unwrap());
     let guards = Arc::new(Guards::default());
-    let measuring = tokio::spawn(monitor_cpu_lag(Arc::clone(&guards), pool, journal, 12_000));
+    let measuring = tokio::spawn(monitor(Arc::clone(&guards), pool, journal, 12_000));
 
     // A sample takes a pause of 3 s, and the 4 s after which the job is given up.
     let mut seen = Vec::new();

@@ -35,7 +35,7 @@ pub(crate) fn directory() -> Directory {
 /// The last slot of this epoch has come, and the beacon nodes answer for the one before.
 fn round(watch: &DoppelgangerWatch, epoch: u64, is_alive: bool) {
     let question = watch.tick(EpochTick { epoch: Epoch(epoch), is_last_slot: true }, &BTreeSet::from([OWN]));
-    watch.apply_liveness(question.unwrap().epoch, &[(OWN, is_alive)]);
+    watch.on_reply(question.unwrap().epoch, &[(OWN, is_alive)]);
 }
 
 fn watching() -> DoppelgangerWatch {
@@ -86,9 +86,7 @@ fn a_block_is_withheld_under_observation_and_a_whole_one_clears_its_validator() 
 fn two_duties_of_one_slot_are_one_chance_to_be_heard() {
     let watch = QuorumWatch::default();
     (0..2).for_each(|_| watch.record_duty(COMMITTEE, Slot(10)));
-    assert!(
-        watch.evaluate_health(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty()
-    );
+    assert!(watch.check_health(&directory(), Slot(30), |_| true, |_, _| false)[&COMMITTEE].silent.is_empty());
 }
 
 #[test]
@@ -96,7 +94,7 @@ fn a_message_is_early_from_two_slots_ahead_on() {
     let watch = QuorumWatch::default();
     watch.record_duty(COMMITTEE, Slot(10));
     assert_eq!(
-        [11, 12].map(|slot| watch.is_new_early_message(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
+        [11, 12].map(|slot| watch.is_new_early_msg(COMMITTEE, OperatorId(2), Slot(slot), Slot(10))),
         [false, true]
     );
 }
