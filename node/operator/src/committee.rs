@@ -54,7 +54,7 @@ use duty::{FailureReason, Input, Quotas};
 use tokio::sync::mpsc;
 use types::CommitteeId;
 
-use crate::committee::gas_limit::follow::GasFollowing;
+use crate::committee::gas_limit::follow::GasLimitAdoption;
 use crate::committee::mailbox::MAILBOX_CAPACITY;
 use crate::committee::messages::broadcast::Sent;
 use crate::committee::messages::early::EarlyMessages;
@@ -77,7 +77,7 @@ struct Committee {
     early: EarlyMessages,
     /// Counts each operator's messages in the mailbox. Shared with the [`Mailbox`].
     quotas: Arc<Mutex<Quotas>>,
-    gas: GasFollowing,
+    gas: GasLimitAdoption,
 }
 
 /// Starts the task of a committee and returns its mailbox. If the task panics, its duties end as failed.
@@ -105,7 +105,7 @@ impl Committee {
             runs: BTreeMap::new(),
             early: EarlyMessages::default(),
             quotas: Arc::clone(&mailbox.quotas),
-            gas: GasFollowing::default(),
+            gas: GasLimitAdoption::default(),
         }
     }
 
@@ -169,7 +169,7 @@ impl Committee {
             }
             CommitteeEvent::BlockRequestedAgain(id) => {
                 if let Some(watch) = self.runs.get_mut(&id).and_then(|run| run.block_watch.as_mut()) {
-                    watch.note_first_built();
+                    watch.note_first_block_built();
                 }
             }
             CommitteeEvent::Answer { id, input } => self.feed(id, input).await,

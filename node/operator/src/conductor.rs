@@ -20,12 +20,12 @@ use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
 use crate::committee::attestations::data::AttestationDataCache;
-use crate::committee::blocks::direct_builders::Authorisations;
+use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
 use crate::committee::context::{Context, start_signing_batcher, start_submission_batchers};
 use crate::committee::duties::deferrable::batching_delay;
-use crate::committee::duties::precedence::Precedence;
+use crate::committee::duties::precedence::SigningPrecedence;
 use crate::committee::routes::Routes;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
@@ -287,8 +287,8 @@ fn start_context(
     let freshness = Freshness::new(Arc::clone(clock), parts.registry.clone(), safety.registry_max_age)
         .with_newest_block(move || TimeEvidence::of(&nodes.status()).newest_block);
     let signer = Signer::new(Arc::clone(vault), Arc::clone(clock), watch, freshness.clone())
-        .with_time_of(beacon.clone())
-        .with_owners_of(Arc::clone(&directory))
+        .with_beacon_nodes(beacon.clone())
+        .with_validator_owners(Arc::clone(&directory))
         .with_pool(identity.is_local().then(|| pool.clone()));
     let (aggregates, contributions, registering) = start_submission_batchers(beacon, slot_millis);
     let batch_delay = batching_delay(slot_millis);
@@ -311,14 +311,14 @@ fn start_context(
         journal: JournalWriter::start(ledger, log.clone()),
         directory,
         ranks: Ranks::default(),
-        precedence: Precedence::default(),
+        precedence: SigningPrecedence::default(),
         costs: Costs::default(),
         recombiner,
         batches,
         drops: Drops::default(),
         registrations: Registrations::default(),
         preferences: Preferences::of_records(&earlier),
-        authorisations: Authorisations::default(),
+        authorisations: BuilderAuthorisations::default(),
         aggregates,
         contributions,
         registering,
@@ -416,7 +416,7 @@ async fn follow_registry(
         let directory = directories.borrow_and_update().clone();
         if is_new {
             context.directory.store(Arc::clone(&directory));
-            routes.keep_only(&directory).await;
+            routes.stop_removed_committees(&directory).await;
             wake_fetcher.notify_one();
         }
         ranking.update(&context, clock.slot()).await;

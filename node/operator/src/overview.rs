@@ -167,7 +167,7 @@ impl Overview {
             searching,
             searches_in_vain: detector.is_some_and(|detector| detector.is_search_overdue()),
             has_worked: detector.is_some_and(|detector| detector.has_searched()),
-            ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_shares()),
+            ready_shares: self.signing.as_ref().map_or(0, |context| context.signer.ready_share_count()),
             committees: self.committees().1,
             watched_newcomers: self.watched_newcomers(&directory, &order),
             stopped_shares: self.stopped_shares().len(),
@@ -187,7 +187,7 @@ impl Overview {
             lag: guards.lag(),
             waiting_shares: self.waiting_shares(),
             open_sources: signer.map_or(0, |signer| signer.shares_awaiting_source()),
-            held_after_moves: signer.map_or(0, |signer| signer.held_after_moves()),
+            held_after_moves: signer.map_or(0, |signer| signer.waiting_moved_validators()),
             blocked_shares: findings.blocked_shares,
             sits_out: findings.sits_out == Some(epoch),
             unknown_validators,
@@ -196,7 +196,7 @@ impl Overview {
             silent_until: findings.silent_until.filter(|until| *until >= slot),
             chain_ahead: findings.reached.filter(|reached| *reached > slot.next()),
             committee_ahead: self.committee_ahead(&directory, slot),
-            history_failure: signer.and_then(|signer| signer.failure()),
+            history_failure: signer.and_then(|signer| signer.database_failure()),
             failed_proposals: self.ledger.failed_proposals(),
             slot_millis: self.clock.slot_millis(),
         }
@@ -261,7 +261,7 @@ impl Overview {
     /// Returns `true` if at least one share can sign.
     #[must_use]
     pub fn can_sign(&self) -> bool {
-        self.signing.as_ref().is_some_and(|context| context.signer.ready_shares() > 0)
+        self.signing.as_ref().is_some_and(|context| context.signer.ready_share_count() > 0)
     }
 
     /// Returns whether one of our validators proposes in `slot`, or `None` if the epoch's proposers are

@@ -23,7 +23,7 @@ use tokio::sync::watch;
 use types::{BeaconRole, CommitteeId, Epoch, RunnerRole, Slot, ValidatorDuty};
 
 use crate::committee::blocks::settings::REGISTRATION_EPOCHS;
-use crate::committee::consensus::starts::record_starts_ahead;
+use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::context::Context;
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::RunId;
@@ -248,7 +248,7 @@ impl Schedule {
     async fn fail_slot(&self, slot: Slot, why: Option<&str>) {
         // Skip a slot that only our clock has reached, or it would already be recorded as failed when it
         // really arrives.
-        if !self.context.signer.is_witnessed(slot) {
+        if !self.context.signer.is_slot_confirmed(slot) {
             return;
         }
         let snapshot = self.snapshot();
@@ -322,7 +322,7 @@ impl Schedule {
         let signer = &self.context.signer;
         // Beacon nodes on our host share our clock. A wrong clock then shows only as a lack of new blocks, in
         // which case the registry is too old to sign anything slashable anyway.
-        let is_invented = !signer.is_witnessed(slot) && self.context.freshness.age().is_too_old();
+        let is_invented = !signer.is_slot_confirmed(slot) && self.context.freshness.age().is_too_old();
         is_invented || !signer.horizon().includes(slot)
     }
 
@@ -347,7 +347,7 @@ impl Schedule {
             let begin: Vec<_> = at_once.iter().map(name).collect();
             let waits = committee_duty.as_ref().map(|duty| (duty.id(), duty.rank));
             let duties: Vec<_> = at_once.into_iter().chain(committee_duty).collect();
-            let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.entries()).cloned().collect();
+            let entries: Vec<_> = duties.iter().flat_map(|duty| duty.runner.duties()).cloned().collect();
             if duties.is_empty() {
                 continue;
             }
@@ -366,7 +366,7 @@ impl Schedule {
     fn apply_ranks(&self, assigned: &mut [(CommitteeId, SlotAssignments)], directory: &Directory) {
         let order = self.context.ranks.now();
         for (_, SlotAssignments { at_once, committee_duty, .. }) in assigned.iter_mut() {
-            at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.take_rank(&order, directory));
+            at_once.iter_mut().chain(committee_duty).for_each(|duty| duty.assign_rank(&order, directory));
         }
         assigned.sort_by_key(|(id, _)| order.of_committee(*id));
     }
@@ -385,7 +385,7 @@ impl Schedule {
         for (id, SlotAssignments { at_once, committee_duty, .. }) in assigned {
             duties.extend(at_once.iter_mut().chain(committee_duty).map(|duty| (*id, duty)));
         }
-        record_starts_ahead(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
+        record_consensus_starts(&self.context.signer, slot, is_used.then_some(self.used.reach), duties).await;
     }
 
     /// Creates the ledger records of `duties`. Duties triggered by a contract event may belong to an earlier
@@ -463,7 +463,7 @@ impl Schedule {
             own: self.context.identity.id,
             committee,
             slot,
-            highest_block: &|share| watermarks.highest_block(share),
+            highest_block: &|share| watermarks.block_watermark(share),
         };
         factory.assign(plan)
     }
@@ -565,7 +565,7 @@ impl Schedule {
     ) -> BTreeMap<CommitteeId, Plan> {
         let known = PlanInputs {
             may_attest: &|share, epoch| watermarks.may_attest(share, epoch),
-            may_propose: &|share, slot| watermarks.highest_block(share) < slot,
+            may_propose: &|share, slot| watermarks.block_watermark(share) < slot,
             ..self.plan_inputs(snapshot)
         };
         self.context.ledger.note_waiting(slot, plan::withheld_duties(&known, slot));

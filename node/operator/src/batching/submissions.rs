@@ -25,12 +25,12 @@ pub(crate) type Refused = Vec<ItemFailure>;
 type Request<T> = PendingRequest<(BeaconFork, Vec<T>), Result<Refused, BeaconError>>;
 
 /// A handle to a task that submits objects of type `T` to the beacon nodes in batches.
-pub(crate) struct SubmissionBatch<T> {
+pub(crate) struct BatchSubmitter<T> {
     call: Call,
     sender: mpsc::Sender<Request<T>>,
 }
 
-impl<T: Send + 'static> SubmissionBatch<T> {
+impl<T: Send + 'static> BatchSubmitter<T> {
     /// Starts the task, which passes the objects that arrive within `pause` to one call of `send` per fork.
     /// The task ends when the handle is dropped.
     pub(crate) fn start<F>(
@@ -130,7 +130,7 @@ mod tests {
     #[tokio::test]
     async fn what_comes_together_is_sent_together_and_each_is_told_of_its_own() {
         let (sent, mut calls) = mpsc::channel(8);
-        let together = SubmissionBatch::start(
+        let together = BatchSubmitter::start(
             Call::SubmitAggregates,
             Duration::from_millis(5),
             move |fork, all: Vec<u8>| {
@@ -158,11 +158,10 @@ mod tests {
     async fn a_failure_is_everyones() {
         let error = BeaconError::Unsendable { call: Call::SubmitAggregates, why: "test" };
         let told = error.clone();
-        let together =
-            SubmissionBatch::start(Call::SubmitAggregates, Duration::ZERO, move |_, _: Vec<u8>| {
-                let told = told.clone();
-                async move { Err(told) }
-            });
+        let together = BatchSubmitter::start(Call::SubmitAggregates, Duration::ZERO, move |_, _: Vec<u8>| {
+            let told = told.clone();
+            async move { Err(told) }
+        });
         let fork = BeaconFork::Electra;
         let (a, b) = tokio::join!(together.submit(fork, vec![1]), together.submit(fork, vec![2]));
         assert_eq!((a.unwrap_err(), b.unwrap_err()), (error.clone(), error));

@@ -13,14 +13,14 @@ use types::{CommitteeId, CommitteeIndex, Root, Slot, SubnetId};
 
 use crate::batching::batcher::Batcher;
 use crate::batching::single_flight::SingleFlight;
-use crate::batching::submissions::{SubmissionBatch, with_retries};
+use crate::batching::submissions::{BatchSubmitter, with_retries};
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::AttestationBatches;
 use crate::committee::attestations::data::AttestationDataCache;
-use crate::committee::blocks::direct_builders::Authorisations;
+use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
-use crate::committee::duties::precedence::Precedence;
+use crate::committee::duties::precedence::SigningPrecedence;
 use crate::committee::signing::recombiner::Recombiner;
 use crate::committee::signing::signer::{SignJob, SignResult, Signer};
 use crate::drops::Drops;
@@ -57,17 +57,17 @@ pub(crate) struct Context {
     pub journal: JournalWriter,
     pub directory: Arc<ArcSwap<Directory>>,
     pub ranks: Ranks,
-    pub precedence: Precedence,
+    pub precedence: SigningPrecedence,
     pub costs: Costs,
     pub recombiner: Recombiner,
     pub drops: Drops,
     pub starts: ConsensusStarts,
     pub registrations: Registrations,
     pub preferences: Preferences,
-    pub authorisations: Authorisations,
-    pub aggregates: SubmissionBatch<SignedAggregate>,
-    pub contributions: SubmissionBatch<SignedContribution>,
-    pub registering: SubmissionBatch<SignedValidatorRegistration>,
+    pub authorisations: BuilderAuthorisations,
+    pub aggregates: BatchSubmitter<SignedAggregate>,
+    pub contributions: BatchSubmitter<SignedContribution>,
+    pub registering: BatchSubmitter<SignedValidatorRegistration>,
     /// Shares one aggregate request among all aggregators of a beacon committee.
     pub aggregate_requests: SingleFlight<(Root, CommitteeIndex), beacon::Aggregate, BeaconError>,
     pub contribution_requests: SingleFlight<(Slot, Root, u64), AnyContribution, BeaconError>,
@@ -95,7 +95,7 @@ impl Context {
 
     /// Returns the milliseconds since the start of `slot`, corrected by the known offset to the beacon nodes'
     /// clocks.
-    pub(crate) fn millis_into(&self, slot: Slot) -> u64 {
+    pub(crate) fn millis_into_slot(&self, slot: Slot) -> u64 {
         let ahead = self.guards.clock().known_ahead_millis();
         unix_millis().saturating_add_signed(ahead.saturating_neg()).saturating_sub(self.clock.start_of(slot))
     }
@@ -141,24 +141,24 @@ pub(crate) fn start_submission_batchers(
     beacon: &BeaconNodes,
     slot_millis: u64,
 ) -> (
-    SubmissionBatch<SignedAggregate>,
-    SubmissionBatch<SignedContribution>,
-    SubmissionBatch<SignedValidatorRegistration>,
+    BatchSubmitter<SignedAggregate>,
+    BatchSubmitter<SignedContribution>,
+    BatchSubmitter<SignedValidatorRegistration>,
 ) {
     let pause = Duration::from_millis(slot_millis / AGGREGATE_BATCH_SLOT_DIVISOR);
     let nodes = beacon.clone();
-    let aggregates = SubmissionBatch::start(Call::SubmitAggregates, pause, move |fork, all: Vec<_>| {
+    let aggregates = BatchSubmitter::start(Call::SubmitAggregates, pause, move |fork, all: Vec<_>| {
         let nodes = nodes.clone();
         async move { nodes.submit_aggregates(fork, &all).await.map(|done| done.refused) }
     });
     let nodes = beacon.clone();
-    let contributions = SubmissionBatch::start(Call::SubmitContributions, pause, move |_, all: Vec<_>| {
+    let contributions = BatchSubmitter::start(Call::SubmitContributions, pause, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
         async move { nodes.submit_contributions(&all).await.map(|done| done.refused) }
     });
     let (nodes, pause) =
         (beacon.clone(), Duration::from_millis(slot_millis / REGISTRATION_BATCH_SLOT_DIVISOR));
-    let registrations = SubmissionBatch::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
+    let registrations = BatchSubmitter::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
         let pause = Duration::from_millis(slot_millis / 2);
         let may_pass = |error: &BeaconError| !error.is_final() && !error.is_without_relay();

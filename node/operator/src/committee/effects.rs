@@ -126,14 +126,14 @@ impl Interpreter {
                 self.submit_committee_duty(id, submission, origin.submit_reservation.cloned());
             }
             Effect::Submit(submission) => {
-                self.exits.finished(&id);
+                self.exits.note_finished(&id);
                 self.submit(run, submission);
             }
             Effect::Reached(milestone) => {
                 self.context.note_milestone(run.scope, milestone);
                 if let Milestone::Decided { round } = milestone {
                     run.is_decided.store(true, Ordering::Relaxed);
-                    run.report_blocks();
+                    run.record_proposed_blocks();
                     self.note_decided_round(run, round);
                 }
             }
@@ -150,7 +150,7 @@ impl Interpreter {
     }
 
     /// Runs `work` in a background task, and sends its result, if any, to the runner of duty `id`.
-    pub(crate) fn answer_later<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
+    pub(crate) fn spawn_for_input<F>(&self, id: RunId, work: impl FnOnce(Arc<Context>) -> F)
     where
         F: Future<Output = Option<Input>> + Send + 'static,
     {

@@ -45,7 +45,7 @@ impl Routes {
     }
 
     /// Ends the tasks and duties of the committees that are no longer in `directory`.
-    pub(crate) async fn keep_only(&self, directory: &Directory) {
+    pub(crate) async fn stop_removed_committees(&self, directory: &Directory) {
         let gone: Vec<_> = self.0.lock().extract_if(|id, _| !directory.committees.contains_key(id)).collect();
         for (_, mailbox) in gone {
             mailbox.send(CommitteeEvent::Leave).await;

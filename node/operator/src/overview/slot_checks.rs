@@ -89,7 +89,7 @@ impl Overview {
             source = self.fetch_source_epoch(context).await;
             holds = source.is_none();
         }
-        let blocked = context.signer.share_watermarks(shares).await.count_blocked(source, epoch);
+        let blocked = context.signer.share_watermarks(shares).await.count_blocked_shares(source, epoch);
         if holds { blocked.max(self.findings.load().blocked_shares.min(count)) } else { blocked }
     }
 
@@ -114,7 +114,7 @@ impl Overview {
             .filter(|duty| duty.slot > now && epoch > Epoch(0));
         let shares: Vec<_> = coming.filter_map(|duty| Some(directory.own(&duty.public_key)?.share)).collect();
         let watermarks = context.signer.share_watermarks(shares.clone()).await;
-        let is_not_new = |share: &_| watermarks.highest_block(*share) < network.last_slot(epoch);
+        let is_not_new = |share: &_| watermarks.block_watermark(*share) < network.last_slot(epoch);
         // If a new slot began meanwhile, its attestation may already have raised the watermarks.
         let is_certain = self.clock.slot() == now;
         (is_certain

@@ -20,7 +20,7 @@ use types::{
 use crate::committee::duties::deadlines;
 use crate::committee::duties::run::Assignment;
 use crate::committee::duties::runner::DutyRunner;
-use crate::committee::gas_limit::poll::{Draft, GasPoll};
+use crate::committee::gas_limit::poll::{Draft, GasLimitVotes};
 use crate::schedule::plan::Plan;
 use crate::state::directory::{Committee, OwnValidator};
 
@@ -91,9 +91,9 @@ impl RunnerFactory<'_> {
             self.add_runner(plan, RunnerPlan::Exit(duty, exit), &mut assigned);
         }
         for duty in &mut assigned.at_once {
-            let poll = self.gas_poll(&duty.runner);
-            duty.gas_poll =
-                if plan.follows_gas_limit { poll } else { poll.and_then(GasPoll::with_configured_limit) }
+            let poll = self.gas_votes(&duty.runner);
+            duty.gas_votes =
+                if plan.follows_gas_limit { poll } else { poll.and_then(GasLimitVotes::for_fixed_limit) }
                     .map(Box::new);
         }
         assigned
@@ -101,14 +101,14 @@ impl RunnerFactory<'_> {
 
     /// Returns a poll of the committee's gas limits for a registration or proposer preferences duty, and
     /// `None` for other duties.
-    fn gas_poll(&self, machine: &DutyRunner) -> Option<GasPoll> {
+    fn gas_votes(&self, machine: &DutyRunner) -> Option<GasLimitVotes> {
         let domain = |kind| self.rules.beacon.domain(kind, self.rules.network.epoch_of(machine.slot()));
         let draft = if let DutyRunner::SignOnly(machine) = machine {
             Draft::Preferences(*machine.preferences()?, domain(BeaconDomainType::ProposerPreferences))
         } else {
             Draft::Registration(*machine.registration()?, domain(BeaconDomainType::ApplicationBuilder))
         };
-        Some(GasPoll::new(draft, self.own, &self.committee.members))
+        Some(GasLimitVotes::new(draft, self.own, &self.committee.members))
     }
 
     fn committee_duty_runner(&self, plan: &Plan) -> Result<Assignment, Refusal> {

@@ -67,7 +67,7 @@ impl Interpreter {
     /// of the slot. The runner receives no input if no beacon node answers before the slot ends.
     pub(crate) fn fetch_payload_attestation_data(&self, run: &Run) {
         let scope = run.scope;
-        self.answer_later(run.id, |context| async move {
+        self.spawn_for_input(run.id, |context| async move {
             let (clock, slot) = (&context.clock, scope.slot);
             let due = clock.rules().network.payload_votes_due_millis();
             clock.sleep_until(clock.start_of(slot).saturating_add(due)).await;

@@ -22,9 +22,9 @@ type ByProposal = BTreeMap<(Slot, ValidatorIndex), Vec<SignedBuilderRequestAuth>
 
 /// The builder authorisations for upcoming proposals whose signatures have been recombined.
 #[derive(Default)]
-pub(crate) struct Authorisations(Mutex<ByProposal>);
+pub(crate) struct BuilderAuthorisations(Mutex<ByProposal>);
 
-impl Authorisations {
+impl BuilderAuthorisations {
     /// Stores an authorisation unless it is already known, and drops those of slots before `now`.
     fn keep(&self, now: Slot, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         let mut held = self.0.lock();
@@ -139,7 +139,7 @@ mod tests {
         let builders = vec![builder("a", 1), builder("b", 2), own_terms];
         let settings = Proposals { min_bid: 5, builder_boost_factor: 90, builders, ..Proposals::default() };
         assert_eq!(settings.auth_data().len(), 2, "peers count a repeated root as an offence");
-        let (held, proposer) = (Authorisations::default(), ValidatorIndex(7));
+        let (held, proposer) = (BuilderAuthorisations::default(), ValidatorIndex(7));
         held.keep(Slot(3), proposer, &auth(1, 9));
         held.keep(Slot(3), proposer, &auth(2, 10));
         held.keep(Slot(3), ValidatorIndex(8), &auth(2, 9));

@@ -1,7 +1,7 @@
 //! Requests the block that this operator would propose from its beacon nodes.
 //!
 //! The request is sent after the configured delay, and the best block of all beacon nodes is taken at the
-//! times of [`BlockTimes`]. A failed request is repeated only in the first half of the slot: a later block
+//! times of [`BlockRequestTimes`]. A failed request is repeated only in the first half of the slot: a later block
 //! would be decided too late. No attempt begins once the committee has decided, because a beacon node that
 //! has the slot's block refuses to build another and would be considered broken. An attempt that has begun is
 //! completed, so that its offers are recorded.
@@ -20,7 +20,7 @@ use crate::clock::unix_millis;
 use crate::committee::attestations::data::ErrorRecorder;
 use crate::committee::blocks::check::BlockSummary;
 use crate::committee::blocks::record::note_offers;
-use crate::committee::blocks::request_times::BlockTimes;
+use crate::committee::blocks::request_times::BlockRequestTimes;
 use crate::committee::blocks::round_times::RoundTimes;
 use crate::committee::{CommitteeEvent, Context, Interpreter, Run};
 use crate::ledger::scope::Scope;
@@ -39,13 +39,13 @@ impl Interpreter {
         let mailbox = self.mailbox.clone();
         let directory = self.context.directory.load();
         let own = run.duty.signers.values().find_map(|signer| directory.own(&signer.validator).cloned());
-        self.answer_later(id, |context| async move {
+        self.spawn_for_input(id, |context| async move {
             let note = |error: &str| context.note_beacon_error(scope, error);
             // If this event is dropped, the block watch assumes that the first block arrived with the second.
             let on_retry = || mailbox.try_send(CommitteeEvent::BlockRequestedAgain(id));
             let fetch =
                 BlockFetch { context: &context, scope, slot, randao, is_decided: &is_decided, note: &note };
-            Some(Input::Fetched(fetch.block_paying_owner(own.as_deref(), &is_only_leader, on_retry).await))
+            Some(Input::Fetched(fetch.fetch_checking_payee(own.as_deref(), &is_only_leader, on_retry).await))
         });
     }
 }
@@ -65,14 +65,14 @@ impl BlockFetch<'_> {
     /// Returns a block for the validator `own`. If the first block pays the wrong fee recipient and time
     /// allows, this calls `on_retry`, sends the fee recipient to the beacon nodes again, and requests a
     /// second block.
-    async fn block_paying_owner(
+    async fn fetch_checking_payee(
         &self,
         own: Option<&OwnValidator>,
         is_only_leader: &AtomicBool,
         on_retry: impl FnOnce(),
     ) -> Option<Fetched> {
         let Self { context, scope, slot, .. } = *self;
-        let (rules, began) = (context.clock.rules(), context.millis_into(slot));
+        let (rules, began) = (context.clock.rules(), context.millis_into_slot(slot));
         let first = self.best_block(own.map(|own| own.fee_recipient)).await?;
         let (Some(own), Some(validator)) = (own, scope.validator) else { return Some(first) };
         let paid = BlockSummary::of_fetched(&first)
@@ -82,9 +82,9 @@ impl BlockFetch<'_> {
         context.note_warning(scope, Warning::OtherFeeRecipient);
         context.beacon.tell_again();
 
-        let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into(slot));
-        let took =
-            now.saturating_sub(began.max(BlockTimes::of(&rules.network, fork, &context.proposals).delay));
+        let (fork, now) = (rules.forks_at(slot).beacon, context.millis_into_slot(slot));
+        let took = now
+            .saturating_sub(began.max(BlockRequestTimes::of(&rules.network, fork, &context.proposals).delay));
         let times = RoundTimes::of(&rules.network, fork, began);
         // Go nodes leave the first round when their timers expire, even if the second round's leader is
         // absent.
@@ -119,7 +119,7 @@ impl BlockFetch<'_> {
         let Self { context, scope, slot, randao, is_decided, note } = *self;
         let (clock, settings) = (&context.clock, &context.proposals);
         let (start, rules) = (clock.start_of(slot), clock.rules());
-        let times = BlockTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
+        let times = BlockRequestTimes::of(&rules.network, rules.forks_at(slot).beacon, settings);
         clock.sleep_until(start.saturating_add(times.delay)).await;
         // If the chain has a block of this slot, the other operators decided and we missed their messages.
         let is_wanted = || !is_decided.load(Ordering::Relaxed) && !context.guards.heads.has_block_of(slot);

@@ -92,8 +92,8 @@ pub struct FirstRound<'a> {
 impl FirstRound<'_> {
     /// Decides whether to stay in the first round, release the held block, or move to the second round.
     pub fn verdict(&self) -> Verdict {
-        match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held(held)) {
-            Verdict::Stay if self.is_round_lost() || self.is_round_expired() => Verdict::Leave,
+        match self.held.map_or(Verdict::Stay, |held| self.verdict_on_held_block(held)) {
+            Verdict::Stay if self.is_round_lost() || self.should_leave_expired_round() => Verdict::Leave,
             verdict @ (Verdict::Stay | Verdict::Release | Verdict::Leave) => verdict,
         }
     }
@@ -106,7 +106,7 @@ impl FirstRound<'_> {
 
     /// Decides whether to keep holding a wrong block, release it, or move to the second round for a better
     /// one.
-    fn verdict_on_held(&self, Held { objection, since }: Held) -> Verdict {
+    fn verdict_on_held_block(&self, Held { objection, since }: Held) -> Verdict {
         // A block on an old parent will be orphaned anyway. Any other block earns the consensus reward, which
         // a late second round would forfeit.
         let is_worthless = objection == Objection::OldParent;
@@ -163,7 +163,7 @@ impl FirstRound<'_> {
 
     /// Returns `true` if the first round's timer has expired and waiting longer for its leader would not
     /// help.
-    fn is_round_expired(&self) -> bool {
+    fn should_leave_expired_round(&self) -> bool {
         let is_leader_at_work = self.own != self.leader
             && self.is_present(self.leader)
             && !self.heard.left.contains(&self.leader);

@@ -22,7 +22,7 @@ const CONSENSUS_ROUND_DIVISOR: u64 = 6;
 
 /// The timing of a proposal's block request, in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct BlockTimes {
+pub(crate) struct BlockRequestTimes {
     /// Time from the start of the slot until the block is requested.
     pub delay: u64,
     /// Time from the start of the slot until the best block so far is taken.
@@ -36,7 +36,7 @@ pub(crate) struct BlockTimes {
     round: u64,
 }
 
-impl BlockTimes {
+impl BlockRequestTimes {
     /// Returns the timing for a slot of `fork` under these settings.
     pub(crate) fn of(rules: &NetworkRules, fork: BeaconFork, settings: &Proposals) -> Self {
         let deadline =
@@ -71,8 +71,8 @@ impl BlockTimes {
 mod tests {
     use super::*;
 
-    fn times(fork: BeaconFork, settings: &Proposals) -> BlockTimes {
-        BlockTimes::of(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
+    fn times(fork: BeaconFork, settings: &Proposals) -> BlockRequestTimes {
+        BlockRequestTimes::of(&NetworkRules::builtin("mainnet").unwrap(), fork, settings)
     }
 
     #[test]

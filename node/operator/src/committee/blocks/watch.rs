@@ -122,7 +122,7 @@ impl BlockWatch {
 
     /// Records that our beacon node has built a first block, which is being requested again. The other
     /// operators' round timers start at about this time.
-    pub(crate) fn note_first_built(&mut self) {
+    pub(crate) fn note_first_block_built(&mut self) {
         self.first_built = Some(self.now());
     }
 
@@ -139,7 +139,7 @@ impl BlockWatch {
         self.is_over |= round > Some(Round::FIRST);
         // After the first round the held input is harmless: QBFT refuses a proposal of a round that it has
         // left, and needs our block for the next round.
-        if self.is_over || self.shares_our_parent() {
+        if self.is_over || self.is_held_block_on_our_parent() {
             return self.release();
         }
         if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
@@ -297,7 +297,7 @@ impl BlockWatch {
 
     /// Returns `true` if the held proposal is objected to only for a parent that our beacon node has built on
     /// too. That choice is better evidence than the beacon node's head events.
-    fn shares_our_parent(&self) -> bool {
+    fn is_held_block_on_our_parent(&self) -> bool {
         let is_of_parent = |one: &ProposedBlock| {
             one.objection.is_some_and(|objection| objection != Objection::Payee)
                 && self.own_parent == Some(one.claims.parent)
@@ -324,6 +324,6 @@ impl BlockWatch {
 
     /// Returns the current time in milliseconds after the start of the slot.
     fn now(&self) -> u64 {
-        self.context.millis_into(self.scope.slot)
+        self.context.millis_into_slot(self.scope.slot)
     }
 }

@@ -1,6 +1,6 @@
 //! Records the start of each consensus instance in the slashing protection database before its first message
 //! is sent, so that a restarted node cannot send conflicting messages. The schedule records all duties of a
-//! slot in one write ([`record_starts_ahead`]). If that fails, a duty tries again when it begins
+//! slot in one write ([`record_consensus_starts`]). If that fails, a duty tries again when it begins
 //! ([`ConsensusStarts`]).
 //!
 //! **Bound**: at most [`QUEUE_CAPACITY`] requests are queued; further callers wait for room.
@@ -50,14 +50,14 @@ fn validator_record_id(committee: CommitteeId, id: &MessageId) -> CommitteeId {
 /// Records in one write that this node joins the consensus of these duties of `slot`, and sets
 /// `is_start_recorded` in each duty that may do so. With `used_reach`, the same write also records the slot
 /// as used.
-pub(crate) async fn record_starts_ahead(
+pub(crate) async fn record_consensus_starts(
     signer: &Signer,
     slot: Slot,
     used_reach: Option<u64>,
     duties: Vec<(CommitteeId, &mut Assignment)>,
 ) {
     let speaking =
-        duties.into_iter().filter(|(_, duty)| duty.runner.has_consensus() && duty.id().slot == slot);
+        duties.into_iter().filter(|(_, duty)| duty.runner.uses_consensus() && duty.id().slot == slot);
     let (keys, duties): (Vec<_>, Vec<_>) = speaking
         .map(|(committee, duty)| {
             let key = ConsensusKey::of(slot, committee, &duty.id().message_id);
@@ -124,7 +124,7 @@ impl Interpreter {
     pub(crate) fn record_consensus_start(&self, run: &Run) {
         let committee = self.committee;
         let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);
-        self.answer_later(run.id, |context| async move {
+        self.spawn_for_input(run.id, |context| async move {
             let may_participate = context.starts.may_participate(key).await;
             if !may_participate && key.role == RunnerRole::Committee {
                 let refused = End::Failed(FailureReason::SigningRefused);

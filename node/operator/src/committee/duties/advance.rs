@@ -24,7 +24,7 @@ impl Committee {
         let mut has_outcome = false;
         while let Some(input) = self.interpreter.next_input(run, &mut inputs) {
             let is_deferrable = matches!(input, Input::Signed { stage, .. } if can_wait(id.role(), stage));
-            self.interpreter.note_bad_signatures(id.slot, &input, &run.duty.lower_ranked);
+            self.interpreter.isolate_on_bad_signature(id.slot, &input, &run.duty.lower_ranked);
             let step = run.step(input);
             if let Some(refusal) = &step.refusal {
                 tracing::debug!(slot = %id.slot, role = ?id.role(), committee = %self.id, %refusal, "input refused");
@@ -64,7 +64,7 @@ impl Interpreter {
     fn next_block_input(&self, run: &mut Run) -> Option<Input> {
         // Messages can arrive before the duty begins. The runner cannot leave a round that early, so it would
         // send a prepare for the held block after all.
-        if !run.is_permit_known {
+        if !run.has_consensus_answer {
             return None;
         }
         let round = run.duty.runner.instance().map(|instance| instance.state().round);

@@ -39,8 +39,8 @@ impl Committee {
     pub(crate) async fn begin(&mut self, id: RunId, start: Start) {
         let Some(run) = self.runs.get(&id) else { return };
         self.context.note_start(run.scope, start);
-        if run.duty.gas_poll.is_some() {
-            self.begin_with_gas_poll(id).await;
+        if run.duty.gas_votes.is_some() {
+            self.begin_with_gas_votes(id).await;
         } else {
             let origin = Origin { head_source: start.head_source, ..Origin::default() };
             self.advance(id, Some(Input::Begin), origin).await;
@@ -51,10 +51,10 @@ impl Committee {
     pub(crate) async fn receive_message(&mut self, id: RunId, message: SignedSsvMessage) {
         self.context.ledger.record_message(id.slot, self.id, &message, self.context.micros_since(id.slot));
         self.interpreter.exits.note_received(&id);
-        if let Some(has_gas_poll) = self.runs.get(&id).map(|run| run.duty.gas_poll.is_some()) {
+        if let Some(has_gas_votes) = self.runs.get(&id).map(|run| run.duty.gas_votes.is_some()) {
             self.feed(id, Input::Message(message)).await;
-            if has_gas_poll {
-                self.act_on_gas_poll(id).await;
+            if has_gas_votes {
+                self.act_on_gas_votes(id).await;
             }
         } else if !self.early.keep(id, message, self.context.clock.slot()) {
             self.context.drops.count(DropReason::TooManyEarly, 1);
@@ -78,13 +78,13 @@ impl Committee {
         // All duties up to this slot have been prepared, so their remaining early messages belong to no duty.
         let _unclaimed = self.early.take(slot, |_| false);
         self.early.drop_before(slot.saturating_sub(rules.slots_per_epoch()));
-        self.repeat_exits();
+        self.resend_due_exit();
     }
 
     /// Removes a duty that has its outcome, and writes its records to the journal.
     pub(crate) fn remove_run(&mut self, id: RunId) {
         if let Some(mut run) = self.runs.remove(&id) {
-            run.report_blocks();
+            run.record_proposed_blocks();
             self.context.drops.count(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             if id.role() == RunnerRole::Committee {
                 self.interpreter.decided.end(id.slot);

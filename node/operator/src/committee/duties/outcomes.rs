@@ -126,7 +126,7 @@ impl Context {
         let lacks_quorum = !reason.is_own() && missing.len() > tolerated;
         let slow = self.slow_dependency(reason, slot, Some(&record), lacks_quorum);
         let since_the_slot = Duration::from_micros(self.micros_since(slot));
-        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.is_slow(since_the_slot)) {
+        if reason.is_own() || slow.is_some() || (!lacks_quorum && self.signer.was_slow(since_the_slot)) {
             return Failure { slow, ..Failure::own(reason) };
         }
         Failure { is_own: false, missing, ..Failure::own(reason) }
@@ -185,7 +185,7 @@ impl Interpreter {
                 self.failed.add(slot, run.id.role(), reason, validator);
             }
         }
-        if run.take_first_result(end) {
+        if run.claim_first_report(end) {
             self.context.precedence.end(slot, self.committee);
             self.context.record_run_result(run, end);
         }

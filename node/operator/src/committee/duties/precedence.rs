@@ -30,7 +30,7 @@ struct Attesting {
 
 /// Decides when the signing jobs of lower-ranked validators may run.
 #[derive(Default)]
-pub(crate) struct Precedence {
+pub(crate) struct SigningPrecedence {
     attesting: watch::Sender<Option<Attesting>>,
     for_attestations: RankPermits,
     for_other_duties: RankPermits,
@@ -48,7 +48,7 @@ impl Default for RankPermits {
     }
 }
 
-impl Precedence {
+impl SigningPrecedence {
     /// Records that these established committees begin to attest, so that lower ranks yield to them.
     pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
@@ -113,8 +113,8 @@ mod tests {
     use super::*;
     use crate::state::ranks::tests::committee;
 
-    fn while_two_attest() -> Precedence {
-        let precedence = Precedence::default();
+    fn while_two_attest() -> SigningPrecedence {
+        let precedence = SigningPrecedence::default();
         precedence.begin(Slot(5), [committee(1), committee(2)].into(), 12_000);
         precedence
     }
@@ -141,7 +141,7 @@ mod tests {
 
     #[tokio::test]
     async fn those_served_last_take_no_place_from_a_newcomer() {
-        let precedence = Precedence::default();
+        let precedence = SigningPrecedence::default();
         let _signing = [precedence.acquire(Rank::Last).await, precedence.acquire(Rank::Last).await];
         assert!(precedence.acquire(Rank::Last).now_or_never().is_none());
         assert!(precedence.acquire(Rank::Unproven).now_or_never().is_some());

@@ -11,7 +11,7 @@ use crate::committee::attestations::batches::BatchReservations;
 use crate::committee::blocks::watch::BlockWatch;
 use crate::committee::consensus::timers::Timer;
 use crate::committee::duties::runner::DutyRunner;
-use crate::committee::gas_limit::poll::GasPoll;
+use crate::committee::gas_limit::poll::GasLimitVotes;
 use crate::committee::signing::signer::Shares;
 use crate::ledger::scope::Scope;
 use crate::state::directory::Directory;
@@ -41,7 +41,7 @@ pub(crate) struct Assignment {
     /// assignment.
     pub is_start_recorded: bool,
     /// Present if the duty may adopt the gas limit that the other operators sign.
-    pub gas_poll: Option<Box<GasPoll>>,
+    pub gas_votes: Option<Box<GasLimitVotes>>,
     /// The highest service rank among the duty's validators.
     pub rank: Rank,
     /// Validators whose rank is below `rank`. They share the duty's consensus and messages, but no batches.
@@ -51,11 +51,11 @@ pub(crate) struct Assignment {
 impl Assignment {
     pub(crate) fn new(runner: DutyRunner, keys: Arc<CommitteeKeys>, signers: Shares) -> Self {
         let (rank, lower_ranked) = (Rank::Established, BTreeSet::new());
-        Self { runner, keys, signers, is_start_recorded: false, gas_poll: None, rank, lower_ranked }
+        Self { runner, keys, signers, is_start_recorded: false, gas_votes: None, rank, lower_ranked }
     }
 
     /// Sets the duty's rank from the current ranks of its validators. It stays fixed until the duty ends.
-    pub(crate) fn take_rank(&mut self, order: &RankTable, directory: &Directory) {
+    pub(crate) fn assign_rank(&mut self, order: &RankTable, directory: &Directory) {
         let role = self.id().role();
         let rank_of =
             |signer: &vault::Signer| order.of_validator(directory, &signer.validator).for_role(role);
@@ -71,7 +71,7 @@ impl Assignment {
 
     /// Returns the public keys of this operator's shares of the duty's attesters.
     pub(crate) fn attesting_shares(&self) -> Vec<PublicKeyBytes> {
-        let attesters = self.runner.entries().iter().filter(|duty| duty.role == BeaconRole::Attester);
+        let attesters = self.runner.duties().iter().filter(|duty| duty.role == BeaconRole::Attester);
         attesters.filter_map(|duty| Some(self.signers.get(&duty.validator_index)?.share)).collect()
     }
 
@@ -81,7 +81,7 @@ impl Assignment {
         if let DutyRunner::SignOnly(newer) = &newer.runner {
             runner.renew(newer);
         }
-        if let (Some(poll), Some(newer)) = (&mut self.gas_poll, &newer.gas_poll) {
+        if let (Some(poll), Some(newer)) = (&mut self.gas_votes, &newer.gas_votes) {
             poll.renew(newer);
         }
     }
@@ -107,7 +107,7 @@ pub(crate) struct Run {
     /// Whether a [`crate::committee::CommitteeEvent::RecheckBlock`] is already scheduled.
     pub is_recheck_pending: bool,
     /// Whether the runner has received [`Input::ConsensusPermitted`], with either answer.
-    pub is_permit_known: bool,
+    pub has_consensus_answer: bool,
     /// Whether consensus has decided. Shared with the task that requests the block.
     pub is_decided: Arc<AtomicBool>,
     /// Whether the beacon nodes delayed the attestation data beyond the duty's slot. Set by the fetching
@@ -154,7 +154,7 @@ impl DataStatus {
 impl Run {
     pub(crate) fn new(committee: CommitteeId, duty: Assignment) -> Self {
         let id = duty.id();
-        let only_entry = duty.runner.entries().first().filter(|_| !id.role().is_committee_role());
+        let only_entry = duty.runner.duties().first().filter(|_| !id.role().is_committee_role());
         let validator = only_entry.map(|entry| entry.validator_index);
         Self {
             timer: None,
@@ -166,7 +166,7 @@ impl Run {
             skipped: Round::NONE,
             block_watch: None,
             is_recheck_pending: false,
-            is_permit_known: false,
+            has_consensus_answer: false,
             is_decided: Arc::default(),
             is_data_late: Arc::default(),
             has_data: false,
@@ -175,7 +175,7 @@ impl Run {
     }
 
     /// For a block proposal, records in the ledger which leader's block was decided and which were wrong.
-    pub(crate) fn report_blocks(&mut self) {
+    pub(crate) fn record_proposed_blocks(&mut self) {
         if let Some(watch) = &mut self.block_watch {
             let instance = self.duty.runner.instance();
             watch.report(instance.and_then(|instance| instance.state().decided_value.as_ref()));
@@ -183,7 +183,7 @@ impl Run {
     }
 
     /// Returns `true` for the first submission and for the first failure among a committee duty's validators.
-    pub(crate) fn take_first_result(&mut self, end: End) -> bool {
+    pub(crate) fn claim_first_report(&mut self, end: End) -> bool {
         // One owner's slashing brake says nothing about this node, and must not hide other validators'
         // failures.
         if end == End::Failed(FailureReason::SlashingBrake) {
@@ -209,7 +209,7 @@ impl Run {
         let data = self.data_status();
         let reason = obstacles.map(|reason| data.root_cause(reason)).max_by_key(|reason| reason.is_own())?;
         let is_first_local = reason.is_own() && !std::mem::replace(&mut self.reported.local_cause, true);
-        (self.take_first_result(End::Failed(reason)) || is_first_local).then_some(reason)
+        (self.claim_first_report(End::Failed(reason)) || is_first_local).then_some(reason)
     }
 
     /// Returns whether the duty's attestation data arrived in time, late, or not yet.
@@ -224,7 +224,7 @@ impl Run {
 
     /// Feeds one input to the runner, and tracks what the input says about the duty's progress.
     pub(crate) fn step(&mut self, input: Input) -> Step {
-        self.is_permit_known |= matches!(input, Input::ConsensusPermitted(_));
+        self.has_consensus_answer |= matches!(input, Input::ConsensusPermitted(_));
         self.is_signing &= !matches!(input, Input::CommitteeDutySigned(_) | Input::GiveUp);
         self.has_data |= matches!(input, Input::AttestationData(Some(_)));
         // Without our partial signatures the quorum takes longer, so other committees stop waiting for this
@@ -232,7 +232,7 @@ impl Run {
         if matches!(&input, Input::CommitteeDutySigned(all) if all.iter().all(|one| one.signature.is_err())) {
             self.reservations = BatchReservations::default();
         }
-        if let (Some(poll), Input::Message(message)) = (&mut self.duty.gas_poll, &input) {
+        if let (Some(poll), Input::Message(message)) = (&mut self.duty.gas_votes, &input) {
             poll.receive(message);
         }
         self.duty.runner.step(input)

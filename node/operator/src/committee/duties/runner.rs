@@ -46,7 +46,7 @@ impl DutyRunner {
     }
 
     /// Returns the validator duties that this runner performs. Each ends with its own outcome.
-    pub(crate) fn entries(&self) -> &[ValidatorDuty] {
+    pub(crate) fn duties(&self) -> &[ValidatorDuty] {
         match self {
             Self::Committee(runner) => &runner.duty().validator_duties,
             Self::SignOnly(runner) => std::slice::from_ref(runner.duty()),
@@ -55,7 +55,7 @@ impl DutyRunner {
     }
 
     /// Returns `true` if the duty runs QBFT consensus.
-    pub(crate) const fn has_consensus(&self) -> bool {
+    pub(crate) const fn uses_consensus(&self) -> bool {
         match self {
             Self::Committee(_) => true,
             Self::SignOnly(_) => false,

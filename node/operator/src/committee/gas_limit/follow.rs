@@ -1,6 +1,6 @@
 //! Makes validator registrations and proposer preferences follow the gas limit that the other operators sign.
 //!
-//! A node without a configured gas limit delays these duties briefly while a [`GasPoll`] counts the other
+//! A node without a configured gas limit delays these duties briefly while a [`GasLimitVotes`] counts the other
 //! operators' signing roots. It cannot sign first and correct later: peers accept only one registration per
 //! operator.
 
@@ -12,8 +12,8 @@ use types::RunnerRole;
 
 use crate::clock::unix_millis;
 use crate::committee::consensus::timers::Timer;
-use crate::committee::gas_limit::poll::{GasPoll, PollAction};
-use crate::committee::gas_limit::search::GasSearch;
+use crate::committee::gas_limit::poll::{GasLimitVotes, GasVoteAction};
+use crate::committee::gas_limit::search::GasLimitSearch;
 use crate::committee::{Committee, CommitteeEvent, RunId};
 
 /// An event for a duty that waits for the other operators' gas limit.
@@ -27,29 +27,29 @@ pub(crate) enum GasLimitEvent {
 
 /// A committee's state between such duties. It affects how long they wait, but never what they sign.
 #[derive(Default)]
-pub(crate) struct GasFollowing {
-    search: GasSearch,
+pub(crate) struct GasLimitAdoption {
+    search: GasLimitSearch,
     /// The gas limit that f + 1 other operators signed in the last duty, if it was not the default.
     last: Option<u64>,
 }
 
 impl Committee {
     /// Returns the gas poll of a running duty, if it has one.
-    fn gas_poll(&mut self, id: RunId) -> Option<&mut GasPoll> {
-        self.runs.get_mut(&id)?.duty.gas_poll.as_deref_mut()
+    fn gas_votes(&mut self, id: RunId) -> Option<&mut GasLimitVotes> {
+        self.runs.get_mut(&id)?.duty.gas_votes.as_deref_mut()
     }
 
     /// Starts a duty that has a gas poll: at once if it need not wait, or else when the poll or the wait
     /// ends.
-    pub(crate) async fn begin_with_gas_poll(&mut self, id: RunId) {
-        if self.gas_poll(id).is_some_and(GasPoll::begin) {
+    pub(crate) async fn begin_with_gas_votes(&mut self, id: RunId) {
+        if self.gas_votes(id).is_some_and(GasLimitVotes::begin) {
             let expired = CommitteeEvent::GasLimit { id, event: GasLimitEvent::WaitExpired };
             let timer = Timer(self.interpreter.send_after(self.max_gas_limit_wait(id), expired));
             self.runs.entry(id).and_modify(|run| run.timer = Some(timer));
         } else {
             self.feed(id, Input::Begin).await;
         }
-        self.act_on_gas_poll(id).await;
+        self.act_on_gas_votes(id).await;
     }
 
     /// Returns how long a duty waits for the other operators' signatures.
@@ -72,11 +72,11 @@ impl Committee {
 
     /// Acts on the roots that the other operators have signed so far: signs the default gas limit, or starts
     /// a search for the gas limit behind their root.
-    pub(crate) async fn act_on_gas_poll(&mut self, id: RunId) {
+    pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
-            self.gas_poll(id).and_then(|poll| Some((poll.next()?, poll.draft())))
+            self.gas_votes(id).and_then(|poll| Some((poll.next()?, poll.draft())))
         {
-            let PollAction::Search(root) = action else {
+            let GasVoteAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;
                 continue;
             };
@@ -97,7 +97,7 @@ impl Committee {
     pub(crate) async fn handle_gas_limit_event(&mut self, id: RunId, event: GasLimitEvent) {
         match event {
             GasLimitEvent::WaitExpired => {
-                if self.gas_poll(id).is_some_and(GasPoll::stop_waiting) {
+                if self.gas_votes(id).is_some_and(GasLimitVotes::stop_waiting) {
                     self.sign_default_gas_limit(id).await;
                 }
             }
@@ -105,7 +105,7 @@ impl Committee {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
                     tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
-                if self.gas_poll(id).is_some_and(|poll| poll.follow(gas_limit))
+                if self.gas_votes(id).is_some_and(|poll| poll.follow(gas_limit))
                     && let Some(run) = self.runs.get_mut(&id)
                 {
                     run.duty.runner.set_gas_limit(gas_limit);

@@ -60,7 +60,7 @@ impl Draft {
 
 /// How far a gas poll has progressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum PollStage {
+enum VoteStage {
     Prepared,
     Waiting,
     /// This node has signed its draft unchanged.
@@ -72,7 +72,7 @@ enum PollStage {
 
 /// What the committee's task should do as a result of a gas poll.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PollAction {
+pub(crate) enum GasVoteAction {
     /// At least f + 1 other operators sign the same root as this node's draft: sign it now.
     SignDefault,
     /// At least f + 1 other operators sign this different root: search for the gas limit behind it.
@@ -81,9 +81,9 @@ pub(crate) enum PollAction {
 
 /// Tracks which signing roots the other operators have signed in one registration or preferences duty.
 #[derive(Debug)]
-pub(crate) struct GasPoll {
+pub(crate) struct GasLimitVotes {
     draft: Draft,
-    stage: PollStage,
+    stage: VoteStage,
     /// Whether the draft has a configured gas limit, which is signed without waiting.
     is_configured: bool,
     thresholds: Thresholds,
@@ -92,12 +92,12 @@ pub(crate) struct GasPoll {
     searched: BTreeSet<Root>,
 }
 
-impl GasPoll {
+impl GasLimitVotes {
     pub(crate) fn new(draft: Draft, own: OperatorId, members: &[OperatorId]) -> Self {
         let others = members.iter().filter(|member| **member != own);
         Self {
             draft,
-            stage: PollStage::Prepared,
+            stage: VoteStage::Prepared,
             is_configured: false,
             thresholds: Thresholds::of_size(members.len()),
             roots: others.map(|member| (*member, BTreeSet::new())).collect(),
@@ -108,7 +108,7 @@ impl GasPoll {
     /// Adapts the poll for an operator with a configured gas limit. Proposer preferences also carry the fee
     /// recipient, which matters more than that setting, so the operator additionally signs those of f + 1
     /// others. Returns `None` for a registration, which can be signed only once.
-    pub(crate) fn with_configured_limit(self) -> Option<Self> {
+    pub(crate) fn for_fixed_limit(self) -> Option<Self> {
         matches!(self.draft, Draft::Preferences(..)).then_some(Self { is_configured: true, ..self })
     }
 
@@ -120,7 +120,7 @@ impl GasPoll {
     /// Restarts the poll because the preferences have a new dependent root. The other operators' roots are
     /// kept: they may have seen the reorg first.
     pub(crate) fn renew(&mut self, newer: &Self) {
-        (self.draft, self.stage) = (newer.draft, PollStage::Prepared);
+        (self.draft, self.stage) = (newer.draft, VoteStage::Prepared);
         self.searched.clear();
     }
 
@@ -147,18 +147,18 @@ impl GasPoll {
     /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
     pub(crate) fn begin(&mut self) -> bool {
         self.advance(
-            PollStage::Prepared,
-            if self.is_configured { PollStage::Signed } else { PollStage::Waiting },
+            VoteStage::Prepared,
+            if self.is_configured { VoteStage::Signed } else { VoteStage::Waiting },
         ) && !self.is_configured
     }
 
     /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
     pub(crate) fn stop_waiting(&mut self) -> bool {
-        self.advance(PollStage::Waiting, PollStage::Signed)
+        self.advance(VoteStage::Waiting, VoteStage::Signed)
     }
 
     /// Moves to stage `to` if the poll is in stage `from`, and returns whether it was.
-    fn advance(&mut self, from: PollStage, to: PollStage) -> bool {
+    fn advance(&mut self, from: VoteStage, to: VoteStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
             self.stage = to;
@@ -167,8 +167,8 @@ impl GasPoll {
     }
 
     /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
-    pub(crate) fn next(&mut self) -> Option<PollAction> {
-        if !matches!(self.stage, PollStage::Waiting | PollStage::Signed) {
+    pub(crate) fn next(&mut self) -> Option<GasVoteAction> {
+        if !matches!(self.stage, VoteStage::Waiting | VoteStage::Signed) {
             return None;
         }
         let signers = |root: &Root| self.roots.values().filter(|roots| roots.contains(root)).count();
@@ -178,20 +178,20 @@ impl GasPoll {
         if let Some(root) = all.find(|root| *root != ours && is_backed(root) && !self.searched.contains(root))
         {
             self.searched.insert(root);
-            return Some(PollAction::Search(root));
+            return Some(GasVoteAction::Search(root));
         }
-        (is_backed(&ours) && self.stop_waiting()).then_some(PollAction::SignDefault)
+        (is_backed(&ours) && self.stop_waiting()).then_some(GasVoteAction::SignDefault)
     }
 
-    /// Takes the gas limit that a [`PollAction::Search`] found, and returns `true` if it is to be signed now.
+    /// Takes the gas limit that a [`GasVoteAction::Search`] found, and returns `true` if it is to be signed now.
     /// Peers accept only one registration from an operator, but several proposer preferences.
     pub(crate) fn follow(&mut self, gas_limit: u64) -> bool {
         // A reorg may have restarted the poll during the search.
         if !self.searched.contains(&self.draft.root_with(gas_limit)) {
             return false;
         }
-        self.advance(PollStage::Waiting, PollStage::Closed)
-            || (self.advance(PollStage::Signed, PollStage::Closed)
+        self.advance(VoteStage::Waiting, VoteStage::Closed)
+            || (self.advance(VoteStage::Signed, VoteStage::Closed)
                 && matches!(self.draft, Draft::Preferences(..)))
     }
 }
@@ -223,13 +223,18 @@ mod tests {
     }
 
     /// Of operator 1, begun.
-    fn begun(draft: Draft, size: u64) -> GasPoll {
-        let mut poll = GasPoll::new(draft, OperatorId(1), &(1..=size).map(OperatorId).collect::<Vec<_>>());
+    fn begun(draft: Draft, size: u64) -> GasLimitVotes {
+        let mut poll =
+            GasLimitVotes::new(draft, OperatorId(1), &(1..=size).map(OperatorId).collect::<Vec<_>>());
         assert!(poll.begin() && !poll.begin());
         poll
     }
 
-    fn sign(poll: &mut GasPoll, signers: impl IntoIterator<Item = u64>, root: Root) -> Option<PollAction> {
+    fn sign(
+        poll: &mut GasLimitVotes,
+        signers: impl IntoIterator<Item = u64>,
+        root: Root,
+    ) -> Option<GasVoteAction> {
         signers.into_iter().for_each(|signer| poll.count(OperatorId(signer), root));
         poll.next()
     }
@@ -240,7 +245,7 @@ mod tests {
             let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
             assert!(!poll.follow(OTHER));
-            assert_eq!(sign(&mut poll, [size], root), Some(PollAction::Search(root)));
+            assert_eq!(sign(&mut poll, [size], root), Some(GasVoteAction::Search(root)));
             assert_eq!(poll.next(), None);
             assert!(poll.follow(OTHER) && !poll.stop_waiting());
         }
@@ -250,7 +255,7 @@ mod tests {
     fn the_default_is_signed_as_soon_as_enough_others_sign_it() {
         let mut poll = begun(registration(), 4);
         assert_eq!(sign(&mut poll, [2], registration().root()), None);
-        assert_eq!(sign(&mut poll, [3], registration().root()), Some(PollAction::SignDefault));
+        assert_eq!(sign(&mut poll, [3], registration().root()), Some(GasVoteAction::SignDefault));
         assert!(poll.next().is_none() && !poll.stop_waiting());
     }
 
@@ -260,7 +265,7 @@ mod tests {
             let mut poll = begun(draft, 7);
             assert!(poll.stop_waiting());
             let root = draft.root_with(OTHER);
-            assert_eq!(sign(&mut poll, 2..=4, root), Some(PollAction::Search(root)));
+            assert_eq!(sign(&mut poll, 2..=4, root), Some(GasVoteAction::Search(root)));
             assert_eq!(poll.follow(OTHER), is_signed_anew);
             assert_eq!(sign(&mut poll, 5..=7, draft.root_with(45_000_000)), None);
         }
@@ -269,11 +274,11 @@ mod tests {
     #[test]
     fn what_was_signed_for_another_block_counts_when_we_see_that_block() {
         let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with(OTHER));
-        assert_eq!(sign(&mut poll, [2, 3], root), Some(PollAction::Search(root)));
+        assert_eq!(sign(&mut poll, [2, 3], root), Some(GasVoteAction::Search(root)));
         assert!(!poll.follow(OTHER));
         poll.renew(&begun(preferences(2), 4));
         assert!(poll.next().is_none() && poll.begin());
-        assert_eq!(poll.next(), Some(PollAction::Search(root)));
+        assert_eq!(poll.next(), Some(GasVoteAction::Search(root)));
         assert!(poll.follow(OTHER));
     }
 

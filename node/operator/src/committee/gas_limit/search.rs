@@ -25,7 +25,7 @@ const VALUES_PER_JOB: u64 = 1_000;
 
 /// Runs one committee's gas limit searches, one at a time.
 #[derive(Clone, Default)]
-pub(crate) struct GasSearch(Arc<Mutex<SearchHistory>>);
+pub(crate) struct GasLimitSearch(Arc<Mutex<SearchHistory>>);
 
 /// The results of a committee's earlier gas limit searches.
 #[derive(Default)]
@@ -35,7 +35,7 @@ struct SearchHistory {
     failed: Option<Slot>,
 }
 
-impl GasSearch {
+impl GasLimitSearch {
     /// Returns the gas limit with which `draft` has this signing root, if the search finds one.
     pub(crate) async fn find(&self, context: &Context, draft: Draft, root: Root, rank: Rank) -> Option<u64> {
         let mut history = self.0.lock().await;

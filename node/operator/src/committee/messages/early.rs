@@ -62,7 +62,7 @@ impl MessageQueue {
     }
 
     /// Drops the oldest held message that has the same signers as `message`, to make room in their quota.
-    fn drop_oldest_of_signers(&mut self, message: &SignedSsvMessage) {
+    fn drop_oldest_from_same_sender(&mut self, message: &SignedSsvMessage) {
         let oldest = self.messages.iter().position(|(_, held)| held.operator_ids == message.operator_ids);
         if let Some((_, held)) = oldest.and_then(|at| self.messages.remove(at)) {
             self.quotas.give_back(&held);
@@ -109,7 +109,7 @@ impl EarlyMessages {
             return self.messages.keep(id, message);
         }
         if !self.contract_triggered.keep(id, message.clone()) {
-            self.contract_triggered.drop_oldest_of_signers(&message);
+            self.contract_triggered.drop_oldest_from_same_sender(&message);
             self.contract_triggered.keep(id, message);
             return false;
         }

@@ -64,7 +64,7 @@ impl UnfinishedExits {
 
     /// Records that an exit's signature is recombined, so that our message is not repeated. Ignores other
     /// duties.
-    pub(crate) fn finished(&mut self, id: &RunId) {
+    pub(crate) fn note_finished(&mut self, id: &RunId) {
         if id.role() == RunnerRole::VoluntaryExit {
             self.complete.insert(*id);
         }
@@ -84,7 +84,7 @@ impl UnfinishedExits {
 impl Committee {
     /// Sends the partial signature of one unfinished exit again, if one is due and the node-wide limit allows
     /// it.
-    pub(crate) fn repeat_exits(&mut self) {
+    pub(crate) fn resend_due_exit(&mut self) {
         let is_wanted = |id: &RunId| {
             let request = vault::PendingExit { slot: id.slot, validator: id.message_id.validator_key() };
             self.runs.contains_key(id) && self.context.exits.is_pending(request)

@@ -21,7 +21,7 @@ impl Interpreter {
     /// Isolates the committee if `input` reports a signature that failed to verify, because the search for
     /// the bad partial signature delays a whole batch. Lower-ranked validators do not count: they are in no
     /// shared batch.
-    pub(crate) fn note_bad_signatures(
+    pub(crate) fn isolate_on_bad_signature(
         &mut self,
         slot: Slot,
         input: &Input,
@@ -66,7 +66,7 @@ impl Interpreter {
         for tasks in batches {
             let job = RecombineJob { committee: self.committee, keys: Arc::clone(&run.duty.keys), tasks };
             if !is_shared {
-                self.answer_later(id, |context| async move {
+                self.spawn_for_input(id, |context| async move {
                     let results = context.recombiner.recombine(job, can_wait, priority).await?;
                     Some(Input::Recombined { stage, results })
                 });

@@ -23,8 +23,8 @@ impl Interpreter {
         let Run { id: RunId { slot, .. }, scope, duty: Assignment { rank, .. }, .. } = *run;
         let signers = Arc::clone(&run.duty.signers);
         let mut reservation = run.reservations.signing.take();
-        self.answer_later(run.id, |context| async move {
-            if context.signer.has_unverified(&request) {
+        self.spawn_for_input(run.id, |context| async move {
+            if context.signer.has_optimistic_block(&request) {
                 // Other committees must not wait while this one waits for its head to be verified.
                 reservation = None;
                 context.signer.wait_until_verified(&request).await;
@@ -53,7 +53,7 @@ impl Interpreter {
         let Run { id, scope, duty: Assignment { rank, .. }, .. } = *run;
         let (signers, mailbox) = (Arc::clone(&run.duty.signers), self.mailbox.clone());
         let is_sign_only = run.duty.runner.is_sign_only();
-        self.answer_later(id, |context| async move {
+        self.spawn_for_input(id, |context| async move {
             let stage = request.stage;
             let can_wait = can_wait(id.role(), stage);
             let duties: Vec<_> =

@@ -79,13 +79,13 @@ impl Signer {
 
     /// Enables the slashing brake: nothing slashable is signed for a validator in `directory` whose owner it
     /// stops.
-    pub(crate) fn with_owners_of(self, directory: Arc<ArcSwap<Directory>>) -> Self {
+    pub(crate) fn with_validator_owners(self, directory: Arc<ArcSwap<Directory>>) -> Self {
         Self { directory, ..self }
     }
 
     /// Enables the guards that need beacon nodes: nothing slashable is signed for a slot that they know to be
     /// in the future, and nothing for a head that they have not verified.
-    pub(crate) fn with_time_of(self, beacon: BeaconNodes) -> Self {
+    pub(crate) fn with_beacon_nodes(self, beacon: BeaconNodes) -> Self {
         Self { beacon: Some(beacon), ..self }
     }
 
@@ -117,7 +117,7 @@ impl Signer {
 
     /// Returns `true` if the chain confirms that `slot` has begun or is near, so it is not due to a wrong
     /// clock.
-    pub(crate) fn is_witnessed(&self, slot: Slot) -> bool {
+    pub(crate) fn is_slot_confirmed(&self, slot: Slot) -> bool {
         let near = REACH_EPOCHS.saturating_mul(self.clock.rules().network.slots_per_epoch());
         self.horizon().includes(slot)
             && self.time_evidence().newest_block.is_none_or(|block| slot <= block.saturating_add(near))
@@ -130,13 +130,13 @@ impl Signer {
 
     /// Returns `true` unless the validator has moved here and its former operators could still sign on
     /// another branch. `source` is the source epoch of an attestation, and `None` for a block.
-    fn is_handed_over(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
+    fn may_sign_after_move(&self, signer: Option<&vault::Signer>, slot: Slot, source: Option<Epoch>) -> bool {
         let last_target = |share: &PublicKeyBytes| self.vault.last_attested_epoch(share).ok().flatten();
         signer.is_none_or(|signer| self.handovers.may_sign(signer, (slot, source), last_target))
     }
 
     /// Returns how many shares are armed for signing.
-    pub(crate) fn ready_shares(&self) -> usize {
+    pub(crate) fn ready_share_count(&self) -> usize {
         self.vault.ready()
     }
 
@@ -152,7 +152,7 @@ impl Signer {
     }
 
     /// Returns how many validators that moved here from other operators must still wait before they sign.
-    pub(crate) fn held_after_moves(&self) -> usize {
+    pub(crate) fn waiting_moved_validators(&self) -> usize {
         self.handovers.waiting_count()
     }
 
@@ -162,7 +162,7 @@ impl Signer {
     }
 
     /// Returns why the slashing protection database accepts no writes at the moment, if it does not.
-    pub(crate) fn failure(&self) -> Option<String> {
+    pub(crate) fn database_failure(&self) -> Option<String> {
         self.vault.failure().or_else(|| self.stalled_write())
     }
 
@@ -179,7 +179,7 @@ impl Signer {
 
     /// Returns `true` if recording and signing were slow enough during the last `within` to explain a late
     /// duty.
-    pub(crate) fn is_slow(&self, within: Duration) -> bool {
+    pub(crate) fn was_slow(&self, within: Duration) -> bool {
         self.waits.longest(within)
             > Some(Duration::from_millis(self.clock.rules().network.slot_millis() / SLOW_SLOT_DIVISOR))
     }

@@ -70,7 +70,7 @@ async fn a_lower_ranked_bad_signature_is_verified_apart_and_costs_its_committee_
             panic!("it is an answer")
         };
         assert!(matches!(&input, Input::Recombined { results, .. } if results.len() == 1));
-        interpreter.note_bad_signatures(world.slot, &input, &run.duty.lower_ranked);
+        interpreter.isolate_on_bad_signature(world.slot, &input, &run.duty.lower_ranked);
     }
     interpreter.carry_out(&mut run, Effect::BeginConsensus, Origin::default()).await;
     assert!(run.reservations.recombining.is_some(), "it still shares its verification");

@@ -64,7 +64,7 @@ use crate::batching::single_flight::SingleFlight;
 use crate::clock::{SlotClock, unix_millis};
 use crate::committee::attestations::batches::{AttestationBatches, BatchWaits};
 use crate::committee::attestations::data::AttestationDataCache;
-use crate::committee::blocks::direct_builders::Authorisations;
+use crate::committee::blocks::direct_builders::BuilderAuthorisations;
 use crate::committee::blocks::settings::Proposals;
 use crate::committee::consensus::starts::ConsensusStarts;
 use crate::committee::context::{start_signing_batcher, start_submission_batchers};
@@ -222,7 +222,7 @@ impl World {
         let vault = Arc::new(vault);
         let (registry, freshness) = read_until(&rules, Some(unix_millis() / 1_000));
         let signer = Signer::new(Arc::clone(&vault), Arc::clone(&clock), watch.clone(), freshness.clone())
-            .with_owners_of(Arc::clone(&directory));
+            .with_validator_owners(Arc::clone(&directory));
         let (aggregates, contributions, registering) =
             start_submission_batchers(&beacon, rules.network.slot_millis());
         let pool = CryptoPool::start().unwrap();
@@ -258,7 +258,7 @@ impl World {
             drops: Drops::default(),
             registrations: Registrations::default(),
             preferences: crate::state::preferences::Preferences::default(),
-            authorisations: Authorisations::default(),
+            authorisations: BuilderAuthorisations::default(),
             aggregates,
             contributions,
             registering,

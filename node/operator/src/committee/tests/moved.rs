@@ -39,7 +39,7 @@ async fn it_signs_nothing_on_a_branch_that_lacks_a_fifth_of_the_blocks() {
     let world = World::new().await;
     moved(&world, 8);
     assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
-    assert_eq!(world.context.signer.held_after_moves(), 1);
+    assert_eq!(world.context.signer.waiting_moved_validators(), 1);
     assert_withheld(world, Withheld::HeldAfterMove, "held_after_move", "after_move").await;
 }
 
@@ -50,7 +50,7 @@ async fn once_it_has_attested_a_thin_chain_stops_nothing() {
     assert!(run(&mut world).await[0].signature.is_ok());
     // As after a restart, the wait is forgotten.
     world.registry.send_modify(|status| status.moves = Arc::default());
-    assert_eq!(world.context.signer.held_after_moves(), 0);
+    assert_eq!(world.context.signer.waiting_moved_validators(), 0);
     moved(&world, 30);
     assert_eq!(propose(&world).await, Ok(()));
 }
@@ -60,8 +60,8 @@ async fn an_attestation_that_another_guard_withholds_ends_no_wait() {
     let mut world = World::with(watching()).await;
     moved(&world, 1);
     assert!(run(&mut world).await[0].signature.is_err());
-    assert_eq!(world.context.signer.held_after_moves(), 0);
+    assert_eq!(world.context.signer.waiting_moved_validators(), 0);
     moved(&world, 8);
     assert_eq!(propose(&world).await, Err(Withheld::HeldAfterMove));
-    assert_eq!(world.context.signer.held_after_moves(), 1);
+    assert_eq!(world.context.signer.waiting_moved_validators(), 1);
 }

@@ -28,7 +28,10 @@ pub(super) async fn assert_withheld(mut world: World, why: Withheld, reason: &st
         witness.before_sentinels(&world).await.iter().map(|message| message.ssv_message.msg_type).collect();
     assert!(kinds.contains(&MsgType::Consensus), "the node takes part in consensus");
     assert!(!kinds.contains(&MsgType::PartialSignature), "and signs nothing");
-    assert_eq!((world.context.signer.stopped_shares().len(), world.context.signer.ready_shares()), (0, 1));
+    assert_eq!(
+        (world.context.signer.stopped_shares().len(), world.context.signer.ready_share_count()),
+        (0, 1)
+    );
 
     let slot = world.slot;
     world.give_up().await;

@@ -44,7 +44,7 @@ async fn on_a_sound_disk_the_node_speaks_and_signs() {
     while !(kinds.contains(&MsgType::Consensus) && kinds.contains(&MsgType::PartialSignature)) {
         kinds.push(witness.next().await.unwrap().ssv_message.msg_type);
     }
-    assert_eq!(world.context.signer.ready_shares(), 1);
+    assert_eq!(world.context.signer.ready_share_count(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -56,7 +56,10 @@ async fn on_a_failed_disk_the_node_publishes_nothing_signs_nothing_and_stops_the
     assert_eq!(signed.len(), 1);
     assert!(signed.iter().all(|signed| signed.signature.is_err()));
     assert!(witness.before_sentinels(&world).await.is_empty(), "a word without a record");
-    assert_eq!((world.context.signer.stopped_shares().len(), world.context.signer.ready_shares()), (1, 0));
+    assert_eq!(
+        (world.context.signer.stopped_shares().len(), world.context.signer.ready_share_count()),
+        (1, 0)
+    );
 
     // The duty ends in the vault, and is on the ledger.
     let slot = world.slot;

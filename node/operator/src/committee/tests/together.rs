@@ -12,7 +12,7 @@ use types::{PartialSignatureMessage, PartialSignatureMessages, PartialSignatureT
 
 use super::unknown_fork::{AHEAD, prepare_an_attestation, world_under};
 use super::*;
-use crate::committee::consensus::starts::record_starts_ahead;
+use crate::committee::consensus::starts::record_consensus_starts;
 use crate::committee::signing::recombiner::RecombineJob;
 use crate::pool::Priority;
 use crate::state::duty_fetcher::tests::beacon_node;
@@ -124,7 +124,7 @@ impl Slate {
             .map(|attester| Assignment { rank: rank(attester), ..attester.assignment(&world) })
             .collect();
         let named = attesters.iter().map(|attester| attester.committee).zip(&mut duties);
-        record_starts_ahead(&context.signer, slot, Some(0), named.collect()).await;
+        record_consensus_starts(&context.signer, slot, Some(0), named.collect()).await;
         // However late in the slot it is, the attestations wait for each other.
         let _early = [context.batches.signing.reservations(), context.batches.recombining.reservations()]
             .map(|guests| guests.reserve(slot, far()));
@@ -137,7 +137,7 @@ impl Slate {
                 let failed = SignatureId { validator: attester.index, root: Root::ZERO };
                 let results = vec![duty::Recombined { id: failed, result: Err(Vec::new()) }];
                 let input = Input::Recombined { stage: duty::Stage::Post, results };
-                committee.interpreter.note_bad_signatures(slot.saturating_sub(1), &input, &[].into());
+                committee.interpreter.isolate_on_bad_signature(slot.saturating_sub(1), &input, &[].into());
             }
             let view = Input::AttestationData(Some(LocalAttestationData::with_all_watermarks(
                 world.beacon_vote(),
@@ -225,8 +225,13 @@ async fn a_start_counts_as_recorded_once_and_never_after_a_failed_write() {
     let is_recorded = async |number| {
         let attester = Attester::new(&world, number);
         let mut duty = attester.assignment(&world);
-        record_starts_ahead(&world.context.signer, world.slot, None, vec![(attester.committee, &mut duty)])
-            .await;
+        record_consensus_starts(
+            &world.context.signer,
+            world.slot,
+            None,
+            vec![(attester.committee, &mut duty)],
+        )
+        .await;
         duty.is_start_recorded
     };
     assert_eq!([is_recorded(1).await, is_recorded(1).await], [true, false]);

@@ -170,7 +170,7 @@ impl World {
                 own: operator.identity.id,
                 committee: &self.committee,
                 slot: SLOT,
-                highest_block: &|share| share_watermarks.highest_block(share),
+                highest_block: &|share| share_watermarks.block_watermark(share),
             };
             let assigned = factory.assign(&plan);
             assert!(assigned.refused.is_empty(), "{:?}", assigned.refused);
@@ -329,7 +329,7 @@ async fn a_block_is_proposed_by_all_and_in_full_by_those_who_have_it() {
         world.assert_signed(slot.validator, root, &signature_of(proposal));
         let share = operator.own[&slot.validator].share;
         let share_watermarks = operator.signer.share_watermarks(vec![share]).await;
-        assert_eq!(share_watermarks.highest_block(share), SLOT, "the signing history knows of the block");
+        assert_eq!(share_watermarks.block_watermark(share), SLOT, "the signing history knows of the block");
     }
 }
 

@@ -17,7 +17,7 @@ pub(crate) const MAX_VERIFICATION_POLLS: u64 = VERIFICATION_POLLS_PER_SLOT / 3;
 
 impl Signer {
     /// Returns `true` if our beacon nodes know the request's head or target block only optimistically.
-    pub(crate) fn has_unverified(&self, request: &SignRequest) -> bool {
+    pub(crate) fn has_optimistic_block(&self, request: &SignRequest) -> bool {
         let blocks = |task: &SigningTask| match task.object {
             SigningObject::Attestation(data) => [data.beacon_block_root, data.target.root],
             SigningObject::SyncMessage(block) => [block; 2],
@@ -32,7 +32,7 @@ impl Signer {
         let pause =
             Duration::from_millis(self.clock.rules().network.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
-            if !self.has_unverified(request) {
+            if !self.has_optimistic_block(request) {
                 return;
             }
             tokio::time::sleep(pause).await;
@@ -60,7 +60,7 @@ impl Signer {
     /// Splits a request into the tasks that may be signed now, and the results of those that a guard
     /// withholds.
     fn apply_attestation_guards(&self, request: SignRequest, signers: &Shares) -> (SignRequest, Vec<Signed>) {
-        let (slot, is_unverified) = (request.slot, self.has_unverified(&request));
+        let (slot, is_unverified) = (request.slot, self.has_optimistic_block(&request));
         let guard = |validator, source| {
             let signer = signers.get(&validator);
             if signer.is_some_and(|signer| self.is_braked(&signer.validator)) {
@@ -69,7 +69,7 @@ impl Signer {
                 Some(Withheld::HeadUnverified)
             } else if signer.is_some_and(|signer| !self.freshness.covers_validator(slot, &signer.validator)) {
                 Some(Withheld::RegistryTooOld)
-            } else if !self.is_handed_over(signer, slot, Some(source)) {
+            } else if !self.may_sign_after_move(signer, slot, Some(source)) {
                 Some(Withheld::HeldAfterMove)
             } else {
                 (!self.watch.is_safe(validator)).then_some(Withheld::Doppelganger)

@@ -22,7 +22,7 @@ impl ShareWatermarks {
 
     /// Counts the shares whose source watermark is above the chain's `source`, or whose target watermark is
     /// further ahead of `epoch` than any waiting period explains.
-    pub(crate) fn count_blocked(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
+    pub(crate) fn count_blocked_shares(&self, source: Option<Epoch>, epoch: Epoch) -> usize {
         // A waiting share is not blocked while the chain justifies: the source will have advanced when it
         // signs.
         let is_ahead = |watermarks: &Watermarks, source: Epoch| {
@@ -36,7 +36,7 @@ impl ShareWatermarks {
     }
 
     /// Returns the share's block watermark, or the highest possible slot if the share has no watermarks.
-    pub(crate) fn highest_block(&self, share: PublicKeyBytes) -> Slot {
+    pub(crate) fn block_watermark(&self, share: PublicKeyBytes) -> Slot {
         self.0.get(&share).map_or(Slot(u64::MAX), |watermarks| watermarks.slot)
     }
 }
@@ -139,9 +139,9 @@ mod tests {
         let watermarks = Watermarks { source: Epoch(8), target: Epoch(9), slot: Slot(300) };
         let share_watermarks = ShareWatermarks(HashMap::from([(known, watermarks)]));
         assert_eq!([9, 10].map(|target| share_watermarks.may_attest(known, Epoch(target))), [false, true]);
-        assert_eq!(share_watermarks.highest_block(known), Slot(300));
+        assert_eq!(share_watermarks.block_watermark(known), Slot(300));
         assert!(!share_watermarks.may_attest(other, Epoch(u64::MAX)));
-        assert_eq!(share_watermarks.highest_block(other), Slot(u64::MAX));
+        assert_eq!(share_watermarks.block_watermark(other), Slot(u64::MAX));
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
         let blocked = |source, chain| {
             let watermarks = Watermarks { source: Epoch(source), target: Epoch(11), slot: Slot(0) };
             ShareWatermarks(HashMap::from([(PublicKeyBytes([1; 48]), watermarks)]))
-                .count_blocked(Some(Epoch(chain)), Epoch(10))
+                .count_blocked_shares(Some(Epoch(chain)), Epoch(10))
         };
         assert_eq!([blocked(4, 3), blocked(3, 3), blocked(10, 9)], [1, 0, 0]);
     }

@@ -40,7 +40,7 @@ impl Signer {
         for (signers, request) in &requests {
             let is_held = |task: &&ShareTask| {
                 matches!(&task.object, ShareObject::Block(header)
-                    if !self.is_handed_over(signers.get(&task.validator), header.slot, None))
+                    if !self.may_sign_after_move(signers.get(&task.validator), header.slot, None))
             };
             moved.extend(request.tasks.iter().filter(is_held).map(|task| task.validator));
         }
