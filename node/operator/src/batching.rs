@@ -15,11 +15,11 @@ const QUEUE_CAPACITY: usize = 1024;
 /// Number of requests at which a batch stops waiting for more.
 const MAX_BATCH_SIZE: usize = 256;
 
-/// Waits for a request, then returns it with those that arrive within `pause`. Returns `None` when all
+/// Waits for a request, then returns it with those that arrive within `window`. Returns `None` when all
 /// senders are dropped.
-async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, pause: Duration) -> Option<Vec<T>> {
+async fn next_batch<T>(requests: &mut mpsc::Receiver<T>, window: Duration) -> Option<Vec<T>> {
     let mut batch = vec![requests.recv().await?];
-    tokio::time::sleep(pause).await;
+    tokio::time::sleep(window).await;
     while batch.len() < MAX_BATCH_SIZE
         && let Ok(request) = requests.try_recv()
     {

@@ -17,16 +17,16 @@ use super::{QUEUE_CAPACITY, next_batch};
 pub(crate) struct Batcher<Q, A>(mpsc::Sender<(Q, oneshot::Sender<A>)>);
 
 impl<Q: Send + 'static, A: Send + 'static> Batcher<Q, A> {
-    /// Starts the task, which passes the requests that arrive within `pause` to one call of `work`. `work`
+    /// Starts the task, which passes the requests that arrive within `window` to one call of `work`. `work`
     /// must answer in the order of the requests; the next batch does not wait for it. The task ends when the
     /// handle is dropped.
-    pub(crate) fn start<F>(pause: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
+    pub(crate) fn start<F>(window: Duration, work: impl Fn(Vec<Q>) -> F + Clone + Send + 'static) -> Self
     where
         F: Future<Output = Vec<A>> + Send + 'static,
     {
         let (sender, mut asked) = mpsc::channel::<(Q, oneshot::Sender<A>)>(QUEUE_CAPACITY);
         tokio::spawn(async move {
-            while let Some(batch) = next_batch(&mut asked, pause).await {
+            while let Some(batch) = next_batch(&mut asked, window).await {
                 tokio::spawn(answer_in_order(batch, work.clone()));
             }
         });

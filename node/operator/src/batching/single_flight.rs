@@ -48,7 +48,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
         since: Option<Instant>,
         ask: impl Future<Output = Result<V, E>>,
     ) -> Result<V, E> {
-        let cell = self.cell(request, since);
+        let cell = self.shared_result(request, since);
         let answer = cell.get_or_init(|| ask).await.clone();
         if answer.is_err() {
             self.0.lock().retain(|(_, _, other)| !Arc::ptr_eq(other, &cell));
@@ -58,7 +58,7 @@ impl<K: PartialEq, V: Clone, E: Clone> SingleFlight<K, V, E> {
 
     /// Returns the shared result for a key, and creates it if there is none or it was requested before
     /// `since`.
-    fn cell(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
+    fn shared_result(&self, request: K, since: Option<Instant>) -> SharedResult<V, E> {
         let mut kept = self.0.lock();
         let newest = kept.iter().rfind(|(known, ..)| *known == request);
         if let Some((.., cell)) = newest.filter(|(_, asked, _)| Some(*asked) >= since) {

@@ -145,7 +145,7 @@ struct OpenBatch<T> {
 
 impl<T> OpenBatch<T> {
     /// Returns when the batch should start, given the reservations that are still outstanding.
-    fn due(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
+    fn due_at(&self, outstanding: Option<&Outstanding>, max_wait: MaxWait) -> Instant {
         let Some(outstanding) = outstanding.filter(|_| self.requests.len() < MAX_BATCH_SIZE) else {
             return self.oldest;
         };
@@ -174,7 +174,7 @@ async fn run_batches<T, F: Future<Output = ()> + Send + 'static>(
             waiting.newest = now;
         }
         let next =
-            slots.iter().map(|(slot, waiting)| (waiting.due(outstanding.get(slot), max_wait), *slot)).min();
+            slots.iter().map(|(slot, open)| (open.due_at(outstanding.get(slot), max_wait), *slot)).min();
         match next {
             Some((due, slot)) if due <= now => {
                 let batch = slots.remove(&slot).map(|waiting| waiting.requests).unwrap_or_default();

@@ -31,11 +31,11 @@ pub(crate) struct BatchSubmitter<T> {
 }
 
 impl<T: Send + 'static> BatchSubmitter<T> {
-    /// Starts the task, which passes the objects that arrive within `pause` to one call of `send` per fork.
+    /// Starts the task, which passes the objects that arrive within `window` to one call of `send` per fork.
     /// The task ends when the handle is dropped.
     pub(crate) fn start<F>(
         call: Call,
-        pause: Duration,
+        window: Duration,
         send: impl Fn(BeaconFork, Vec<T>) -> F + Send + 'static,
     ) -> Self
     where
@@ -43,7 +43,7 @@ impl<T: Send + 'static> BatchSubmitter<T> {
     {
         let (sender, mut requests) = mpsc::channel::<Request<T>>(QUEUE_CAPACITY);
         tokio::spawn(async move {
-            while let Some(batch) = next_batch(&mut requests, pause).await {
+            while let Some(batch) = next_batch(&mut requests, window).await {
                 let mut by_fork = BTreeMap::<_, (Vec<T>, Vec<Responder>)>::new();
                 for ((fork, objects), responder) in batch {
                     let (all, responders) = by_fork.entry(fork).or_default();
@@ -52,7 +52,7 @@ impl<T: Send + 'static> BatchSubmitter<T> {
                 }
                 for (fork, (objects, responders)) in by_fork {
                     let sent = send(fork, objects);
-                    tokio::spawn(async move { answer(responders, &sent.await) });
+                    tokio::spawn(async move { distribute_result(responders, &sent.await) });
                 }
             }
         });
@@ -76,7 +76,7 @@ impl<T: Send + 'static> BatchSubmitter<T> {
 /// Calls `send`, and after a transient error repeats it up to [`RETRIES`] times. Meant for batches that are
 /// not urgent, so that one bad response does not fail all their duties.
 pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
-    pause: Duration,
+    retry_delay: Duration,
     is_transient: impl Fn(&E) -> bool,
     send: impl Fn() -> F,
 ) -> Result<T, E> {
@@ -85,7 +85,7 @@ pub(crate) async fn with_retries<T, E, F: Future<Output = Result<T, E>>>(
             Err(error) if is_transient(&error) => {}
             answer => return answer,
         }
-        tokio::time::sleep(pause).await;
+        tokio::time::sleep(retry_delay).await;
     }
     send().await
 }
@@ -95,7 +95,7 @@ pub(crate) type Responder = (usize, oneshot::Sender<Result<Refused, BeaconError>
 
 /// Splits the result of a batch among its callers, with the indices of refused objects relative to each
 /// caller's part.
-pub(crate) fn answer(responders: Vec<Responder>, result: &Result<Refused, BeaconError>) {
+pub(crate) fn distribute_result(responders: Vec<Responder>, result: &Result<Refused, BeaconError>) {
     let mut start = 0_usize;
     for (count, responder) in responders {
         let end = start.saturating_add(count);

@@ -145,32 +145,32 @@ pub(crate) fn start_submission_batchers(
     BatchSubmitter<SignedContribution>,
     BatchSubmitter<SignedValidatorRegistration>,
 ) {
-    let pause = Duration::from_millis(slot_millis / AGGREGATE_BATCH_SLOT_DIVISOR);
+    let window = Duration::from_millis(slot_millis / AGGREGATE_BATCH_SLOT_DIVISOR);
     let nodes = beacon.clone();
-    let aggregates = BatchSubmitter::start(Call::SubmitAggregates, pause, move |fork, all: Vec<_>| {
+    let aggregates = BatchSubmitter::start(Call::SubmitAggregates, window, move |fork, all: Vec<_>| {
         let nodes = nodes.clone();
         async move { nodes.submit_aggregates(fork, &all).await.map(|done| done.refused) }
     });
     let nodes = beacon.clone();
-    let contributions = BatchSubmitter::start(Call::SubmitContributions, pause, move |_, all: Vec<_>| {
+    let contributions = BatchSubmitter::start(Call::SubmitContributions, window, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
         async move { nodes.submit_contributions(&all).await.map(|done| done.refused) }
     });
-    let (nodes, pause) =
+    let (nodes, window) =
         (beacon.clone(), Duration::from_millis(slot_millis / REGISTRATION_BATCH_SLOT_DIVISOR));
-    let registrations = BatchSubmitter::start(Call::RegisterValidators, pause, move |_, all: Vec<_>| {
+    let registrations = BatchSubmitter::start(Call::RegisterValidators, window, move |_, all: Vec<_>| {
         let nodes = nodes.clone();
-        let pause = Duration::from_millis(slot_millis / 2);
+        let retry_delay = Duration::from_millis(slot_millis / 2);
         let may_pass = |error: &BeaconError| !error.is_final() && !error.is_without_relay();
-        async move { with_retries(pause, may_pass, || nodes.register_validators(&all)).await }
+        async move { with_retries(retry_delay, may_pass, || nodes.register_validators(&all)).await }
     });
     (aggregates, contributions, registrations)
 }
 
 /// Starts the task that signs selection proofs and registrations in batches.
-pub(crate) fn start_signing_batcher(signer: &Signer, pause: Duration) -> Batcher<SignJob, Vec<SignResult>> {
+pub(crate) fn start_signing_batcher(signer: &Signer, window: Duration) -> Batcher<SignJob, Vec<SignResult>> {
     let signer = signer.clone();
-    Batcher::start(pause, move |requests| {
+    Batcher::start(window, move |requests| {
         let signer = signer.clone();
         async move { signer.sign_batch(requests, Priority::Later).await }
     })

@@ -99,7 +99,7 @@ async fn submit_group(beacon: BeaconNodes, rules: Arc<ChainRules>, group: Vec<Su
         join_all(group.into_iter().map(alone)).await;
     } else {
         let responders = group.into_iter().map(|(objects, responder)| (objects.len(), responder));
-        submissions::answer(responders.collect(), &result);
+        submissions::distribute_result(responders.collect(), &result);
     }
 }
 

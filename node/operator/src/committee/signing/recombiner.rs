@@ -31,10 +31,10 @@ pub(crate) struct Recombiner {
 }
 
 impl Recombiner {
-    /// Starts the batching task. `pause` is how long it collects the jobs of deferrable duties.
-    pub(crate) fn start(worker: RecombineWorker, pause: Duration) -> Self {
+    /// Starts the batching task. `window` is how long it collects the jobs of deferrable duties.
+    pub(crate) fn start(worker: RecombineWorker, window: Duration) -> Self {
         let batching = worker.clone();
-        let batcher = Batcher::start(pause, move |all| {
+        let batcher = Batcher::start(window, move |all| {
             let worker = batching.clone();
             async move { worker.recombine(all, Priority::Later).await.unwrap_or_default() }
         });
