@@ -74,7 +74,7 @@ impl Committee {
     /// a search for the gas limit behind their root.
     pub(crate) async fn act_on_gas_votes(&mut self, id: RunId) {
         while let Some((action, draft)) =
-            self.gas_votes(id).and_then(|poll| Some((poll.next()?, poll.draft())))
+            self.gas_votes(id).and_then(|poll| Some((poll.take_next_action()?, poll.draft())))
         {
             let GasVoteAction::Search(root) = action else {
                 self.sign_default_gas_limit(id).await;
@@ -105,7 +105,7 @@ impl Committee {
                 if self.gas.last.replace(gas_limit) != Some(gas_limit) {
                     tracing::info!(committee = %self.id, gas_limit, "adopting the gas limit signed by the committee's other operators");
                 }
-                if self.gas_votes(id).is_some_and(|poll| poll.follow(gas_limit))
+                if self.gas_votes(id).is_some_and(|poll| poll.adopt_gas_limit(gas_limit))
                     && let Some(run) = self.runs.get_mut(&id)
                 {
                     run.duty.runner.set_gas_limit(gas_limit);

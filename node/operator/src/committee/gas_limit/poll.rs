@@ -50,7 +50,7 @@ impl Draft {
     }
 
     /// Returns the type of the partial signature messages that sign this draft.
-    const fn kind(&self) -> PartialSignatureType {
+    const fn signature_type(&self) -> PartialSignatureType {
         match self {
             Self::Registration(..) => PartialSignatureType::ValidatorRegistration,
             Self::Preferences(..) => PartialSignatureType::ProposerPreferences,
@@ -130,15 +130,15 @@ impl GasLimitVotes {
         if let [signer] = message.operator_ids.as_slice()
             && message.ssv_message.msg_type == MsgType::PartialSignature
             && let Ok(bundle) = PartialSignatureMessages::from_ssz_bytes(&message.ssv_message.data)
-            && bundle.msg_type == self.draft.kind()
+            && bundle.msg_type == self.draft.signature_type()
             && let [entry] = bundle.messages.as_slice()
         {
-            self.count(*signer, entry.signing_root);
+            self.add_vote(*signer, entry.signing_root);
         }
     }
 
     /// Records that an operator has signed `root`, unless it is no member or has reached its limit of roots.
-    fn count(&mut self, signer: OperatorId, root: Root) {
+    fn add_vote(&mut self, signer: OperatorId, root: Root) {
         if let Some(roots) = self.roots.get_mut(&signer).filter(|roots| roots.len() < MAX_PREFERENCES) {
             roots.insert(root);
         }
@@ -146,7 +146,7 @@ impl GasLimitVotes {
 
     /// Starts the poll. Returns `true` if the duty must now wait for the other operators' roots.
     pub(crate) fn begin(&mut self) -> bool {
-        self.advance(
+        self.change_stage(
             VoteStage::Prepared,
             if self.is_configured { VoteStage::Signed } else { VoteStage::Waiting },
         ) && !self.is_configured
@@ -154,11 +154,11 @@ impl GasLimitVotes {
 
     /// Ends the wait for the other operators. Returns `true` if the default gas limit is to be signed now.
     pub(crate) fn stop_waiting(&mut self) -> bool {
-        self.advance(VoteStage::Waiting, VoteStage::Signed)
+        self.change_stage(VoteStage::Waiting, VoteStage::Signed)
     }
 
     /// Moves to stage `to` if the poll is in stage `from`, and returns whether it was.
-    fn advance(&mut self, from: VoteStage, to: VoteStage) -> bool {
+    fn change_stage(&mut self, from: VoteStage, to: VoteStage) -> bool {
         let is_there = self.stage == from;
         if is_there {
             self.stage = to;
@@ -167,7 +167,7 @@ impl GasLimitVotes {
     }
 
     /// Returns the next action that follows from the roots counted so far. Each action is returned only once.
-    pub(crate) fn next(&mut self) -> Option<GasVoteAction> {
+    pub(crate) fn take_next_action(&mut self) -> Option<GasVoteAction> {
         if !matches!(self.stage, VoteStage::Waiting | VoteStage::Signed) {
             return None;
         }
@@ -185,13 +185,13 @@ impl GasLimitVotes {
 
     /// Takes the gas limit that a [`GasVoteAction::Search`] found, and returns `true` if it is to be signed now.
     /// Peers accept only one registration from an operator, but several proposer preferences.
-    pub(crate) fn follow(&mut self, gas_limit: u64) -> bool {
+    pub(crate) fn adopt_gas_limit(&mut self, gas_limit: u64) -> bool {
         // A reorg may have restarted the poll during the search.
         if !self.searched.contains(&self.draft.root_with(gas_limit)) {
             return false;
         }
-        self.advance(VoteStage::Waiting, VoteStage::Closed)
-            || (self.advance(VoteStage::Signed, VoteStage::Closed)
+        self.change_stage(VoteStage::Waiting, VoteStage::Closed)
+            || (self.change_stage(VoteStage::Signed, VoteStage::Closed)
                 && matches!(self.draft, Draft::Preferences(..)))
     }
 }
@@ -235,8 +235,8 @@ mod tests {
         signers: impl IntoIterator<Item = u64>,
         root: Root,
     ) -> Option<GasVoteAction> {
-        signers.into_iter().for_each(|signer| poll.count(OperatorId(signer), root));
-        poll.next()
+        signers.into_iter().for_each(|signer| poll.add_vote(OperatorId(signer), root));
+        poll.take_next_action()
     }
 
     #[test]
@@ -244,10 +244,10 @@ mod tests {
         for (size, faulty) in [(4, 1), (7, 2), (10, 3), (13, 4)] {
             let (mut poll, root) = (begun(registration(), size), registration().root_with(OTHER));
             assert_eq!(sign(&mut poll, (1..=1 + faulty).chain([2, 99]), root), None);
-            assert!(!poll.follow(OTHER));
+            assert!(!poll.adopt_gas_limit(OTHER));
             assert_eq!(sign(&mut poll, [size], root), Some(GasVoteAction::Search(root)));
-            assert_eq!(poll.next(), None);
-            assert!(poll.follow(OTHER) && !poll.stop_waiting());
+            assert_eq!(poll.take_next_action(), None);
+            assert!(poll.adopt_gas_limit(OTHER) && !poll.stop_waiting());
         }
     }
 
@@ -256,7 +256,7 @@ mod tests {
         let mut poll = begun(registration(), 4);
         assert_eq!(sign(&mut poll, [2], registration().root()), None);
         assert_eq!(sign(&mut poll, [3], registration().root()), Some(GasVoteAction::SignDefault));
-        assert!(poll.next().is_none() && !poll.stop_waiting());
+        assert!(poll.take_next_action().is_none() && !poll.stop_waiting());
     }
 
     #[test]
@@ -266,7 +266,7 @@ mod tests {
             assert!(poll.stop_waiting());
             let root = draft.root_with(OTHER);
             assert_eq!(sign(&mut poll, 2..=4, root), Some(GasVoteAction::Search(root)));
-            assert_eq!(poll.follow(OTHER), is_signed_anew);
+            assert_eq!(poll.adopt_gas_limit(OTHER), is_signed_anew);
             assert_eq!(sign(&mut poll, 5..=7, draft.root_with(45_000_000)), None);
         }
     }
@@ -275,17 +275,17 @@ mod tests {
     fn what_was_signed_for_another_block_counts_when_we_see_that_block() {
         let (mut poll, root) = (begun(preferences(1), 4), preferences(2).root_with(OTHER));
         assert_eq!(sign(&mut poll, [2, 3], root), Some(GasVoteAction::Search(root)));
-        assert!(!poll.follow(OTHER));
+        assert!(!poll.adopt_gas_limit(OTHER));
         poll.renew(&begun(preferences(2), 4));
-        assert!(poll.next().is_none() && poll.begin());
-        assert_eq!(poll.next(), Some(GasVoteAction::Search(root)));
-        assert!(poll.follow(OTHER));
+        assert!(poll.take_next_action().is_none() && poll.begin());
+        assert_eq!(poll.take_next_action(), Some(GasVoteAction::Search(root)));
+        assert!(poll.adopt_gas_limit(OTHER));
     }
 
     #[test]
     fn one_operator_cannot_fill_it() {
         let mut poll = begun(preferences(1), 4);
-        (0..50).for_each(|byte| poll.count(OperatorId(2), Root::repeat_byte(byte)));
+        (0..50).for_each(|byte| poll.add_vote(OperatorId(2), Root::repeat_byte(byte)));
         assert_eq!(poll.roots[&OperatorId(2)].len(), MAX_PREFERENCES);
     }
 }
