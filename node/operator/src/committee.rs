@@ -156,11 +156,11 @@ impl Committee {
                 self.quotas.lock().give_back(&message);
                 self.receive_message(id, message).await;
             }
-            CommitteeEvent::Timeout { id, round } => self.time_out(id, round).await,
+            CommitteeEvent::Timeout { id, round } => self.handle_timeout(id, round).await,
             CommitteeEvent::MaySkip { id, round } => {
                 let skip = self.runs.get(&id).and_then(|run| self.interpreter.skippable_round(run));
                 if skip.is_some_and(|skip| skip.round == round) {
-                    self.time_out(id, round).await;
+                    self.handle_timeout(id, round).await;
                 }
             }
             CommitteeEvent::RecheckBlock(id) => {

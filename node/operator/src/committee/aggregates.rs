@@ -71,19 +71,19 @@ impl WantedAggregates {
         if let Some(DecidedAttestation { attestation, head, ended }) = decided
             && let Some(data) =
                 attestation.or_else(|| self.committees.is_empty().then(AttestationData::default))
-            && let Some(found) = self.fetch_for(context, (&data, head), ended, note).await
+            && let Some(found) = self.fetch_for_data(context, (&data, head), ended, note).await
         {
             return Some(found);
         }
         // The committee may have decided on a head that no other attester has: then aggregate the others'
         // data.
         let data = context.attestation_data.get(self.slot, None, note).await?;
-        self.fetch_for(context, (&data, data.beacon_block_root), None, note).await
+        self.fetch_for_data(context, (&data, data.beacon_block_root), None, note).await
     }
 
     /// Fetches the aggregates of `data` and the contributions for `head`, or `None` if there are none.
     /// Responses are shared with other committees, except those that were requested before `since`.
-    async fn fetch_for(
+    async fn fetch_for_data(
         &self,
         context: &Context,
         (data, head): (&AttestationData, Root),

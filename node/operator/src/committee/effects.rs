@@ -105,7 +105,7 @@ impl Interpreter {
             }
             Effect::Broadcast(message) => {
                 if id.role() == RunnerRole::VoluntaryExit {
-                    self.exits.sent(id, message.clone());
+                    self.exits.note_sent(id, message.clone());
                 }
                 let message = Outgoing::of(run, message, origin.is_deferrable);
                 if origin.is_deferrable || Priority::of(id.role()) == Priority::Later {

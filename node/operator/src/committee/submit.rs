@@ -12,7 +12,7 @@ use types::{BeaconRole, Slot};
 
 use crate::batching::submissions::Refused;
 use crate::committee::blocks::publish::{publish_block, publish_payload};
-use crate::committee::blocks::record::note_signed;
+use crate::committee::blocks::record::note_signed_block;
 use crate::committee::{Context, Interpreter, Run};
 use crate::ledger::scope::Scope;
 
@@ -58,7 +58,7 @@ pub(crate) async fn submit(
     let (ids, result) = match submission {
         Submission::Block { id, proposal, decided } => {
             let (root, facts) = (decided.block_root(), PayloadFacts::of(&decided));
-            context.ledger.update_records(scope, |record| note_signed(record, root, facts));
+            context.ledger.update_records(scope, |record| note_signed_block(record, root, facts));
             (vec![id], publish_block(context, (scope.slot, id.validator), root, &proposal).await)
         }
         Submission::Envelope { id, contents } => {
@@ -76,7 +76,7 @@ pub(crate) async fn submit(
             (ids, result)
         }
     };
-    record_results(ids, result, note)
+    group_results(ids, result, note)
 }
 
 /// Submits signed objects, which are all of one kind, to the beacon API endpoint for that kind.
@@ -118,7 +118,7 @@ async fn submit_objects(
                 }
                 preferences.push(signed);
             }
-            ShareObject::RequestAuth(message) => context.authorise(validator, &message.sign(signature)),
+            ShareObject::RequestAuth(message) => context.keep_auth(validator, &message.sign(signature)),
             ShareObject::Exit(message) => submit_exit(context, slot, &message.sign(signature)).await?,
             // These are never submitted here: they only become part of a block, a payload or an aggregate.
             ShareObject::Randao(_)
@@ -194,7 +194,7 @@ async fn submit_exit(context: &Context, slot: Slot, exit: &SignedVoluntaryExit) 
 
 /// Groups the submitted objects by their result, and passes the beacon node's error for each failed one to
 /// `note`.
-pub(crate) fn record_results<K: Copy + PartialEq>(
+pub(crate) fn group_results<K: Copy + PartialEq>(
     all: Vec<K>,
     result: Result<Refused, BeaconError>,
     note: impl Fn(K, &str),

@@ -31,7 +31,7 @@ impl Interpreter {
         let is_late = Arc::clone(&run.is_data_late);
         // If this operator replaces a silent leader, it would propose an earlier head at once. It has time to
         // wait for the right head until its round would have begun without the skip.
-        let leaders = SlotLeaders::with_silent(&context, self.committee, id.slot);
+        let leaders = SlotLeaders::if_any_silent(&context, self.committee, id.slot);
         let turn =
             leaders.and_then(|leaders| leaders.own_round_start_millis(context.clock.rules(), id.role()));
         let until_turn = turn.map_or(0, |millis| {

@@ -14,7 +14,7 @@ use types::{BeaconRole, ChainRules, RunnerRole, Slot};
 use crate::batching::slot_batcher::{PendingRequest, Reservation, SlotBatcher};
 use crate::batching::submissions::{self, Refused};
 use crate::committee::duties::deadlines;
-use crate::committee::submit::{is_unanswered, record_results};
+use crate::committee::submit::{group_results, is_unanswered};
 use crate::committee::{Context, Interpreter, RunId};
 
 /// Batches the submissions of all committees. Each holds only attestations, or only sync committee messages.
@@ -50,7 +50,7 @@ impl Interpreter {
                 tokio::spawn(retry_attestations(Arc::clone(&context), slot, objects));
             }
             let has_attestations = duties.iter().any(|(_, role)| *role == BeaconRole::Attester);
-            let results = record_results(duties, result, |duty, error| {
+            let results = group_results(duties, result, |duty, error| {
                 context.ledger.update_record(slot, duty, |record| record.note_answer(error));
             });
             if has_attestations {

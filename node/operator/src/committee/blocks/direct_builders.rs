@@ -71,7 +71,7 @@ impl Context {
 
     /// Stores an authorisation for its proposal, and sends the builder preferences to its builders in
     /// advance. They are queried for a bid even if that fails.
-    pub(crate) fn authorise(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
+    pub(crate) fn keep_auth(&self, validator: ValidatorIndex, auth: &SignedBuilderRequestAuth) {
         self.authorisations.keep(self.clock.slot(), validator, auth);
         let (directory, slot) = (self.directory.load_full(), auth.message.slot);
         let is_proposer = |key: &_| self.statuses.get(key).is_some_and(|known| known.index == validator);

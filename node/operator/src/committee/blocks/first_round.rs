@@ -139,7 +139,7 @@ impl FirstRound<'_> {
         }
         // Fewer than f + 1 round changes make no other operator follow, and all those objectors may be
         // faulty.
-        let objectors = self.count(|one| one != self.leader && !self.heard.prepared.contains(&one));
+        let objectors = self.count_present(|one| one != self.leader && !self.heard.prepared.contains(&one));
         if !thresholds.has_partial_quorum(objectors) {
             return Verdict::Release;
         }
@@ -154,10 +154,10 @@ impl FirstRound<'_> {
             return true;
         }
         let remaining =
-            self.count(|one| !self.heard.left.contains(&one) || self.heard.committed.contains(&one));
+            self.count_present(|one| !self.heard.left.contains(&one) || self.heard.committed.contains(&one));
         let thresholds = self.thresholds();
         !thresholds.has_quorum(remaining)
-            && thresholds.has_quorum(self.count(|_| true))
+            && thresholds.has_quorum(self.count_present(|_| true))
             && self.is_present(self.next_leader)
     }
 
@@ -169,7 +169,7 @@ impl FirstRound<'_> {
             && !self.heard.left.contains(&self.leader);
         // Without a spare operator, the second round needs the first leader for its quorum, so it cannot
         // begin before that leader has a block.
-        let is_needed = !self.thresholds().has_quorum(self.count(|one| one != self.own));
+        let is_needed = !self.thresholds().has_quorum(self.count_present(|one| one != self.own));
         let settled = self.heard.proposed.map_or(0, |proposed| self.times.commits_due(proposed));
         let waits_for_leader = is_leader_at_work
             && (is_needed || !self.is_next_ready())
@@ -195,7 +195,7 @@ impl FirstRound<'_> {
     }
 
     /// Counts the present operators for which `holds` returns `true`.
-    fn count(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
+    fn count_present(&self, holds: impl Fn(OperatorId) -> bool) -> usize {
         self.members.iter().filter(|one| self.is_present(**one) && holds(**one)).count()
     }
 

@@ -35,7 +35,7 @@ pub(crate) async fn publish_block(
         answer
     };
     let knows = || async {
-        let may_retry = is_retry_due(&polls) && was_unanswered.load(Ordering::Relaxed);
+        let may_retry = count_poll_for_retry(&polls) && was_unanswered.load(Ordering::Relaxed);
         context.beacon.block_votes(root).await.is_ok() || may_retry && publish().await.is_ok()
     };
     let wait = || wait_for_next_poll(&context.clock, slot);
@@ -45,7 +45,7 @@ pub(crate) async fn publish_block(
 }
 
 /// Counts one poll, and returns `true` at the first, second, fourth, eighth and so on.
-fn is_retry_due(polls: &AtomicU32) -> bool {
+fn count_poll_for_retry(polls: &AtomicU32) -> bool {
     polls.fetch_add(1, Ordering::Relaxed).saturating_add(1).is_power_of_two()
 }
 
@@ -86,7 +86,7 @@ pub(crate) async fn publish_payload(
     // A beacon node that lacked the block accepts the payload later. The intervals grow: it may be megabytes.
     let polls = AtomicU32::new(0);
     let knows = || async {
-        let may_retry = is_retry_due(&polls);
+        let may_retry = count_poll_for_retry(&polls);
         context.beacon.has_payload(root).await
             || may_retry && context.beacon.publish_payload(contents.clone()).await.is_ok()
     };

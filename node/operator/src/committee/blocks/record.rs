@@ -22,7 +22,7 @@ pub(crate) fn note_offers(record: &mut DutyRecord, offers: &[BlockOffer]) {
 }
 
 /// Records the block that the committee signed.
-pub(crate) fn note_signed(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
+pub(crate) fn note_signed_block(record: &mut DutyRecord, root: Root, facts: PayloadFacts) {
     let block = record.block.get_or_insert_default();
     block.root = Some(root);
     block.fee_recipient = facts.fee_recipient;

@@ -140,14 +140,14 @@ impl BlockWatch {
         // After the first round the held input is harmless: QBFT refuses a proposal of a round that it has
         // left, and needs our block for the next round.
         if self.is_over || self.is_held_block_on_our_parent() {
-            return self.release();
+            return self.release_held_input();
         }
         if self.held.is_none() && !self.is_overdue && self.heard.left.is_empty() {
             return WatchAction::Nothing;
         }
         let (context, slot) = (&self.context, self.scope.slot);
         let rules = context.clock.rules();
-        let leaders = SlotLeaders::with_silent(context, self.scope.committee, slot);
+        let leaders = SlotLeaders::if_any_silent(context, self.scope.committee, slot);
         let fork = rules.forks_at(slot).beacon;
         let first = FirstRound {
             members: &self.committee.members,
@@ -167,7 +167,7 @@ impl BlockWatch {
                 WatchAction::RecheckBlock(rules.network.slot_millis() / RECHECKS_PER_SLOT)
             }
             Verdict::Stay => WatchAction::Nothing,
-            Verdict::Release => self.release(),
+            Verdict::Release => self.release_held_input(),
             Verdict::Leave => {
                 if let Some(Held { objection, .. }) = first.held {
                     tracing::warn!(%slot, leader = %first.leader, ?objection, "wrong block refused: asking for the second round");
@@ -180,7 +180,7 @@ impl BlockWatch {
 
     /// Records in the ledger which leader's block was decided, the fee recipients it should pay, and the
     /// leaders of wrong blocks. `decided` is `None` if the duty ends without a decision.
-    pub(crate) fn report(&mut self, decided: Option<&Value>) {
+    pub(crate) fn record_blocks(&mut self, decided: Option<&Value>) {
         self.is_over = true;
         if std::mem::replace(&mut self.is_reported, true) {
             return;
@@ -306,7 +306,7 @@ impl BlockWatch {
     }
 
     /// Returns the action that feeds the held input to the runner, if an input is held.
-    fn release(&mut self) -> WatchAction {
+    fn release_held_input(&mut self) -> WatchAction {
         self.held.take().map_or(WatchAction::Nothing, |(_, input)| WatchAction::Feed(input))
     }
 

@@ -53,7 +53,7 @@ pub(crate) struct SlotLeaders {
 
 impl SlotLeaders {
     /// Returns `None` if skipping is disabled or no other operator of the committee is silent.
-    pub(crate) fn with_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
+    pub(crate) fn if_any_silent(context: &Context, committee: CommitteeId, slot: Slot) -> Option<Self> {
         if !context.skips_silent_leaders {
             return None;
         }
@@ -138,7 +138,7 @@ impl Interpreter {
         if instance.state().decided || instance.state().accepted_proposal.is_some() {
             return None;
         }
-        let leaders = SlotLeaders::with_silent(&self.context, self.committee, run.id.slot)?;
+        let leaders = SlotLeaders::if_any_silent(&self.context, self.committee, run.id.slot)?;
         leaders.skip(self.context.clock.rules(), run.id.role(), instance)
     }
 

@@ -89,7 +89,7 @@ impl ConsensusStarts {
 
     /// Records that this node joins a consensus instance. Returns `false` if it may have joined before a
     /// restart, or if the write failed: then it must send no consensus message.
-    pub(crate) async fn may_participate(&self, key: ConsensusKey) -> bool {
+    pub(crate) async fn try_join_consensus(&self, key: ConsensusKey) -> bool {
         let (answer, answered) = oneshot::channel();
         self.0.send((key, answer)).await.is_ok() && answered.await.unwrap_or(false)
     }
@@ -125,7 +125,7 @@ impl Interpreter {
         let committee = self.committee;
         let key = ConsensusKey::of(run.id.slot, committee, &run.id.message_id);
         self.spawn_for_input(run.id, |context| async move {
-            let may_participate = context.starts.may_participate(key).await;
+            let may_participate = context.starts.try_join_consensus(key).await;
             if !may_participate && key.role == RunnerRole::Committee {
                 let refused = End::Failed(FailureReason::SigningRefused);
                 context.record_committee_duty_result(key.slot, committee, refused);

@@ -67,7 +67,7 @@ impl Committee {
     /// A duty stays in its last round: no peer would follow it further, and the missing operators may still
     /// join. An expired duty stays in its round until the next tick ends it, because further rounds of sync
     /// committee contributions would compete with the next slot's attestations.
-    pub(crate) async fn time_out(&mut self, id: RunId, round: Round) {
+    pub(crate) async fn handle_timeout(&mut self, id: RunId, round: Round) {
         let (clock, rules) = (&self.context.clock, self.context.clock.rules());
         let is_last = round.next() >= deadlines::cut_off(rules, id.role(), id.slot);
         let Some(run) = self.runs.get_mut(&id).filter(|_| !is_last) else { return };

@@ -21,7 +21,7 @@ const YIELD_SLOT_DIVISOR: u32 = 12;
 const MAX_CONCURRENT_JOBS: usize = 2;
 
 /// The established committees whose attestations of one slot are in progress.
-struct Attesting {
+struct AttestingCommittees {
     slot: Slot,
     committees: BTreeSet<CommitteeId>,
     /// When lower ranks stop yielding. Attestations that take longer are not waiting for the CPU.
@@ -31,7 +31,7 @@ struct Attesting {
 /// Decides when the signing jobs of lower-ranked validators may run.
 #[derive(Default)]
 pub(crate) struct SigningPrecedence {
-    attesting: watch::Sender<Option<Attesting>>,
+    attesting: watch::Sender<Option<AttestingCommittees>>,
     for_attestations: RankPermits,
     for_other_duties: RankPermits,
 }
@@ -52,7 +52,7 @@ impl SigningPrecedence {
     /// Records that these established committees begin to attest, so that lower ranks yield to them.
     pub(crate) fn begin(&self, slot: Slot, committees: BTreeSet<CommitteeId>, slot_millis: u64) {
         let until = Instant::now() + Duration::from_millis(slot_millis) / YIELD_SLOT_DIVISOR;
-        self.attesting.send_replace(Some(Attesting { slot, committees, until }));
+        self.attesting.send_replace(Some(AttestingCommittees { slot, committees, until }));
     }
 
     /// Records that a committee's attestations were submitted or have failed.
@@ -67,7 +67,7 @@ impl SigningPrecedence {
 
     /// Waits while established committees are attesting, for at most 1/12 of a slot.
     pub(crate) async fn yield_to_attestations(&self) {
-        let end = |attesting: &Option<Attesting>| {
+        let end = |attesting: &Option<AttestingCommittees>| {
             attesting
                 .as_ref()
                 .filter(|attesting| !attesting.committees.is_empty())

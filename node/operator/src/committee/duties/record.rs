@@ -14,7 +14,7 @@ use crate::ledger::scope::Scope;
 use crate::safety::slowness::micros;
 
 /// Adds a warning to a duty's record, unless the record already has it.
-pub(crate) fn warn(record: &mut DutyRecord, warning: Warning) {
+pub(crate) fn add_warning(record: &mut DutyRecord, warning: Warning) {
     if !record.warnings.iter().any(|name| name == warning.name()) {
         record.warnings.push(warning.name().to_owned());
     }
@@ -28,7 +28,7 @@ impl Context {
 
     /// Adds a warning to the records of a duty.
     pub(crate) fn note_warning(&self, scope: Scope, warning: Warning) {
-        self.ledger.update_records(scope, |record| warn(record, warning));
+        self.ledger.update_records(scope, |record| add_warning(record, warning));
     }
 
     /// Stores a beacon node's error message in the records of a duty.

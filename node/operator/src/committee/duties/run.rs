@@ -178,7 +178,7 @@ impl Run {
     pub(crate) fn record_proposed_blocks(&mut self) {
         if let Some(watch) = &mut self.block_watch {
             let instance = self.duty.runner.instance();
-            watch.report(instance.and_then(|instance| instance.state().decided_value.as_ref()));
+            watch.record_blocks(instance.and_then(|instance| instance.state().decided_value.as_ref()));
         }
     }
 

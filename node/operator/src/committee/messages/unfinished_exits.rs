@@ -48,7 +48,7 @@ struct UnfinishedExit {
 
 impl UnfinishedExits {
     /// Records that our message for an exit was sent, and keeps it for repetition.
-    pub(crate) fn sent(&mut self, id: RunId, message: Unsigned) {
+    pub(crate) fn note_sent(&mut self, id: RunId, message: Unsigned) {
         let now = Instant::now();
         self.waiting.insert(id, UnfinishedExit { message, sent: now, last: now, is_silence_broken: false });
     }
@@ -92,7 +92,7 @@ impl Committee {
         if let Some((id, message)) = self.interpreter.exits.next_due(is_wanted)
             && self.context.exits.try_claim_resend()
         {
-            self.interpreter.exits.sent(id, message.clone());
+            self.interpreter.exits.note_sent(id, message.clone());
             if let Some(run) = self.runs.get(&id) {
                 self.interpreter.outbox.push(Outgoing::of(run, message, true));
             }

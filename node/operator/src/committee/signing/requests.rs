@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use types::{BeaconRole, RunnerRole, Slot, ValidatorIndex};
 
 use crate::committee::duties::deferrable::can_wait;
-use crate::committee::duties::record::warn;
+use crate::committee::duties::record::add_warning;
 use crate::committee::signing::signer::{SignJob, SignResult};
 use crate::committee::{Assignment, Context, Interpreter, Run, RunId, WeakMailbox};
 use crate::safety::doppelganger::withheld_role;
@@ -86,7 +86,7 @@ impl Interpreter {
 /// one.
 fn note_withheld(context: &Context, slot: Slot, duty: (ValidatorIndex, BeaconRole), signature: &SignResult) {
     if let Some(warning) = signature.err().and_then(Withheld::warning) {
-        context.ledger.update_record(slot, duty, |record| warn(record, warning));
+        context.ledger.update_record(slot, duty, |record| add_warning(record, warning));
     }
 }
 

@@ -114,7 +114,7 @@ impl Scene {
     }
 
     fn decide(&mut self, parent: Root, paid: Address) -> BlockRecord {
-        self.watch.report(Some(&ByteList::new(self.value(parent, paid)).unwrap()));
+        self.watch.record_blocks(Some(&ByteList::new(self.value(parent, paid)).unwrap()));
         *self.world.context.ledger.of_slot(self.scope.slot).unwrap().remove(0).block.unwrap()
     }
 
