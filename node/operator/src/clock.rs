@@ -13,7 +13,7 @@ use types::{Epoch, Slot};
 /// Maximum time to sleep before reading the wall clock again.
 const MAX_SLEEP: Duration = Duration::from_secs(2);
 
-/// Converts wall clock time to the slots and epochs of one chain.
+/// Converts wall clock time to the slots and epochs of the beacon chain.
 #[derive(Debug, Clone)]
 pub struct SlotClock {
     rules: Arc<ChainRules>,
@@ -26,7 +26,7 @@ impl SlotClock {
         Self { rules }
     }
 
-    /// The rules of the chain.
+    /// Returns the rules of the SSV network and its beacon chain.
     #[must_use]
     pub fn rules(&self) -> &Arc<ChainRules> {
         &self.rules
@@ -131,12 +131,12 @@ impl SlotClock {
     }
 }
 
-/// Slots between the block of a contract event and the duty that it triggers, as in the Go node
-/// (`operator/duties/{voluntary_exit,validator_registration}.go`).
+/// Number of slots between the block of an SSV contract event and the exit or registration duty that it
+/// triggers. Same as in the Go node (`operator/duties/{voluntary_exit,validator_registration}.go`).
 const SLOTS_TO_POSTPONE: u64 = 4;
 
-/// Returns the slot of the duty triggered by a contract event in a block with this `timestamp` (Unix
-/// seconds).
+/// Returns the slot of the exit or registration duty that an SSV contract event triggers. `timestamp` is that
+/// of the event's block, in Unix seconds.
 pub(crate) fn duty_slot_of_event(rules: &ChainRules, timestamp: u64) -> Slot {
     rules.slot_at(timestamp.saturating_mul(1_000)).unwrap_or(Slot(0)).saturating_add(SLOTS_TO_POSTPONE)
 }

@@ -65,7 +65,7 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// The services and settings that [`Conductor::start`] needs.
+/// The services and settings needed to start an operator's tasks with [`Conductor::start`].
 pub struct Parts {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
@@ -75,28 +75,28 @@ pub struct Parts {
     pub pool: CryptoPool,
     /// The beacon nodes.
     pub beacon: BeaconNodes,
-    /// The vault, which holds the key shares that are armed for signing.
+    /// The vault, which holds the validator key shares and signs with them under slashing protection.
     pub vault: Arc<Vault>,
     /// The gossip network.
     pub network: NetworkHandle,
-    /// Its events.
+    /// Incoming messages and peer events from the gossip network.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// Configuration for joining the network under a temporary peer id, which is needed to detect a duplicate
-    /// instance that has the same network key.
+    /// Configuration for joining the gossip network under a temporary peer id. Without it, a duplicate
+    /// instance of this operator that has the same network key cannot be detected.
     pub stranger: Option<NetworkConfig>,
     /// The current operators and validators of the SSV contract, updated on every change.
     pub directories: watch::Receiver<Arc<Directory>>,
-    /// The sync progress of the contract's registry.
+    /// How far the registry has synced the SSV contract's events.
     pub registry: watch::Receiver<RegistryStatus>,
     /// The on-disk journal of duty records.
     pub log: DutyLog,
-    /// Settings of the safety guards.
+    /// Settings of the safety checks that apply in addition to slashing protection.
     pub safety: Safety,
     /// Settings for block proposals.
     pub proposals: Proposals,
     /// Whether to skip a QBFT round at once if its leader has been offline for a long time.
     pub skips_silent_leaders: bool,
-    /// The owners whose duties get the lowest priority, updated on every change.
+    /// The validator owners whose duties get the lowest processing priority, updated on every change.
     pub serve_last: watch::Receiver<BTreeSet<Address>>,
     /// Voluntary exits that owners request on the contract.
     pub exits: broadcast::Receiver<ExitRequest>,
@@ -104,19 +104,19 @@ pub struct Parts {
     pub recipient_changes: broadcast::Receiver<RecipientChange>,
 }
 
-/// Settings of the guards that protect validators in addition to the slashing protection database.
+/// Settings of the safety checks that protect validators in addition to the slashing protection database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Safety {
     /// Whether validators must pass the doppelganger check before they sign attestations or blocks.
     pub doppelganger: bool,
     /// Whether the node stops when it detects a duplicate instance of this operator.
     pub second_copy: bool,
-    /// No attestation or block is signed while the last synced execution block is older than this. `None`
-    /// means one epoch.
+    /// Maximum age of the last execution block whose SSV contract events we have synced. Beyond it, no
+    /// attestation or block is signed. `None` means one epoch.
     pub registry_max_age: Option<Duration>,
 }
 
-/// The reason why [`Conductor::start`] failed.
+/// The reason why an operator's or observer's tasks could not be started.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The duty journal cannot be read.
@@ -127,7 +127,7 @@ pub enum StartError {
     Exits(#[from] vault::HistoryError),
 }
 
-/// Owns the running tasks that perform an operator's duties. Dropping it aborts them.
+/// The handle that starts and owns all background tasks of an operator's node. Dropping it aborts them.
 pub struct Conductor {
     context: Arc<Context>,
     overview: Arc<Overview>,
@@ -135,7 +135,8 @@ pub struct Conductor {
 }
 
 impl Conductor {
-    /// Starts all tasks, after recording the duties that an earlier run left unfinished as failed.
+    /// Starts all tasks of the node. Duties that were unfinished when the node last stopped are first
+    /// recorded as failed.
     ///
     /// # Errors
     /// [`StartError`].
@@ -242,13 +243,15 @@ impl Conductor {
     }
 }
 
-/// Reads from the slashing protection database how far earlier runs of this node got, and sets up duplicate
-/// instance detection. Returns the last slot in which they started consensus, and the slots to stay out of.
+/// Restores from the slashing protection database which slots this node used before it restarted, and sets up
+/// duplicate instance detection. Returns the last slot in which it started consensus, and the slots in which
+/// it must not send messages again.
 fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
     let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
     let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
-    // Consensus slots that were recorded while our clock was far ahead are ignored.
+    // Ignore stored consensus slots that are implausibly far in the future: our clock was wrong when they
+    // were recorded.
     let spoken =
         vault.last_consensus_within(max_plausible_slot(rules, unix_millis(), &witness))?.unwrap_or(Slot(0));
     let used = if identity.own_slots().is_some() {
@@ -259,7 +262,8 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
     if safety.second_copy {
         let now = clock.slot();
         identity.duplicate_detector().detect_after(now.max(spoken).max(used.last(now).unwrap_or(now)));
-        // No instance is active before genesis. In a standby group, only the lease holder searches.
+        // Stay silent until the search for a duplicate instance is done. This is not needed before genesis,
+        // when no instance is active, nor in a standby group, where only the lease holder searches.
         if clock.now().is_some() && identity.own_slots().is_none() {
             let presence =
                 if stranger.is_some() { SearchStage::Hidden { peers: 0 } } else { SearchStage::Silent };
@@ -270,7 +274,7 @@ fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots),
 }
 
 /// Builds the [`Context`] that all committees share, and starts its background tasks. Also returns the
-/// records of the proposer preferences that an earlier run began.
+/// records of the proposer preference duties that the node began before it restarted.
 fn start_context(
     parts: &Parts,
     clock: &Arc<SlotClock>,
@@ -338,7 +342,8 @@ fn start_context(
 
 /// Constructors of the tasks that both an operator's node and an observer run.
 impl Overview {
-    /// Returns the duty fetcher, the listener for head events that wakes it, and a receiver of those heads.
+    /// Creates the duty fetcher and the head event listener that wakes it. Also returns a channel with the
+    /// latest head.
     pub(crate) fn chain_followers(
         &self,
         beacon: &BeaconNodes,
@@ -364,7 +369,8 @@ impl Overview {
         (fetcher, head_events, seen_heads)
     }
 
-    /// Returns the task that checks each new block for the inclusion of our duties.
+    /// Returns the task that checks whether each new block includes our attestations, proposals and other
+    /// duties.
     pub(crate) fn track_inclusions(
         &self,
         beacon: &BeaconNodes,
@@ -375,7 +381,7 @@ impl Overview {
             .run(heads, journal.clone())
     }
 
-    /// Returns the monitors that keep the safety guards up to date.
+    /// Returns the task that checks the clock, the registry, our validators and our committees once per slot.
     pub(crate) fn monitors(&self, beacon: &BeaconNodes) -> Monitors {
         let signer = self.signing.as_ref().map(|context| context.signer.clone());
         Monitors {
@@ -390,15 +396,17 @@ impl Overview {
         }
     }
 
-    /// Returns the task that measures how long work waits for the processor.
+    /// Returns the task that measures CPU lag: how long a job waits before it gets to run.
     pub(crate) fn measure_lag(&self, pool: CryptoPool) -> impl Future<Output = ()> + use<> {
         let slot_millis = self.clock.slot_millis();
         lag::monitor(Arc::clone(&self.guards), pool, self.journal.clone(), slot_millis)
     }
 }
 
-/// Applies each change of the registry, and the fork state of each slot: updates gossip topics and their
-/// weights, the announced fork and the cluster ranks, and wakes the duty fetcher.
+/// Keeps the node up to date with the SSV contract's registry and the SSV fork schedule.
+///
+/// On every registry change and every slot, it updates the gossip subscriptions, the fork announced to peers
+/// and the processing priority of each cluster. A registry change also wakes the duty fetcher.
 async fn follow_registry(
     context: Arc<Context>,
     routes: Arc<Routes>,

@@ -9,7 +9,8 @@ types::named_enum! {
     pub(crate) enum DropReason {
         /// The mailbox of the message's committee is full.
         MailboxFull => "mailbox_full",
-        /// Too many messages are buffered for duties that have not been prepared yet.
+        /// Too many messages arrived before this node had set up their duties, and the buffer for them is
+        /// full.
         TooManyEarly => "too_many_early",
         /// A running duty has buffered too many messages that it cannot process yet.
         TooManyWaiting => "too_many_waiting",
@@ -32,11 +33,12 @@ types::named_enum! {
 pub(crate) struct Drops(Arc<[AtomicU64; DropReason::ALL.len()]>);
 
 impl Drops {
+    /// Adds `times` to the counter of `reason`.
     pub(crate) fn count(&self, reason: DropReason, times: u64) {
         self.of(reason).fetch_add(times, Ordering::Relaxed);
     }
 
-    /// Returns every counter with the name of its reason.
+    /// Returns the name of each drop reason with its count.
     pub(crate) fn all(&self) -> Vec<(&'static str, u64)> {
         DropReason::ALL
             .iter()
@@ -44,6 +46,7 @@ impl Drops {
             .collect()
     }
 
+    /// Returns the counter of `reason`.
     fn of(&self, reason: DropReason) -> &AtomicU64 {
         &self.0[reason as usize]
     }

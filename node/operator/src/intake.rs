@@ -60,13 +60,14 @@ pub(crate) struct Intake {
 }
 
 impl Intake {
-    /// Runs until the network stops.
+    /// Validates and delivers incoming gossip messages until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let (pool, network) = (self.context.pool.clone(), self.context.network.clone());
         handle_all(self, pool, network, events).await;
     }
 
-    /// Returns a copy with its own record of seen messages, for gossip that arrives over a second connection.
+    /// Returns a copy with an empty record of seen messages, to validate gossip that arrives under a
+    /// temporary peer id.
     pub(crate) fn with_fresh_seen_state(&self) -> Self {
         let slots_per_epoch = self.context.clock.slots_per_epoch();
         Self {
@@ -79,6 +80,7 @@ impl Intake {
         }
     }
 
+    /// Applies all gossip validation rules to a message and verifies its signatures.
     pub(crate) fn validate_signed(&self, message: &InboundMessage) -> Result<Candidate, Refusal> {
         let (clock, exits) = (&self.context.clock, Some(&*self.context.exits));
         let duties = DutyCacheView { duty_cache: &self.duty_cache, exits, rules: &clock.rules().network };
@@ -91,8 +93,11 @@ impl Intake {
         )
     }
 
-    /// Returns `true` if an accepted message was signed with our operator key by another process. If the
-    /// message is the probe of a starting instance and we are already active, we answer it instead.
+    /// Checks whether another process signed this accepted message with our operator key, and if so reports
+    /// the duplicate instance and returns `true`.
+    ///
+    /// If we are already active and the message is the probe of an instance that is still starting, we answer
+    /// the probe and return `false`, so that the other instance shuts down.
     pub(crate) fn is_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
@@ -108,8 +113,8 @@ impl Intake {
             return false;
         }
         let rules = self.context.clock.rules();
-        // In a standby group, slot claims decide which instance owns a slot, so clock jumps need no
-        // allowance.
+        // Allow for a forward jump of our clock, which could make our messages from before the restart look
+        // new. A standby group needs no allowance, because each instance explicitly claims its slots.
         let gained = if identity.own_slots().is_some() { 0 } else { detector.slots_jumped(rules) };
         let since = (slot, earliest_send_slot(rules, role, slot).saturating_sub(gained));
         if let Some(question) = question
@@ -128,8 +133,8 @@ impl Intake {
         })
     }
 
-    /// Answers the probe of a starting duplicate instance, so that it shuts down. Only a holder of our
-    /// operator key can send a probe, and at most one per QBFT round, which limits the rate of answers.
+    /// Answers the probe message of a duplicate instance that is starting, so that it shuts down. Answers
+    /// need no rate limit: a probe requires our operator key, and only one per QBFT round is accepted.
     fn answer_question(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
@@ -152,7 +157,8 @@ impl Intake {
             tracing::debug!(%slot, %committee, "the message is for none of this node's committees");
             return;
         };
-        // Proposer preferences name a future slot, which must not count as activity in that slot.
+        // Cap the slot at the next one. Proposer preferences are sent for a future slot, and do not show that
+        // their signer is online in that slot.
         let spoken = slot.min(self.context.clock.slot().next());
         self.context.guards.quorums.record_message(&candidate, spoken);
         let id = RunId { slot, message_id: candidate.message.ssv_message.msg_id };
@@ -181,14 +187,17 @@ impl Intake {
 impl MessageHandler for Intake {
     type Message = InboundMessage;
 
+    /// Returns `true` if the message id belongs to one of our committees or validators.
     fn is_own(&self, about: &MessageId) -> bool {
         self.context.directory.load().is_own_message(about)
     }
 
+    /// Returns the processing priority of the cluster or committee that the message id belongs to.
     fn rank(&self, about: &MessageId) -> Rank {
         self.context.ranks.now().of_message(&self.context.directory.load(), about)
     }
 
+    /// Validates a gossip message, reports the verdict to the network and delivers it to its committee.
     fn handle(&self, message: InboundMessage) {
         let context = &self.context;
         let is_own = |candidate: &Candidate| {
@@ -215,10 +224,11 @@ impl MessageHandler for Intake {
         }
     }
 
+    /// Counts a message that was dropped from a full validation queue, and informs the network.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.context.drops.count(bound.into(), 1);
-        // A message for one of our duties may still be accepted from another peer. Other messages are ignored
-        // for good, since further copies would only add to the load.
+        // If the message is for one of our duties, let the network deliver it again from another peer.
+        // Otherwise mark it as ignored, since further copies would only add to the load.
         if validation::claimed_id(&message.data).is_some_and(|about| self.is_own(&about)) {
             self.context.network.turn_away(message.receipt);
         } else {
@@ -236,18 +246,19 @@ impl From<ReachedBound> for DropReason {
     }
 }
 
-/// Passes every gossip message through a [`Gate`] to `handler`, until the network stops.
+/// Queues every incoming gossip message for validation by `handler`, until the network stops.
 pub(crate) async fn handle_all(
     handler: impl MessageHandler<Message = InboundMessage>,
     pool: CryptoPool,
     network: NetworkHandle,
     events: mpsc::Receiver<NetworkEvent>,
 ) {
-    // The gate is created here so that tasks spawned by the handler run on the caller's runtime.
+    // Create the validation queues (`Gate`) here, so that tasks spawned by the handler run on the caller's
+    // runtime and not on the network's.
     network.host(admit_all(Gate::new(handler, pool), events)).await;
 }
 
-/// Queues every gossip message from `events` in the gate, and logs peer events.
+/// Adds every gossip message from `events` to the validation queues, and logs peer events.
 async fn admit_all(
     gate: Gate<impl MessageHandler<Message = InboundMessage>>,
     mut events: mpsc::Receiver<NetworkEvent>,
@@ -289,6 +300,7 @@ pub(crate) fn validate(
 }
 
 impl SignerKeys for Directory {
+    /// Returns the committee's operator keys, provided that all `signers` are still registered.
     fn keys_of(&self, committee: CommitteeId, signers: &[OperatorId]) -> Result<Arc<CommitteeKeys>, Refusal> {
         let committee = self.committee(committee).ok_or(Refusal::NonExistentCommittee)?;
         if signers.iter().any(|signer| !self.operators.contains(signer)) {

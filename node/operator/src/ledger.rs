@@ -55,7 +55,7 @@ pub struct Balance {
     pub not_selected: u64,
 }
 
-/// The in-memory records of this node's scheduled duties and their outcomes.
+/// The duty ledger: in-memory records of this node's scheduled duties, their timings and their outcomes.
 #[derive(Debug, Default)]
 pub struct Ledger {
     inner: Mutex<LedgerState>,
@@ -64,16 +64,19 @@ pub struct Ledger {
     clock: Option<Arc<SlotClock>>,
 }
 
+/// The duty records and totals that the [`Ledger`] keeps behind its mutex.
 #[derive(Debug, Default)]
 struct LedgerState {
     slots: BTreeMap<Slot, Vec<LedgerEntry>>,
     message_times: BTreeMap<MessageTimesKey, RunnerTimes>,
-    /// Duties skipped because their shares could not sign yet, for the last [`Ledger::SLOTS`] slots.
+    /// Duties that were skipped because their key shares were not yet allowed to sign, for the last
+    /// [`Ledger::SLOTS`] slots.
     waiting: BTreeMap<Slot, Vec<(ValidatorIndex, DutyRole)>>,
     records: usize,
-    /// Slots before this one have been evicted, except those that had running duties.
+    /// Records of slots before this one have been evicted from memory, except for slots with running duties.
     first_kept: Slot,
-    /// From this slot on, a slot in memory has every record that the journal has. `None` if unknown.
+    /// The first slot from which the in-memory records are complete, so that the on-disk journal need not be
+    /// read. `None` if unknown.
     complete_from: Option<Slot>,
     balance: Balance,
     figures: Figures,
@@ -108,14 +111,14 @@ impl Ledger {
     /// Maximum number of duty runners whose message times are kept in memory.
     pub const TIMED_MACHINES: usize = 200_000;
 
-    /// Creates an empty ledger for operator `own`, or for an observer if `own` is `None`.
+    /// Creates an empty set of duty records for operator `own`, or for an observer if `own` is `None`.
     #[must_use]
     pub fn new(own: Option<OperatorId>, directory: Arc<ArcSwap<Directory>>, clock: Arc<SlotClock>) -> Self {
         Self { inner: Mutex::default(), own, directory, clock: Some(clock) }
     }
 
-    /// Finds the last slot for which an earlier run wrote records, so that later slots can be served from
-    /// memory without reading the journal.
+    /// Notes the last slot that may have records in the on-disk journal from before the restart. Queries for
+    /// later slots are then answered from memory alone.
     pub(crate) fn resume_after(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // Proposer preferences are recorded up to two epochs ahead.
@@ -127,8 +130,9 @@ impl Ledger {
         self.inner.lock().complete_from = Some(last.next());
     }
 
-    /// Creates records for a committee's duties. Skips roles that are not recorded, and duties that already
-    /// have a record: a clock change or a repeated beacon node response must not schedule a duty twice.
+    /// Creates a running record for each of a committee's duties. Duties that already have a record are
+    /// skipped, since a clock change or a repeated beacon node response must not count a duty twice. So are
+    /// roles that are never recorded.
     pub fn schedule(&self, epoch: Epoch, committee: CommitteeId, duties: &[ValidatorDuty]) {
         let members = self.directory.load().committee(committee).map(|found| found.members.clone());
         let (members, now) = (members.unwrap_or_default(), unix_micros());
@@ -152,7 +156,8 @@ impl Ledger {
         inner.prune();
     }
 
-    /// Applies `change` to every record in `scope`. Outcomes must be set through [`Self::end`] instead.
+    /// Applies `change` to every duty record that `scope` selects. `change` must not set the outcome: use
+    /// [`Self::end`], which also updates the totals.
     pub(crate) fn update_records(&self, scope: Scope, change: impl Fn(&mut DutyRecord)) {
         let mut inner = self.inner.lock();
         let entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
@@ -213,7 +218,7 @@ impl Ledger {
         names.into_iter().map(|(slot, ..)| slot).collect()
     }
 
-    /// Returns the records of `slot`, if it is still in memory.
+    /// Returns the duty records of `slot`, if they are still in memory.
     #[must_use]
     pub fn of_slot(&self, slot: Slot) -> Option<Vec<DutyRecord>> {
         let inner = self.inner.lock();
@@ -242,7 +247,8 @@ impl Ledger {
         Ok(records)
     }
 
-    /// Returns a committee's records of `slot` for the journal, and clears their unwritten flag.
+    /// Returns a committee's duty records of `slot` so that they can be written to the journal, and marks
+    /// them as written.
     #[must_use]
     pub fn of_committee(&self, slot: Slot, committee: CommitteeId) -> Vec<DutyRecord> {
         let mut inner = self.inner.lock();
@@ -252,22 +258,22 @@ impl Ledger {
         ours.map(|entry| self.with_leaders(inner.full_record(entry))).collect()
     }
 
-    /// Returns the slots up to `up_to`, with their committees, whose records have changed since the last
-    /// write.
+    /// Returns the (slot, committee) pairs, up to slot `up_to`, whose duty records have changed since they
+    /// were last written to the journal.
     pub(crate) fn unwritten(&self, up_to: Slot) -> Vec<(Slot, CommitteeId)> {
         let inner = self.inner.lock();
         inner.unwritten.iter().take_while(|(slot, _)| *slot <= up_to).copied().collect()
     }
 
-    /// Returns `true` if an attestation of `slot` has not been seen in a block yet.
+    /// Returns `true` if one of our attestations of `slot` has not been seen in a block yet.
     pub(crate) fn has_unincluded_attestation(&self, slot: Slot) -> bool {
         let inner = self.inner.lock();
         let records = inner.slots.get(&slot).into_iter().flatten().map(|entry| &entry.record);
         records.into_iter().any(|record| record.role == DutyRole::Attester && record.included.is_none())
     }
 
-    /// Calls `change` on every entry of `slot`. If it returns `true`, the record is flagged to be written
-    /// again.
+    /// Calls `change` on every duty record of `slot`. Records for which it returns `true` are marked to be
+    /// written to the journal again.
     pub(crate) fn visit_slot(
         &self,
         slot: Slot,
@@ -281,7 +287,8 @@ impl Ledger {
         }
     }
 
-    /// Returns any one attestation or sync committee record of a committee's duty in `slot`.
+    /// Returns the record of one attestation or sync committee message of this committee in `slot`, as a
+    /// representative of its committee duty.
     pub(crate) fn committee_duty_record(&self, slot: Slot, committee: CommitteeId) -> Option<DutyRecord> {
         let inner = self.inner.lock();
         let is_committee_duty = |entry: &&LedgerEntry| {
@@ -291,8 +298,8 @@ impl Ledger {
         inner.slots.get(&slot)?.iter().find(is_committee_duty).map(|entry| inner.full_record(entry))
     }
 
-    /// Records the duties of `slot` that were skipped because their shares may not sign yet. They get no duty
-    /// record, because they have not failed.
+    /// Records the duties of `slot` that were skipped because their key shares are not yet allowed to sign.
+    /// They are listed apart from the duty records, so that they do not count as failed.
     pub(crate) fn note_waiting(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
         let waiting = &mut self.inner.lock().waiting;
         waiting.retain(|known, _| (slot.saturating_sub(Self::SLOTS)..slot).contains(known));
@@ -301,7 +308,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the duties of a recent slot that were skipped because their shares could not sign yet.
+    /// Returns the duties of a recent slot that were skipped because their key shares were still waiting to
+    /// be allowed to sign.
     #[must_use]
     pub fn waiting_in(&self, slot: Slot) -> Vec<(ValidatorIndex, DutyRole)> {
         self.inner.lock().waiting.get(&slot).cloned().unwrap_or_default()
@@ -312,7 +320,7 @@ impl Ledger {
         self.inner.lock().failed_proposals
     }
 
-    /// Returns the totals of duties since the node started.
+    /// Returns the numbers of scheduled, submitted, failed and running duties since the node started.
     #[must_use]
     pub fn balance(&self) -> Balance {
         self.inner.lock().balance
@@ -337,13 +345,15 @@ impl Ledger {
 }
 
 impl LedgerState {
+    /// Returns the entry of one validator's duty in `slot`.
     fn find(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole) -> Option<&mut LedgerEntry> {
         let role = DutyRole::of(role)?;
         let mut entries = self.slots.get_mut(&slot)?.iter_mut();
         entries.find(|entry| entry.record.validator_index == validator && entry.record.role == role)
     }
 
-    /// Returns a runner's message times, creating them if there is capacity.
+    /// Returns the message arrival times of a duty runner. Creates an empty set if there is none, unless the
+    /// limit on runners is reached.
     fn times_of(&mut self, key: MessageTimesKey) -> Option<&mut RunnerTimes> {
         let has_room =
             self.message_times.len() < Ledger::TIMED_MACHINES || self.message_times.contains_key(&key);
@@ -359,6 +369,7 @@ impl LedgerState {
         record
     }
 
+    /// Sets the outcome of one validator's running duty, and updates the totals and metrics.
     fn end(&mut self, slot: Slot, validator: ValidatorIndex, role: BeaconRole, end: End) {
         let Some(entry) = self.find(slot, validator, role) else { return };
         if entry.record.outcome != Outcome::Running {
@@ -390,7 +401,8 @@ impl LedgerState {
         }
     }
 
-    /// Adds a runner's message times to the latency metrics, once, when the first of its duties ends.
+    /// Adds a duty runner's message arrival times to the latency metrics. A runner can serve many validators,
+    /// so this is done only for the first of their duties that ends.
     fn record_timings(&mut self, mut record: DutyRecord) {
         let found = message_times::keys_of(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
@@ -403,12 +415,14 @@ impl LedgerState {
         }
     }
 
+    /// Adds a duty's entry to the records of its slot.
     fn insert(&mut self, entry: LedgerEntry) {
         self.records = self.records.saturating_add(1);
         self.slots.entry(entry.record.slot).or_default().push(entry);
     }
 
-    /// Evicts slots that are too old (once per slot), then further slots while there are too many records.
+    /// Evicts the duty records of slots that are too old, and then of further slots while there are too many
+    /// records.
     fn prune(&mut self) {
         let Some((newest, _)) = self.slots.last_key_value() else { return };
         let first_kept = newest.saturating_sub(Ledger::SLOTS);
@@ -436,7 +450,8 @@ impl LedgerState {
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)
     }
 
-    /// Evicts a slot. Its running duties are subtracted from the totals, because they can no longer be ended.
+    /// Removes a slot's duty records from memory. Duties that are still running are subtracted from the
+    /// totals, because their outcome can no longer be recorded.
     fn drop_slot(&mut self, slot: Slot) {
         self.complete_from = self.complete_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();
@@ -452,6 +467,7 @@ impl LedgerState {
     }
 }
 
+/// Returns `true` if any of these duties has no outcome yet.
 fn is_running(entries: &[LedgerEntry]) -> bool {
     entries.iter().any(|entry| entry.record.outcome == Outcome::Running)
 }

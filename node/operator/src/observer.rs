@@ -38,7 +38,8 @@ use crate::state::subscriptions::Subscriptions;
 use crate::state::validator_statuses::ValidatorStatuses;
 use crate::tasks::Tasks;
 
-/// The services and settings that [`Observer::start`] needs.
+/// The services and settings needed to start an observer (a node without an operator key) with
+/// [`Observer::start`].
 pub struct ObserverParts {
     /// The rules of the SSV network and its beacon chain.
     pub rules: Arc<ChainRules>,
@@ -48,11 +49,12 @@ pub struct ObserverParts {
     pub beacon: BeaconNodes,
     /// The gossip network.
     pub network: NetworkHandle,
-    /// Its events.
+    /// Incoming messages and peer events from the gossip network.
     pub events: mpsc::Receiver<NetworkEvent>,
-    /// The current operators and validators of the SSV contract. The observed validators count as our own.
+    /// The current operators and validators of the SSV contract. The observed validators are marked in it as
+    /// if they were this node's own.
     pub directories: watch::Receiver<Arc<Directory>>,
-    /// The sync progress of the contract's registry.
+    /// How far the registry has synced the SSV contract's events.
     pub registry: watch::Receiver<RegistryStatus>,
     /// The on-disk journal of duty records.
     pub log: DutyLog,

@@ -15,16 +15,18 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Semaphore, oneshot};
 use types::RunnerRole;
 
-/// The order in which free threads take queued jobs.
+/// The priority of a crypto pool job. Free threads take jobs in the order of these variants.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Priority {
-    /// Attestations, blocks, and any work that blocks a committee's task.
+    /// Work for attestations and blocks, and any work that a committee's task must wait for.
     First,
-    /// Work that runs only when no `First` job is queued.
+    /// Work for the other duties, such as aggregation. It runs only when no `First` job is queued.
     Later,
-    /// All work of new or failing clusters, except their blocks.
+    /// Work for clusters that are new or whose attestations have been failing. Their block proposals are
+    /// exempt.
     Unproven,
-    /// All work, except blocks, of the owners that the operator has chosen to serve last.
+    /// Work for the validator owners that the operator has configured to be served last. Their block
+    /// proposals are exempt.
     Last,
 }
 
@@ -32,8 +34,8 @@ pub(crate) enum Priority {
 const PRIORITIES: usize = 4;
 
 impl Priority {
-    /// Returns the priority of a role. Attestations and blocks earn rewards, whereas a missed aggregate costs
-    /// its validator nothing.
+    /// Returns the crypto pool priority of a duty role. Attestations and blocks go first because they earn
+    /// rewards, whereas a missed aggregate costs its validator nothing.
     pub(crate) const fn of(role: RunnerRole) -> Self {
         match role {
             RunnerRole::Committee | RunnerRole::Proposer | RunnerRole::PayloadAttester => Self::First,
@@ -48,7 +50,8 @@ impl Priority {
     }
 }
 
-/// A job returned no result, because the node is shutting down or the job panicked.
+/// The error returned when a crypto pool job gives no result, because the node is shutting down or the job
+/// panicked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a crypto worker returned no result")]
 pub struct PoolClosed;
@@ -82,7 +85,7 @@ impl std::fmt::Debug for JobQueues {
 /// A fixed set of threads that run jobs by priority, then in arrival order.
 ///
 /// They are the blocking threads of a dedicated Tokio runtime, and sleep when idle. A work-stealing pool
-/// would spin between jobs, which arrive singly here, thousands per minute.
+/// would waste CPU time spinning between jobs, because jobs arrive one at a time, thousands per minute.
 #[derive(Debug)]
 pub(crate) struct Threads {
     runtime: Option<Runtime>,
@@ -90,10 +93,11 @@ pub(crate) struct Threads {
     waiting: Arc<Mutex<JobQueues>>,
 }
 
-/// Long enough that idle threads never exit.
+/// How long an idle pool thread is kept alive: in effect forever.
 const IDLE_KEEP_ALIVE: Duration = Duration::from_secs(1 << 30);
 
 impl Threads {
+    /// Creates a set of up to `count` threads with this name.
     fn start(name: &str, count: usize) -> Result<Arc<Self>, PoolError> {
         let runtime = Builder::new_current_thread()
             .max_blocking_threads(count)
@@ -103,11 +107,12 @@ impl Threads {
         Ok(Arc::new(Self { runtime: Some(runtime), count, waiting: Arc::default() }))
     }
 
-    /// Queues a job; the caller limits their number. A panic is caught and logged, so that a peer's message
-    /// cannot crash the node.
+    /// Queues a job to run at `priority`. The queue is unbounded, so the caller must limit its jobs. A panic
+    /// in the job is caught and logged, so that a peer's message cannot crash the node.
     pub(crate) fn spawn(&self, priority: Priority, work: impl FnOnce() + Send + 'static) {
         self.waiting.lock().0[priority as usize].push_back(Box::new(work));
-        // Spawn one runtime task per job. It picks the most urgent job only once it has a thread.
+        // Spawn one blocking task per job. When the task gets a thread, it runs the most urgent queued job,
+        // which need not be this one.
         let waiting = Arc::clone(&self.waiting);
         let guarded = move || {
             let mut jobs = waiting.lock();
@@ -155,7 +160,7 @@ impl CryptoPool {
         })
     }
 
-    /// Runs `work` on the duty threads at the highest priority, and returns its result.
+    /// Runs `work` on the threads for our own duties at the highest priority, and returns its result.
     ///
     /// # Errors
     /// [`PoolClosed`] if the node is shutting down or the work panicked.
@@ -166,7 +171,7 @@ impl CryptoPool {
         self.run_at(Priority::First, work).await
     }
 
-    /// Runs `work` on the duty threads at the given priority, and returns its result.
+    /// Runs `work` on the threads for our own duties at the given priority, and returns its result.
     pub(crate) async fn run_at<T: Send + 'static>(
         &self,
         priority: Priority,

@@ -1,4 +1,5 @@
-//! Supervises the node's long-running tasks. Without one of them, the node would look healthy but do nothing.
+//! Supervises the node's long-running tasks. If one of them ended unnoticed, the node would look healthy but
+//! stop doing its work.
 
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;

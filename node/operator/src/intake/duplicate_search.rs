@@ -28,28 +28,32 @@ use crate::state::subscriptions::Subscriptions;
 
 /// Times within a slot are given in twelfths of the slot, which are seconds on the public networks.
 const TWELFTHS_PER_SLOT: u64 = 12;
-/// The time by which the search must have a peer: before the slot's attestations are due.
+/// The time, in twelfths of the slot, by which the search for a duplicate instance must have a peer. It is
+/// before the slot's attestations are due.
 const PEERS_DEADLINE_TWELFTHS: u64 = 3;
-/// For each probe: the start and end of the window in which it is sent, and its QBFT round.
+/// For each probe message: the start and end of its sending window in twelfths of the slot, and its QBFT
+/// round.
 ///
-/// The time is random, because peers forward only one of two probes that arrive together. The windows come
-/// after the slot's consensus, in which an answer would make peers refuse the answering node's regular
-/// messages. Each round leaves the next one free for the answer.
+/// A probe is sent at a random time in its window, because peers would forward only one of two instances'
+/// simultaneous probes. The windows begin after the slot's consensus has normally ended: an answer is a round
+/// change, after which peers would refuse the answering node's messages of earlier rounds. Rounds 2 and 4 are
+/// left free for the answers.
 const QUESTION_WINDOWS_TWELFTHS: [(u64, u64, Round); 2] = [(6, 7, Round(1)), (7, 8, Round(3))];
 /// Maximum number of slots to wait for a peer to add us to its gossip mesh.
 pub(crate) const MAX_MESH_WAIT_SLOTS: u64 = 3;
-/// When the node switches to its own peer id, early enough to find peers by the next slot. A duplicate that
-/// answered before this time has lost no connection to us.
+/// The time, in twelfths of the slot, at which the node switches from the temporary peer id to its own. This
+/// leaves time to find peers by the next slot. Until then, we cannot disturb the connections of a duplicate
+/// instance that has the same peer id.
 const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 
 /// The state needed to search for a duplicate instance of this operator.
 pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
-    /// Validates messages like the main intake, but with its own record of seen messages.
+    /// Validates the gossip received under the temporary peer id, with its own record of seen messages.
     pub intake: Intake,
     /// Configuration for a temporary peer id. If `None`, the node searches under its own peer id.
     pub stranger: Option<NetworkConfig>,
-    /// The latest slot in which an earlier run of this node took part in consensus.
+    /// The latest slot in which this node took part in consensus before it restarted.
     pub spoken: Slot,
     pub used: UsedSlots,
 }
@@ -59,7 +63,8 @@ pub(crate) struct DuplicateSearcher {
 pub(crate) enum SearchOutcome {
     /// No other process sent messages as this operator.
     NoDuplicate,
-    /// This operator is not in any committee yet, so it could not send a probe.
+    /// This operator is not in any committee yet, so it has no topic on which to probe for a duplicate
+    /// instance.
     NoCommittee,
     /// The search proved nothing, for example because there was no peer or the clock was set back.
     Inconclusive,
@@ -69,14 +74,16 @@ pub(crate) enum SearchOutcome {
 pub(crate) struct Search<'a> {
     searcher: &'a DuplicateSearcher,
     network: NetworkHandle,
-    /// Events of the temporary peer. `None` under our own peer id, where the main intake receives the
-    /// messages.
+    /// Network events received under the temporary peer id. `None` if the search runs under our own peer id,
+    /// in which case the node's regular gossip validation receives the messages.
     events: Option<mpsc::Receiver<NetworkEvent>>,
     /// The number of slots searched so far.
     slots: u64,
 }
 
 impl DuplicateSearcher {
+    /// Starts a search for a duplicate instance, under a temporary peer id if one is configured and can be
+    /// started.
     pub(crate) async fn search(&self) -> Search<'_> {
         let context = &self.context;
         if let Some(config) = &self.stranger {
@@ -111,8 +118,11 @@ impl DuplicateSearcher {
         std::future::pending::<()>().await;
     }
 
-    /// Returns the temporary peer's gossip verdict. It leaves other operators' messages to the main network
-    /// instance, but forwards probes: when a whole network starts at once, there are only temporary peers.
+    /// Validates a message received under the temporary peer id, and checks whether a duplicate instance sent
+    /// it.
+    ///
+    /// Only probes are accepted and forwarded. They must be, because if all nodes of a network start at once,
+    /// all have temporary peer ids and nobody else would forward them.
     fn validate(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
@@ -130,8 +140,8 @@ impl DuplicateSearcher {
         }
     }
 
-    /// Returns our committees, those with the most validators first: gossip validation limits the slots in
-    /// which an operator may send messages to two per validator.
+    /// Returns our committees, those with the most validators first. These have the most room for a probe,
+    /// because gossip validation lets an operator send messages in only two slots per validator and epoch.
     fn committees(&self) -> Vec<CommitteeId> {
         let directory = self.context.directory.load();
         let mut own: Vec<_> =
@@ -140,9 +150,11 @@ impl DuplicateSearcher {
         own.into_iter().map(|(_, id)| id).collect()
     }
 
-    /// Returns a committee in which no earlier run has started consensus for `slot`, as one with a fast clock
-    /// may have. The probe is not recorded as a consensus start: if our clock is ahead, that record would
-    /// keep us out of the committee until the slot really arrives, even after the clock is corrected.
+    /// Returns a committee in which we can send a probe for `slot`: one in which this node has not already
+    /// started consensus for that slot, as it may have if its clock was ahead before the restart.
+    ///
+    /// The probe itself is not stored as a consensus start. If our clock is ahead now, such a record would
+    /// block the committee's duties until the slot really arrives, even after the clock is corrected.
     async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
         let committees = self.committees();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
@@ -155,8 +167,8 @@ impl DuplicateSearcher {
 }
 
 impl Search<'_> {
-    /// Searches during the next slot. Never returns if a duplicate instance is found, because the node then
-    /// stops.
+    /// Searches for a duplicate instance during the next slot. Never returns if one is found, because the
+    /// node then stops.
     pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
         let searcher = self.searcher;
         let (context, clock) = (&searcher.context, &searcher.context.clock);
@@ -171,7 +183,8 @@ impl Search<'_> {
         let slot = clock.slot();
         self.slots = self.slots.saturating_add(1);
         let detector = context.identity.duplicate_detector();
-        // An answer would be disregarded in a slot that we have used before, or right after a clock jump.
+        // The search proves nothing in a slot in which we have already sent messages, or after a clock jump.
+        // A duplicate's answer would then be taken for one of our own old messages.
         let is_deaf = || context.identity.own_slots().is_none() && detector.slots_jumped(clock.rules()) > 0;
         let counts = is_due && !searcher.used.contains(slot) && !is_deaf();
         let found = if counts { self.search_slot(slot).await } else { SearchOutcome::Inconclusive };
@@ -185,6 +198,8 @@ impl Search<'_> {
         (slot, found)
     }
 
+    /// Searches for a duplicate instance during `slot`: waits for a peer, sends probes and listens until the
+    /// slot ends.
     async fn search_slot(&mut self, slot: Slot) -> SearchOutcome {
         let searcher = self.searcher;
         self.join_topics().await;
@@ -209,17 +224,18 @@ impl Search<'_> {
         if has_committee { SearchOutcome::NoDuplicate } else { SearchOutcome::NoCommittee }
     }
 
-    /// Sends the probes of `slot`. Returns `true` if at least one was published.
+    /// Sends the probe messages that ask a duplicate instance to answer. Returns `true` if at least one was
+    /// published.
     async fn send_questions(&mut self, slot: Slot) -> bool {
         let searcher = self.searcher;
-        // After the process was suspended, the slot may belong to the standby instance that took over.
+        // If this process was suspended, a standby instance may have taken over this slot. Send nothing then.
         if searcher.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {
             return false;
         }
         let Some(committee) = searcher.committee_to_probe(slot).await else { return false };
         searcher.used.add(slot);
-        // Record the slot first, or the next run would mistake a replay of this probe for a duplicate
-        // instance.
+        // Store the slot as used before sending. Otherwise, after a restart, we would mistake a replay of
+        // this probe for a duplicate instance.
         if !searcher.context.record_slot(slot, &searcher.used).await {
             return false;
         }
@@ -236,11 +252,13 @@ impl Search<'_> {
         is_out
     }
 
-    /// Returns `true` if some peer will forward our committees' messages to us. After `MAX_MESH_WAIT_SLOTS`
-    /// without a mesh peer a subscribed peer is enough, since messages also spread outside the mesh.
+    /// Returns `true` if some peer will forward our committees' messages to us. This needs a gossip mesh peer
+    /// at first. After `MAX_MESH_WAIT_SLOTS` any subscribed peer is enough, since messages also spread
+    /// outside the mesh.
     async fn has_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
-        // Discovery also connects the temporary peer to this node itself, which does not count as a peer.
+        // Under the temporary peer id, discovery also connects us to this node's own peer id. Do not count
+        // that connection.
         let own = self.searcher.context.network.peer_id();
         let connected = peers.iter().filter(|peer| peer.state == PeerState::Connected && peer.peer != own);
         if self.events.is_some() {
@@ -251,7 +269,7 @@ impl Search<'_> {
         connected.into_iter().any(|peer| !peer.meshed.is_empty() || (is_long && !peer.subscribed.is_empty()))
     }
 
-    /// Subscribes the temporary peer to the same topics as the node.
+    /// Subscribes to the node's usual gossip topics under the temporary peer id.
     async fn join_topics(&self) {
         if self.events.is_none() {
             return;
@@ -267,8 +285,8 @@ impl Search<'_> {
         }
     }
 
-    /// Passes the node's known peers to the temporary peer. No peer dials a temporary id, but some may have
-    /// found the node's own id since the search began.
+    /// Passes the peers known under our own peer id to the network instance with the temporary id. Other
+    /// nodes never dial the temporary id, but some may have found our own id since the search began.
     async fn share_known_peers(&self) {
         if self.events.is_some()
             && let Ok(known) = self.searcher.context.network.known().await
@@ -278,7 +296,7 @@ impl Search<'_> {
         }
     }
 
-    /// Rejoins the network under our own peer id, with the peers that the temporary peer has found.
+    /// Rejoins the network under our own peer id, keeping the peers that were found under the temporary id.
     async fn switch_to_own_peer_id(&self) {
         let context = &self.searcher.context;
         if self.events.is_some()
@@ -290,14 +308,15 @@ impl Search<'_> {
         context.identity.duplicate_detector().set_stage(SearchStage::Silent);
     }
 
-    /// Listens until `twelfths` of `slot` plus `more` milliseconds. Returns `false` if the clock was set
-    /// back.
+    /// Listens for a duplicate instance until `twelfths` twelfths of `slot` and `more` milliseconds have
+    /// passed. Returns `false` if the clock was set back.
     async fn listen_until_twelfth(&mut self, slot: Slot, twelfths: u64, more: u64) -> bool {
         let clock = &self.searcher.context.clock;
         let since = clock.slot_millis().saturating_mul(twelfths) / TWELFTHS_PER_SLOT;
         self.listen_until(clock.start_of(slot).saturating_add(since).saturating_add(more)).await
     }
 
+    /// Listens for a duplicate instance until `unix_millis`. Returns `false` if the clock was set back.
     async fn listen_until(&mut self, unix_millis: u64) -> bool {
         let Self { searcher, network, events, .. } = self;
         let listening = async {
@@ -312,8 +331,8 @@ impl Search<'_> {
         }
     }
 
-    /// Ends the search. The temporary peer shuts down in the background, since notifying its peers takes
-    /// time.
+    /// Ends the search for a duplicate instance. The network instance with the temporary peer id shuts down
+    /// in the background, since notifying its peers takes time.
     pub(crate) fn end(self) {
         if self.events.is_some() {
             tokio::spawn(async move { self.network.shutdown().await });

@@ -8,17 +8,20 @@ use types::{
 
 use crate::committee::context::Context;
 
-/// Larger than any first-round message of a committee duty. Later rounds fail another validation rule.
+/// Maximum size of an early message that is examined. Any first-round message of a committee duty fits, and
+/// early messages of later rounds are refused under a different rule.
 const MAX_MESSAGE_BYTES: usize = 2_048;
 
-/// Records the signer of a message that was refused for arriving too early. The signature is verified only
-/// while that operator has sent no timely messages.
+/// Records the signer of a message that arrived before its slot, as evidence that our clock is behind.
+/// Operators whose messages also arrive on time are skipped, without verifying the signature.
 pub(super) fn note(context: &Context, data: &[u8]) {
     if let Some((committee, operator, slot)) = verified_signer(context, data) {
         context.guards.quorums.record_early_message(committee, operator, slot);
     }
 }
 
+/// Returns the committee, signer and slot of an early QBFT message, if it is validly signed and is new
+/// evidence that our clock is behind.
 fn verified_signer(context: &Context, data: &[u8]) -> Option<(CommitteeId, OperatorId, Slot)> {
     let id = validation::claimed_id(data)
         .filter(|id| id.role() == RunnerRole::Committee && data.len() <= MAX_MESSAGE_BYTES)?;

@@ -1,4 +1,5 @@
-//! The queues between the network and the crypto pool.
+//! The queues in which gossip messages wait for validation on the crypto pool. Each queue, with the threads
+//! that serve it, is called a lane.
 //!
 //! There are four main lanes, each with a [`FairQueue`]: our attestations and blocks, our other duties, and
 //! the same two kinds for messages that we only relay. Attestations and blocks have priority. Relaying has
@@ -19,10 +20,11 @@ use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
 use crate::pool::{CryptoPool, Priority, Threads};
 use crate::state::ranks::Rank;
 
-/// Messages for our duties that one job handles before it yields its thread: about a millisecond of work.
+/// Maximum number of messages for our duties that one validation job handles before it yields its thread.
+/// This is about a millisecond of work.
 const MAX_MESSAGES_PER_JOB: usize = 32;
 
-/// Processes the gossip messages that leave the [`Gate`].
+/// Validates and processes the gossip messages that are taken from the validation queues ([`Gate`]).
 pub trait MessageHandler: Send + Sync + 'static {
     /// A gossip message together with its metadata.
     type Message: Send;
@@ -31,19 +33,20 @@ pub trait MessageHandler: Send + Sync + 'static {
     /// cheap.
     fn is_own(&self, about: &MessageId) -> bool;
 
-    /// Returns the rank of a message for one of our duties. Must be as cheap as [`Self::is_own`].
+    /// Returns the processing priority ([`Rank`]) of the cluster that one of our messages belongs to. Called
+    /// for each of our messages, so it must be cheap.
     fn rank(&self, _about: &MessageId) -> Rank {
         Rank::Established
     }
 
-    /// Handles a message; runs on the crypto pool.
+    /// Validates and processes a gossip message. Runs on the crypto pool.
     fn handle(&self, message: Self::Message);
 
     /// Called for a message that was dropped because its queue was full. Must not block.
     fn dropped(&self, message: Self::Message, bound: ReachedBound);
 }
 
-/// Sorts incoming gossip messages into priority lanes, and has them handled on the crypto pool.
+/// The queues in which incoming gossip messages wait, by priority, to be validated on the crypto pool.
 pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
     own: Arc<Lane<P>>,
@@ -55,7 +58,8 @@ pub struct Gate<P: MessageHandler> {
 }
 
 impl<P: MessageHandler> Gate<P> {
-    /// Creates a gate that runs `handler` on `pool`. Must be called inside a Tokio runtime.
+    /// Creates the validation queues, whose messages `handler` processes on `pool`. Must be called inside a
+    /// Tokio runtime.
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
         let lane = |threads, priority, bounds, urgent_lanes| {
@@ -100,36 +104,41 @@ impl<P: MessageHandler> Gate<P> {
     }
 }
 
-/// Groups a peer's messages for round-robin service. A full queue drops messages from the largest group.
+/// The group that a peer's message is queued in. Groups are served round-robin, and a full queue drops from
+/// the largest.
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum QueueKey {
     Duty(MessageId),
-    /// One group for a whole role, for messages that come by the thousand: registrations, exits, and all that
-    /// we only relay. Grouped by duty, each group would look small and a block would be dropped in their
-    /// place. A full queue would also have to search 30,000 groups per message, on the network's thread.
+    /// One group for all messages of a role. Used for high-volume messages: registrations, exits, and
+    /// everything that we only relay.
+    ///
+    /// If these were grouped by duty, each group would be small, so a full queue would drop a block proposal
+    /// instead of them. It would also search 30,000 groups for each drop, on the network's thread.
     Bulk(RunnerRole),
 }
 
 impl QueueKey {
+    /// Returns the group in which a message with this id is queued.
     fn of(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
         if is_bulk || !is_own { Self::Bulk(id.role()) } else { Self::Duty(id) }
     }
 }
 
-/// One queue of gossip messages, with the threads and the priority that serve it.
+/// One validation queue of gossip messages, with the threads that serve it and their priority.
 struct Lane<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
     priority: Priority,
-    /// For a relay lane: the more urgent lanes that its threads serve as well, because a running thread
-    /// reaches their messages sooner than one that must be woken.
+    /// Higher-priority queues that this queue's threads also serve. Empty unless this queue holds messages
+    /// that we only relay. A thread that is already running reaches an urgent message sooner than one that
+    /// must be woken.
     urgent_lanes: Vec<Arc<Self>>,
     runtime: tokio::runtime::Handle,
     backlog: Mutex<Backlog<P::Message>>,
 }
 
-/// A lane's queued messages, and the number of jobs that are handling them.
+/// The messages waiting in one validation queue, and the number of jobs that are handling them.
 struct Backlog<T> {
     /// Keyed by the peer's id, then by the duty that the message claims to be for.
     queue: FairQueue<Arc<[u8]>, Option<QueueKey>, T>,
@@ -138,7 +147,7 @@ struct Backlog<T> {
 }
 
 impl<P: MessageHandler> Lane<P> {
-    /// Starts a job if a message is waiting and a thread is free.
+    /// Starts a validation job for this queue, if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
         let mut backlog = self.backlog.lock();
         if backlog.queue.is_empty() || backlog.jobs >= self.threads.count() {
@@ -157,7 +166,7 @@ impl<P: MessageHandler> Lane<P> {
         true
     }
 
-    /// Handles one message from each of the more urgent lanes.
+    /// Handles one message from each higher-priority validation queue that this queue's threads also serve.
     fn help_urgent_lanes(&self) {
         for lane in &self.urgent_lanes {
             lane.handle_next();
@@ -165,23 +174,26 @@ impl<P: MessageHandler> Lane<P> {
     }
 }
 
-/// A pool job that handles a lane's queued messages. Dropping it, even in a panic, lets the next job start.
+/// A crypto pool job that handles the messages of one validation queue. Dropping it, even in a panic, lets
+/// the next job start.
 struct Job<P: MessageHandler>(Arc<Lane<P>>);
 
 impl<P: MessageHandler> Job<P> {
+    /// Handles queued messages: all of them for a relay queue, otherwise at most [`MAX_MESSAGES_PER_JOB`].
     fn run(self) {
         let lane = &self.0;
         // Enter the runtime, because the handler may spawn tasks.
         let _within = lane.runtime.enter();
         if !lane.urgent_lanes.is_empty() {
-            // A relay thread also serves the more urgent lanes, so it may keep running until its queue is
-            // empty.
+            // A relay thread may run until its queue is empty, because it serves the higher-priority queues
+            // between its own messages.
             lane.help_urgent_lanes();
             while lane.handle_next() {
                 lane.help_urgent_lanes();
-                // Yield, because a thread with a message for our duties may be waiting for this core.
-                // Lowering our thread priority instead would let a busy host suspend us while we hold a lock.
-                // With a backlog, throughput matters more, so do not yield.
+                // Yield the CPU core, because a thread that validates messages for our duties may be waiting
+                // for it. If the queue is long, throughput matters more, so keep running. Lowering this
+                // thread's OS priority instead would be unsafe: a busy host could suspend it while it holds a
+                // lock.
                 let keeps_up = lane.backlog.lock().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();

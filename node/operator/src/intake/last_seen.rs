@@ -9,8 +9,8 @@ use std::sync::Arc;
 use common::sync::Mutex;
 use types::{CommitteeId, OperatorId, RunnerRole, Slot};
 
-/// Maximum age of a message that still shows its signer to be online. Validation itself accepts most messages
-/// for an epoch, and exits indefinitely.
+/// Maximum age, in slots, of a message that still shows its signer to be online. Gossip validation is too
+/// lenient for this: it accepts most messages for an epoch, and voluntary exits at any age.
 const MAX_AGE_SLOTS: u64 = 2;
 
 /// For each committee, the newest slot for which each of its operators sent a message.
@@ -21,7 +21,8 @@ pub(crate) type LastSeenSlots = HashMap<CommitteeId, Vec<(OperatorId, Slot)>>;
 pub(crate) struct LastSeen(Arc<Mutex<LastSeenSlots>>);
 
 impl LastSeen {
-    /// Records that `signers` signed a message that was accepted in slot `now`.
+    /// Records that `signers` were online in `slot`, unless their message is too old or too far ahead of slot
+    /// `now`.
     pub(crate) fn record(
         &self,
         committee: CommitteeId,

@@ -16,20 +16,23 @@ use types::{
 use crate::committee::context::Context;
 use crate::pool::Priority;
 
-/// The prefix of a question's root. The remaining bytes are random.
+/// The first bytes of the `root` field that mark a round change as a probe for a duplicate instance. The
+/// remaining bytes are random.
 const QUESTION_TAG: [u8; 8] = *b"whoelse?";
-/// The prefix of an answer's root.
+/// The first bytes of the `root` field that mark a round change as the answer to a probe.
 const ANSWER_TAG: [u8; 8] = *b"at-work!";
 
+/// Whether a probe asks for a duplicate instance or is the answer of one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ProbeKind {
     /// Sent by a starting instance to ask whether another instance of this operator is active.
     Question,
-    /// Sent by an active instance in reply to a question.
+    /// Sent by an active instance in reply to a starting instance's probe, so that the starting one shuts
+    /// down.
     Answer,
 }
 
-/// A question or answer in the search for a duplicate instance.
+/// A gossip message by which two instances of the same operator detect each other: a question or its answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Probe {
     pub kind: ProbeKind,
@@ -38,7 +41,7 @@ pub(crate) struct Probe {
 }
 
 impl Probe {
-    /// Returns the probe that `message` carries, or `None` for any other message.
+    /// Returns the duplicate instance probe that `message` carries, or `None` for any other message.
     pub(crate) fn parse(message: &SsvMessage) -> Option<Self> {
         if message.msg_type != MsgType::Consensus {
             return None;
@@ -53,14 +56,14 @@ impl Probe {
         is_idle.then_some(Self { kind, slot: inner.height, round: inner.round })
     }
 
-    /// Returns the answer to this question. It uses the next round, because an operator may send only one
-    /// round change per round.
+    /// Returns the answer to this probe. Both are QBFT round changes by the same operator, so the answer uses
+    /// the next round: peers accept only one round change per operator and round.
     pub(crate) const fn answer(self) -> Self {
         Self { kind: ProbeKind::Answer, round: self.round.next(), ..self }
     }
 
-    /// Encodes the probe under a committee's message id. Never returns `None`, since all fields fit their
-    /// limits.
+    /// Encodes the probe as a QBFT round change with message id `id`. Never returns `None`, since all fields
+    /// fit their limits.
     fn message(self, id: MessageId) -> Option<Unsigned> {
         let mut root = Root::from(rand::random::<[u8; 32]>());
         let tag = match self.kind {
@@ -122,13 +125,13 @@ pub(crate) mod tests {
         MessageId::committee(DomainType([0, 0, 4, 2]), RunnerRole::Committee, &CommitteeId([7; 32]))
     }
 
-    /// A question as a process of this operator sends it under this message id.
+    /// Builds the probe that a starting instance of this operator would send under this message id.
     pub(crate) fn question(id: MessageId, slot: Slot, round: Round) -> Unsigned {
         Probe { kind: ProbeKind::Question, slot, round }.message(id).unwrap()
     }
 
     impl Probe {
-        /// The same probe with another nonce, as another process would send it.
+        /// Builds this probe again with a new nonce, as another process would send it.
         pub(crate) fn again(self, id: MessageId) -> Unsigned {
             self.message(id).unwrap()
         }

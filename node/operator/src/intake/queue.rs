@@ -14,38 +14,39 @@ use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
-/// A queue counts as short while it holds fewer typical messages than this.
+/// The validation queue counts as short while it holds fewer than about this many messages.
 const SHORT_QUEUE_MESSAGES: usize = 16;
 
-/// Capacity limits of a [`FairQueue`], in bytes.
+/// Capacity limits of a [`FairQueue`], in bytes. Each message counts as its length plus a fixed overhead.
 #[derive(Debug, Clone, Copy)]
 pub struct Bounds {
-    /// Maximum weight of the messages of all peers together.
+    /// Maximum size of all queued messages, in bytes including overhead.
     pub total: usize,
-    /// Maximum weight of one peer's messages.
+    /// Maximum size of one peer's queued messages, in bytes including overhead.
     pub per_peer: usize,
-    /// Fixed weight that is added to each message's length.
+    /// Overhead in bytes that is added to each message's length, so that the number of small messages is
+    /// limited too.
     pub base: usize,
 }
 
-/// Limits for our duties: about 2,000 typical messages, 1,000 per peer. The largest gossip message still
-/// fits.
+/// Limits of a validation queue for our own duties: about 2,000 typical messages, 1,000 per peer. The largest
+/// gossip message still fits.
 pub const BOUNDS: Bounds = Bounds { total: 32 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 16 * 1024 };
 
-/// Limits for relayed messages, which come in bursts: about 60,000 messages (four times the selection proofs
-/// of a mainnet slot), a quarter of them per peer.
+/// Limits of a validation queue for messages that we only relay, which come in bursts. It holds about 60,000
+/// messages, 15,000 per peer. That is four times the selection proofs of a mainnet slot.
 pub const RELAY_BOUNDS: Bounds = Bounds { total: 64 * 1024 * 1024, per_peer: 16 * 1024 * 1024, base: 512 };
 
 /// The queue limit that caused a message to be dropped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReachedBound {
-    /// The limit for one peer.
+    /// The limit on the queued messages of one peer.
     Peer,
-    /// The limit for all peers together.
+    /// The limit on the queued messages of all peers together.
     All,
 }
 
-/// Keyed lanes that are served in round-robin order.
+/// A set of queues, one per key, that are served in round-robin order.
 struct RoundRobin<K, L> {
     lanes: HashMap<K, L>,
     order: VecDeque<K>,
@@ -56,7 +57,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         Self { lanes: HashMap::new(), order: VecDeque::new() }
     }
 
-    /// Returns the lane of `key`. A new lane joins the end of the rotation.
+    /// Returns the queue of `key`. If there is none, creates one at the end of the round-robin order.
     fn lane(&mut self, key: &K) -> &mut L {
         self.lanes.entry(key.clone()).or_insert_with(|| {
             self.order.push_back(key.clone());
@@ -64,8 +65,8 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         })
     }
 
-    /// Calls `take` on the next lane in the rotation, then moves that lane to the end, or removes it if
-    /// empty.
+    /// Takes an item from the next queue in round-robin order, using `take`. Then moves that queue to the end
+    /// of the order, or removes it if it is empty.
     fn take<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
         let Entry::Occupied(mut lane) = self.lanes.entry(self.order.pop_front()?) else { return None };
         let (taken, is_empty) = take(lane.get_mut());
@@ -77,19 +78,21 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
         taken
     }
 
-    /// Returns the key of the heaviest lane. Ties go to the lane that would be served last.
+    /// Returns the key of the queue with the greatest `weight`. Ties go to the queue that would be served
+    /// last.
     fn heaviest(&self, weight: impl Fn(&L) -> usize) -> Option<K> {
         let lanes = self.order.iter().filter_map(|key| Some((weight(self.lanes.get(key)?), key)));
         lanes.max_by_key(|(weight, _)| *weight).map(|(_, key)| key.clone())
     }
 
+    /// Removes the queue of `key`.
     fn remove(&mut self, key: &K) {
         self.lanes.remove(key);
         self.order.retain(|other| other != key);
     }
 }
 
-/// One peer's queued messages for one duty, with their weights.
+/// One peer's queued messages for one duty, each with its weight (length plus a fixed overhead).
 struct DutyLane<T> {
     items: VecDeque<(T, usize)>,
     weight: usize,
@@ -114,6 +117,7 @@ impl<D: Eq + Hash + Clone, T> Default for PeerLane<D, T> {
 }
 
 impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
+    /// Removes this peer's next message, taking its duties in turn, and returns it with its weight in bytes.
     fn pop(&mut self) -> Option<(T, usize)> {
         let popped = self.duties.take(|lane| {
             let item = lane.items.pop_front();
@@ -124,7 +128,7 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
         popped
     }
 
-    /// Removes the newest message of the duty with the greatest queued weight.
+    /// Removes the newest message of the duty that has the most bytes queued.
     fn evict(&mut self) -> Option<(T, usize)> {
         let duty = self.duties.heaviest(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
@@ -194,6 +198,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight < SHORT_QUEUE_MESSAGES * self.bounds.base
     }
 
+    /// Removes the newest message of the duty for which `peer` has the most bytes queued.
     fn evict(&mut self, peer: &P) -> Option<T> {
         let lane = self.peers.lanes.get_mut(peer)?;
         let (item, weight) = lane.evict()?;

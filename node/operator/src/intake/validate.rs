@@ -40,11 +40,13 @@ pub fn validate_signed(
         return Err(Refusal::SignatureVerification);
     }
     drop(checks);
-    // `commit` checks the seen state again, because another thread may have accepted a message meanwhile.
+    // `commit` checks for duplicates again, because another thread may have accepted a conflicting message
+    // while we verified the signatures.
     lock(seen).commit(&candidate.update, now)?;
     Ok(candidate)
 }
 
+/// Locks the record of seen messages, even if the mutex is poisoned.
 fn lock(seen: &Mutex<SeenState>) -> MutexGuard<'_, SeenState> {
     seen.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -15,7 +15,7 @@ use validation::{Candidate, Content, Refusal, claimed_id};
 use crate::clock::SlotClock;
 use crate::intake::last_seen::LastSeen;
 
-/// Gossip messages by verdict.
+/// Counts of accepted, ignored and rejected gossip messages since the node started.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct GossipCounts {
     /// Accepted messages, by role.
@@ -87,10 +87,12 @@ impl Verdicts {
         increment(if is_rejected { &mut counts.rejected } else { &mut counts.ignored }, refusal.name());
     }
 
+    /// Returns the record of the slots in which each committee's operators were last seen.
     pub(crate) const fn last_seen(&self) -> &LastSeen {
         &self.1
     }
 
+    /// Returns a copy of the counts of accepted, ignored and rejected messages.
     pub(crate) fn counts(&self) -> GossipCounts {
         self.0.lock().clone()
     }
@@ -121,6 +123,7 @@ enum MessageKind {
 }
 
 impl MessageKind {
+    /// Classifies an accepted message of `bytes` bytes for its forwarding urgency.
     fn of(candidate: &Candidate, bytes: usize) -> Self {
         match &candidate.content {
             Content::PartialSignatures(bundle) if bundle.msg_type == PartialSignatureType::PostConsensus => {
@@ -133,8 +136,8 @@ impl MessageKind {
     }
 }
 
-/// Returns how soon a message must be forwarded. Messages of our committees are more urgent, because we may
-/// be a member's only route to them.
+/// Returns how soon an accepted message must be forwarded. Messages of our committees are more urgent,
+/// because another member may be able to receive them only through us.
 fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
     let aggregates = matches!(
@@ -145,21 +148,22 @@ fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
         (RunnerRole::Proposer, _) if is_own => Urgency::Now,
         (RunnerRole::Proposer, _) => Urgency::High,
         (RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit, _) => unhurried,
-        // The Go node sends a committee's selection proofs up to a third into the slot, and there is only one
-        // such message per member.
+        // These selection proofs cannot wait long, because the Go node sends them as late as a third into the
+        // slot. They are cheap to forward: each member sends only one such message.
         (RunnerRole::AggregatorCommittee, MessageKind::PreConsensus) => Urgency::Medium,
         // Selection proofs are sent at the start of the slot, but not needed until two thirds into it.
         (_, MessageKind::PreConsensus) if aggregates => unhurried,
         _ if is_own => Urgency::High,
         // A decided message only repeats commits that have already been forwarded.
         (_, MessageKind::Decided) => Urgency::Low,
-        // A committee duty's QBFT round has three steps, so a forwarding delay adds up three times, and
-        // signing cannot begin until the round has ended.
+        // Forward small QBFT messages quickly. Any delay is paid three times (proposal, prepare and commit)
+        // before the committee can sign.
         (_, MessageKind::Round(bytes)) if !aggregates && bytes < IDONTWANT_FROM => Urgency::High,
         _ => Urgency::Medium,
     }
 }
 
+/// Adds one to the counter of `key`.
 fn increment<K: Ord>(counts: &mut BTreeMap<K, u64>, key: K) {
     let count = counts.entry(key).or_default();
     *count = count.saturating_add(1);

@@ -29,8 +29,8 @@ pub(crate) enum InsertOutcome {
 }
 
 impl CanonicalChain {
-    /// The number of slots kept. An attestation and its target are at most two epochs old, and an epoch has
-    /// at most 32 slots.
+    /// The number of slots whose block roots are kept. This is enough to check any attestation in a block,
+    /// whose head and target are at most two epochs (64 slots) old.
     pub(crate) const KEPT_SLOTS: u64 = 128;
 
     /// Adds a block on top of its parent, removing any blocks that it reorgs out.
@@ -46,7 +46,7 @@ impl CanonicalChain {
         gone.keys().next().map_or(InsertOutcome::Extended, |from| InsertOutcome::Reorganised { from: *from })
     }
 
-    /// Discards all blocks and starts again from this one.
+    /// Discards all kept block roots and starts the chain again from this block.
     pub(crate) fn restart(&mut self, slot: Slot, root: Root) {
         self.blocks = BTreeMap::from([(slot, root)]);
     }
@@ -66,7 +66,8 @@ impl CanonicalChain {
         self.blocks.range(..=slot).next_back().map(|(_, root)| *root)
     }
 
-    /// Returns `true` if every block from `slot` on has been seen.
+    /// Returns `true` if the kept chain reaches back to `slot`, so that every block from that slot on is
+    /// known.
     pub(crate) fn covers(&self, slot: Slot) -> bool {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }

@@ -79,7 +79,8 @@ impl BlockAttestation {
         }
     }
 
-    /// Returns the offset in `bits` of the beacon committee at position `place` of `committees`.
+    /// Returns where the aggregation bits of the attestation's `place`-th beacon committee begin, or `None`
+    /// if the committee sizes are unknown or do not add up.
     fn offset(&self, place: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
@@ -95,6 +96,7 @@ impl BlockAttestation {
         if fits { sum(self.committees.get(..place)?) } else { None }
     }
 
+    /// Returns `true` if the aggregation bit at index `place` is set.
     fn bit(&self, place: u64) -> bool {
         usize::try_from(place).ok().and_then(|place| self.bits.get(place)).copied().unwrap_or_default()
     }
@@ -106,6 +108,7 @@ impl BlockAttestation {
     }
 }
 
+/// Returns the validators of the beacon committee with this index.
 fn members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<ValidatorIndex>> {
     committees.get(usize::try_from(index.get()).ok()?)
 }
@@ -117,7 +120,7 @@ fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> boo
     seated == Some(&duty.validator_index)
 }
 
-/// Whether one block includes a duty, and the warnings that follow from it.
+/// The result of checking whether a block includes one duty, with any warnings, such as a wrong head vote.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct InclusionVerdict {
     pub included: Option<Inclusion>,
@@ -125,8 +128,8 @@ pub(crate) struct InclusionVerdict {
 }
 
 impl InclusionVerdict {
-    /// Stores the result in the duty's record. The block was seen `micros` after the start of the duty's
-    /// slot.
+    /// Stores this inclusion result in the duty's record. The block was seen `micros` after the start of the
+    /// duty's slot.
     pub(crate) fn write(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
         record.included = self.included;
@@ -166,6 +169,8 @@ impl InclusionCheck<'_> {
         }
     }
 
+    /// Looks for the validator's attestation in the block. Returns `None` if it is absent and there is
+    /// nothing to warn about.
     fn check_attestation(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let mut warning = None;
         for attestation in &self.block.attestations {
@@ -179,8 +184,8 @@ impl InclusionCheck<'_> {
         warning.map(|warning| InclusionVerdict { included: None, warnings: vec![warning] })
     }
 
-    /// Returns the result for an included attestation, with warnings if it was late or had a wrong head or
-    /// target.
+    /// Returns the inclusion result of an attestation that is in the block, with warnings if it was included
+    /// late or has a wrong head or target.
     fn included_attestation(&self, data: &AttestationData) -> InclusionVerdict {
         let is_right = |slot: Slot, root: Root| self.window.block_at(slot).map(|right| right == root);
         let target_slot = Slot(data.target.epoch.get().saturating_mul(self.slots_per_epoch));
@@ -196,6 +201,8 @@ impl InclusionCheck<'_> {
         InclusionVerdict { included: Some(included), warnings: warnings.collect() }
     }
 
+    /// Returns an inclusion result if the block's sync aggregate has all of the validator's bits for this
+    /// duty.
     fn check_sync_message(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         let sat = |seat: &u64| {
             let seat = usize::try_from(*seat).ok();
@@ -209,20 +216,24 @@ impl InclusionCheck<'_> {
         is_in.then(|| InclusionVerdict { included: Some(included), warnings: Vec::new() })
     }
 
+    /// Returns an inclusion result if the block is the one that this duty's validator had to propose.
     fn check_proposal(&self, duty: &ValidatorDuty) -> Option<InclusionVerdict> {
         self.included_if(self.block.slot == duty.slot && self.block.proposer == duty.validator_index)
     }
 
+    /// Returns an inclusion result for this block without warnings if `is_in`, otherwise `None`.
     fn included_if(&self, is_in: bool) -> Option<InclusionVerdict> {
         is_in.then(|| InclusionVerdict { included: Some(inclusion_in(self.block)), warnings: Vec::new() })
     }
 }
 
+/// Returns an inclusion that names `block`, with the correctness of head, target and source left unknown.
 const fn inclusion_in(block: &Block) -> Inclusion {
     Inclusion { slot: block.slot, block_root: block.root, head: None, target: None, source: None }
 }
 
-/// Clears the record's inclusion if it was in a reorged block, at slot `from` or later. Returns `true` if so.
+/// Marks a duty as not included if its block was reorged out, which means at slot `from` or later. Returns
+/// `true` if the record changed.
 pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     let is_gone = record.included.is_some_and(|included| included.slot >= from);
     if is_gone {
@@ -236,8 +247,8 @@ pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
 /// Finalizes a duty's record an epoch after its slot and adds it to the metrics. Returns `true` if the record
 /// changed.
 ///
-/// A duty is reported as missing only if the blocks of at least half of that epoch were checked, since a node
-/// without a beacon node cannot tell.
+/// A duty is reported as not included only if we checked the blocks of at least half an epoch after its slot.
+/// Otherwise, for example after a beacon node outage, it is reported as not checked.
 pub(crate) fn finalize_record(
     record: &mut DutyRecord,
     window: &CanonicalChain,
@@ -250,8 +261,8 @@ pub(crate) fn finalize_record(
     if record.included.is_some() {
         figures.include(record.role);
     } else if record.outcome != Outcome::Submitted {
-        // An unsubmitted duty is not expected on chain. Keep only `Reassigned`, which may explain the
-        // failure.
+        // A duty that was not submitted is not expected on chain, so remove its inclusion warnings. Keep
+        // `Reassigned` (a reorg moved the validator's duty), which may explain the failure.
         record.warnings.retain(|name| !is_of_chain(name) || name == Warning::Reassigned.name());
     } else if !record.warnings.iter().any(|name| is_of_chain(name))
         && let Some(missing) = not_included_warning(record, window)
@@ -265,13 +276,14 @@ pub(crate) fn finalize_record(
     record.warnings.len() != before
 }
 
-/// Returns `true` if the warning was derived from the chain. Warnings about this node are never cleared by a
-/// block.
+/// Returns `true` if the warning with this name comes from checking blocks. Only such warnings may be
+/// replaced when a later block is checked.
 fn is_of_chain(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }
 
-/// Returns the warning for a submitted duty that is in no block, or `None` for roles that blocks never show.
+/// Returns the warning for a duty that was submitted but not included in any block. Returns `None` for roles
+/// whose inclusion cannot be seen in blocks.
 fn not_included_warning(record: &DutyRecord, window: &CanonicalChain) -> Option<Warning> {
     let next = record.slot.next();
     match record.role {

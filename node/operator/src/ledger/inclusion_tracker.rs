@@ -37,17 +37,18 @@ use crate::state::heads::SeenHead;
 const MAX_WALK_BACK_BLOCKS: usize = 16;
 /// The number of slots whose beacon committees are cached. On mainnet a slot has about 30,000 members.
 const CACHED_COMMITTEE_SLOTS: usize = 8;
-/// Slots after which all messages of a duty have arrived. Later changes to its records are then written to
-/// the journal.
+/// Number of slots after a duty by which all of its messages have arrived. Only then are late changes to its
+/// records written to the journal.
 const SETTLE_SLOTS: u64 = 2;
-/// A new head is processed after `slot length / divisor`, because attestation duties start on the same event
-/// and need the beacon node and the processor first.
+/// A new head block is checked after a delay of the slot length divided by this. Attestation duties start on
+/// the same head event, and should get the beacon node and the CPU first.
 const HEAD_DELAY_SLOT_DIVISOR: u64 = 24;
 /// The number of later blocks after which a missing proposal counts as lost. One is not enough, since the
 /// block that skipped ours may itself be reorged out.
 const LOST_AFTER_BLOCKS: usize = 2;
 
-/// The source of blocks and beacon committees for the tracker. Data that it cannot provide is skipped.
+/// Provides the blocks and beacon committees needed to check the inclusion of our duties. If a method returns
+/// `None`, the check that needs its data is skipped or retried.
 pub(crate) trait BlockSource: Send + Sync + 'static {
     /// Fetches the block with this root.
     fn block(&self, root: Root) -> impl Future<Output = Option<Block>> + Send;
@@ -65,6 +66,7 @@ pub(crate) trait BlockSource: Send + Sync + 'static {
 }
 
 impl BlockSource for BeaconNodes {
+    /// Fetches the block with this root from the beacon nodes.
     async fn block(&self, root: Root) -> Option<Block> {
         let attestations = self.block_votes(root).await;
         attestations
@@ -75,6 +77,7 @@ impl BlockSource for BeaconNodes {
             .map(Block::from)
     }
 
+    /// Fetches the beacon committees of `slot` from the beacon nodes.
     async fn committees(&self, slot: Slot) -> Option<Committees> {
         let committees = BeaconNodes::committees(self, slot).await;
         committees
@@ -82,6 +85,7 @@ impl BlockSource for BeaconNodes {
             .ok()
     }
 
+    /// Asks the beacon nodes whether the block's execution payload pays one of the addresses in `owed_to`.
     async fn payout(&self, root: Root, slot: Slot, owed_to: &[Address]) -> Option<Payout> {
         let payout = BeaconNodes::payout(self, root, slot, owed_to).await;
         payout
@@ -120,6 +124,7 @@ impl From<Aggregate> for BlockAttestation {
     }
 }
 
+/// Converts an Electra aggregate attestation, turning its committee bits into committee indices.
 fn from_electra<P: Preset>(attestation: &AttestationElectra<P>) -> BlockAttestation {
     let committees =
         (0..).map(CommitteeIndex).zip(attestation.committee_bits.iter()).filter(|(_, is_set)| *is_set);
@@ -158,7 +163,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Runs until the sender of head events is dropped.
+    /// Checks each new head block for our duties, until the sender of head events is dropped.
     pub(crate) async fn run(mut self, mut heads: watch::Receiver<Option<SeenHead>>, journal: JournalWriter) {
         loop {
             let next = self.clock.start_of(self.clock.next_slot());
@@ -182,7 +187,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Checks a new head block, and any blocks between it and the last known block.
+    /// Checks whether a new head block, or any block between it and the last known one, includes our duties.
     async fn on_head(&mut self, slot: Slot, root: Root) {
         if self.window.contains(root) {
             return;
@@ -275,17 +280,19 @@ impl<B: BlockSource> InclusionTracker<B> {
             && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.committees(slot).await
         {
-            // Evict by fetch order, not by slot: a late attestation may need the oldest slot.
+            // Evict the committees that were fetched first, not those of the oldest slot: a late attestation
+            // may still need that slot.
             self.committees.truncate(CACHED_COMMITTEE_SLOTS.saturating_sub(1));
             self.committees.push_front((slot, committees));
         }
     }
 
+    /// Returns the beacon committees of `slot` if they are cached.
     fn committees_of(&self, slot: Slot) -> Option<&Committees> {
         self.committees.iter().find(|(of, _)| *of == slot).map(|(_, committees)| committees)
     }
 
-    /// Clears the inclusions in blocks that a reorg removed, from slot `from` on.
+    /// Marks duties as not included if their blocks were reorged out, which are those from slot `from` on.
     fn revert_inclusions(&mut self, from: Slot) {
         // The new branch may have shuffled the beacon committees differently.
         self.committees.clear();
@@ -296,11 +303,12 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Flags lost proposals and finalizes records that are an epoch old. Returns the slots and committees to
-    /// write to the journal.
+    /// Runs once per slot: flags our blocks that did not become canonical, and finalizes the duty records
+    /// that are an epoch old. Returns the (slot, committee) pairs to write to the journal.
     fn on_slot(&mut self, now: Slot) -> Vec<(Slot, CommitteeId)> {
         let due = now.saturating_sub(self.clock.slots_per_epoch().saturating_add(SETTLE_SLOTS));
-        // If our clock was ahead, it has finalized slots whose duties are still to come, so reopen them.
+        // If our clock was ahead and has been set back, we may have finalized slots that are still in the
+        // future. Move the marker back so that they are finalized again.
         self.closed = self.closed.min(Some(now.saturating_sub(1)));
         let next = self.closed.map_or(due, Slot::next).max(now.saturating_sub(Ledger::SLOTS));
         for slot in (next.get()..=due.get()).map(Slot) {
@@ -323,7 +331,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         unwritten
     }
 
-    /// Returns `true` if the chain is known from `slot` on and has [`LOST_AFTER_BLOCKS`] blocks after it.
+    /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and all blocks from
+    /// `slot` on are known.
     fn is_buried(&self, slot: Slot) -> bool {
         let tip = self.window.tip().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
@@ -332,12 +341,13 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 }
 
+/// Returns `true` if the record carries the warning that its block was submitted but is not canonical.
 fn is_lost_proposal(record: &DutyRecord) -> bool {
     record.warnings.iter().any(|name| name == Warning::NotCanonical.name())
 }
 
-/// Adds a warning to a proposal that was submitted but is not canonical, and returns `true` if it is new. A
-/// reorg that restores the block clears the warning.
+/// Adds a warning to a block proposal that was submitted but is not canonical. Returns `true` if the warning
+/// is new. A reorg that restores the block clears it.
 fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
     let is_news = (record.role, record.outcome) == (DutyRole::Proposer, Outcome::Submitted)
         && record.included.is_none()
@@ -349,6 +359,7 @@ fn flag_lost_proposal(record: &mut DutyRecord) -> bool {
     is_news
 }
 
+/// Logs an error for a block that was submitted but is not in the canonical chain.
 fn log_lost_proposal(record: &DutyRecord) {
     tracing::error!(
         slot = %record.slot, validator = %record.public_key, index = %record.validator_index,

@@ -25,17 +25,17 @@ use types::{CommitteeId, Slot};
 use crate::clock::unix_millis;
 use crate::ledger::Ledger;
 
-/// Maximum number of (slot, committee) pairs waiting to be written.
+/// Maximum number of (slot, committee) pairs whose duty records wait to be written to the journal.
 const MAX_QUEUED_WRITES: usize = 4096;
-/// Maximum number of (slot, committee) pairs written in one commit.
+/// Maximum number of (slot, committee) pairs whose duty records are written in one database commit.
 const MAX_WRITES_PER_COMMIT: usize = 1024;
 /// When records are written, in twelfths of a slot: shortly after duties are scheduled, after attestations
 /// are due, and after aggregates are due.
 const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
-/// How long to collect writes if the ledger has no slot clock.
+/// How long to batch journal writes if there is no slot clock to schedule them by.
 const PAUSE: Duration = Duration::from_secs(1);
-/// How long to collect writes while the host is short of processor time. Most records are then written once
-/// instead of after each step.
+/// How long to batch journal writes while the host is short of CPU time. Most duty records are then written
+/// once instead of after each step of the duty.
 const LONG_PAUSE: Duration = Duration::from_secs(12);
 
 /// The storage that duty records are written to.
@@ -45,15 +45,17 @@ pub(crate) trait RecordSink: Clone + Send + Sync + 'static {
 }
 
 impl RecordSink for DutyLog {
+    /// Writes duty records to the on-disk journal, replacing older ones of the same duties.
     fn write(&self, records: &[DutyRecord]) -> Result<(), LogError> {
         Self::write(self, records)
     }
 }
 
-/// Wakes the writer task. `Some` requests a flush and is signalled when it is done.
+/// A message that wakes the journal writer task. `Some` also requests a flush, and its sender is notified
+/// when the flush is done.
 type Wakeup = Option<oneshot::Sender<()>>;
 
-/// The set of (slot, committee) pairs whose records must be written.
+/// The (slot, committee) pairs whose duty records are waiting to be written to the journal.
 #[derive(Default)]
 struct PendingWrites {
     keys: Mutex<BTreeSet<(Slot, CommitteeId)>>,
@@ -62,6 +64,7 @@ struct PendingWrites {
 }
 
 impl PendingWrites {
+    /// Queues a (slot, committee) pair for writing. If the queue is full, counts it as dropped instead.
     fn add(&self, key: (Slot, CommitteeId)) {
         let mut keys = self.keys.lock();
         if keys.len() < MAX_QUEUED_WRITES || keys.contains(&key) {
@@ -71,10 +74,12 @@ impl PendingWrites {
         }
     }
 
+    /// Adds `count` to the number of dropped journal writes.
     fn count_dropped(&self, count: usize) {
         self.dropped_writes.fetch_add(u64::try_from(count).unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
+    /// Removes and returns all queued (slot, committee) pairs.
     fn take(&self) -> Vec<(Slot, CommitteeId)> {
         std::mem::take(&mut *self.keys.lock()).into_iter().collect()
     }
@@ -116,7 +121,7 @@ impl JournalWriter {
         Self { waiting, wake }
     }
 
-    /// Queues a committee's records of `slot` to be written.
+    /// Queues a committee's duty records of `slot` to be written to the journal.
     pub(crate) fn write(&self, slot: Slot, committee: CommitteeId) {
         self.waiting.add((slot, committee));
         // If the channel is full, the pending wake-up covers this write too.
@@ -136,19 +141,22 @@ impl JournalWriter {
         self.waiting.is_throttled.store(is_throttled, Ordering::Relaxed);
     }
 
-    /// Returns the number of writes that were dropped.
+    /// Returns the number of journal writes that were dropped, because the queue was full or because of a
+    /// bug.
     pub(crate) fn dropped_writes(&self) -> u64 {
         self.waiting.dropped_writes.load(Ordering::Relaxed)
     }
 }
 
-/// Returns the time until the next scheduled write.
+/// Returns the time until the next scheduled journal write.
 fn time_to_next_write(ledger: &Ledger) -> Duration {
     let Some(clock) = &ledger.clock else { return PAUSE };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
     Duration::from_millis(millis_until_write(into_slot, clock.slot_millis()))
 }
 
+/// Returns the milliseconds until the next scheduled journal write, when `into_slot` milliseconds of the slot
+/// have passed.
 fn millis_until_write(into_slot: u64, slot_millis: u64) -> u64 {
     let of_two_slots =
         WRITE_AT_TWELFTHS.into_iter().chain(WRITE_AT_TWELFTHS.map(|twelfth| twelfth.saturating_add(12)));
@@ -168,7 +176,8 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Dur
     }
 }
 
-/// Writes the current records of all queued pairs. Returns `false` if the node is shutting down.
+/// Writes the duty records of all queued (slot, committee) pairs to the journal. Returns `false` if the node
+/// is shutting down.
 async fn write(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
     let keys = waiting.take();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);

@@ -19,15 +19,17 @@ use super::scope::runner_roles;
 /// Maximum number of QBFT rounds recorded per runner. No role has more.
 const MAX_ROUNDS: usize = 16;
 
-/// Identifies a runner by slot, role, and committee or validator. The SSV domain is ignored.
+/// Identifies a duty runner by slot, role, and committee or validator. The message id's SSV domain is always
+/// set to the default.
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
-/// Returns the key of the runner that handles messages with this id.
+/// Returns the key under which the arrival times of messages with this slot and id are stored.
 pub(crate) fn key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
-/// Returns the keys of the runners that a record may belong to.
+/// Returns the keys under which the message arrival times of this record's duty may be stored, one per
+/// possible runner role.
 pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);
@@ -48,6 +50,7 @@ pub(crate) struct MessageTimes {
     post_signatures: Times,
 }
 
+/// When this node entered one QBFT round, and when each operator's messages for that round arrived.
 #[derive(Debug, Clone, Default)]
 struct RoundTimes {
     span: Option<RoundSpan>,
@@ -76,12 +79,14 @@ impl MessageTimes {
         }
     }
 
+    /// Returns the times of a QBFT round, creating them unless [`MAX_ROUNDS`] rounds are already recorded.
     fn round(&mut self, round: Round) -> Option<&mut RoundTimes> {
         let has_room = self.rounds.len() < MAX_ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())
     }
 
-    /// Returns the arrival times of one step, or `None` if too many rounds are recorded.
+    /// Returns the message arrival times of one duty step, such as a round's prepares, or `None` if too many
+    /// rounds are recorded.
     fn times_of(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
             DutyStep::Proposal(round) => &mut self.round(round)?.heard.proposals,
@@ -117,8 +122,9 @@ impl MessageTimes {
         record.rounds = spans.collect();
     }
 
-    /// Returns the last round that this node entered, or else the last round with the most commits and
-    /// prepares. The highest round would not do, since a single operator can send a message for any round.
+    /// Returns the QBFT round to show in the duty's record: the last one that this node entered, or else the
+    /// one with the most commits and prepares. The highest round seen would be unreliable, since a single
+    /// operator can send a message for any round.
     fn last_round(&self) -> Option<Round> {
         let entered = self.rounds.iter().rev().find(|(_, times)| times.span.is_some());
         let furthest = || {
@@ -142,7 +148,8 @@ enum DutyStep {
 }
 
 impl DutyStep {
-    /// Reads the message type and round from their fixed SSZ offsets, to avoid decoding the message twice.
+    /// Returns the duty step that a message belongs to. Reads the type and round at their fixed SSZ offsets,
+    /// to avoid decoding the message again.
     fn of(message: &SignedSsvMessage) -> Option<Self> {
         let data: &[u8] = &message.ssv_message.data;
         let number = |place: usize| {

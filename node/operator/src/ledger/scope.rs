@@ -1,9 +1,9 @@
-//! Selects the ledger records that belong to one duty runner.
+//! Selects the duty records that belong to one duty runner.
 
 use journal::{DutyRecord, DutyRole};
 use types::{CommitteeId, RunnerRole, Slot, ValidatorIndex};
 
-/// Identifies the ledger records that one duty runner updates.
+/// Selects the duty records that one duty runner updates: by slot, committee, role and optionally validator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Scope {
     pub slot: Slot,
@@ -14,7 +14,8 @@ pub(crate) struct Scope {
 }
 
 impl Scope {
-    /// Returns `true` if the record belongs to this runner.
+    /// Returns `true` if the duty record matches this scope's committee, role and validator. The slot is not
+    /// compared.
     pub(crate) fn covers(&self, record: &DutyRecord) -> bool {
         record.committee_id == self.committee
             && runner_roles(record.role).contains(&self.role)

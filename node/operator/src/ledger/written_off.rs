@@ -1,5 +1,5 @@
-//! The committees whose failed duties are expected and raise no alert: dead committees, which have their own
-//! alert, and committees that the operator has acknowledged as dead.
+//! The committees whose failed duties are expected and raise no alert. These are committees known to be
+//! inactive, which have an alert of their own, and those that the node operator has acknowledged as inactive.
 //!
 //! **Bound**: one entry for each of our committees that was in that state during the slots that the ledger
 //! keeps.
@@ -11,21 +11,22 @@ use types::{CommitteeId, Slot};
 
 use super::Ledger;
 
-/// Notes that a committee's failed duties are expected and raise no alert.
+/// Marks a committee as inactive, so that its failed duties are expected and raise no alert.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WriteOff {
-    /// The slot in which the committee recovered. The entry outlives it, because a duty can fail up to an
-    /// epoch after its slot.
+    /// The slot in which the committee became active again. The exemption is kept beyond it, because an
+    /// earlier duty can still fail up to an epoch after its slot.
     until: Option<Slot>,
     pub is_acknowledged: bool,
 }
 
-/// The committees whose failed duties are expected, because they are dead or acknowledged.
+/// The committees whose failed duties raise no alert, because they are known or acknowledged to be inactive.
 #[derive(Debug, Default)]
 pub(super) struct WrittenOff(HashMap<CommitteeId, WriteOff>);
 
 impl WrittenOff {
-    /// Returns the write-off of the duty's committee, unless the committee had recovered by the duty's slot.
+    /// Returns the alert exemption that covers this duty, or `None` if its committee has none or was active
+    /// again by the duty's slot.
     pub(super) fn of(&self, record: &DutyRecord) -> Option<WriteOff> {
         self.0
             .get(&record.committee_id)
@@ -35,8 +36,8 @@ impl WrittenOff {
 }
 
 impl Ledger {
-    /// Sets the committees whose failed duties are currently expected, each with whether the operator has
-    /// acknowledged it as dead.
+    /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
+    /// operator has acknowledged that it is inactive.
     pub(crate) fn write_off(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
         let WrittenOff(all) = &mut self.inner.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);

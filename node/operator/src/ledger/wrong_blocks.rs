@@ -9,7 +9,8 @@ use crate::ledger::Ledger;
 use crate::ledger::scope::Scope;
 
 impl Ledger {
-    /// Records a fault in a proposed block, once per leader and kind of flaw.
+    /// Records and logs a fault in a block that a QBFT leader proposed. Each kind of flaw counts once per
+    /// leader and duty.
     pub(crate) fn note_wrong_block(&self, scope: Scope, fault: BlockFault) {
         let mut inner = self.inner.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();

@@ -50,8 +50,8 @@ pub struct DryRun {
 }
 
 impl DryRun {
-    /// Slots to wait for a duty's decision before it counts as undecided. By then, a block that includes the
-    /// duty has been checked.
+    /// Number of slots to wait for a duty's QBFT decision before the duty counts as undecided. This is long
+    /// enough to have seen whether a block includes the duty.
     pub const DECISION_TIMEOUT_SLOTS: u64 = 3;
 
     /// Creates a dry run for `operator`. If `asks_block` is set, it also requests one block from the beacon
@@ -68,12 +68,13 @@ impl DryRun {
         }
     }
 
-    /// Sets the slots whose duties are simulated. The first must be at least two slots in the future.
+    /// Sets the slots whose duties the dry run simulates and judges. The first must be at least two slots in
+    /// the future.
     pub fn judge(&self, slots: Range<Slot>) {
         *self.slots.lock() = slots;
     }
 
-    /// Returns the results collected so far.
+    /// Returns the dry run's results so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
         Tally { dropped: self.collector.lock().dropped(), ..self.tally.lock().clone() }
@@ -96,8 +97,8 @@ pub(super) struct DryRunTask {
     beacon: BeaconNodes,
     attestation_data: AttestationDataCache,
     heads: watch::Receiver<Option<SeenHead>>,
-    /// The watermarks that the slashing protection database would hold by now. Removed validators are pruned
-    /// in every slot.
+    /// The slashing protection watermarks that each validator would have by now if the dry run signed.
+    /// Removed validators are pruned in every slot.
     watermarks: Mutex<HashMap<PublicKeyBytes, Watermarks>>,
 }
 
@@ -122,13 +123,15 @@ impl DryRunTask {
         Self { run, node, beacon, attestation_data, heads, watermarks: Mutex::default() }
     }
 
-    /// Runs forever, slot by slot. No slot is simulated twice, even if the clock is set back.
+    /// Simulates the operator's duties slot by slot, forever. No slot is simulated twice, even if the clock
+    /// is set back.
     pub(super) async fn run(self) {
         let (clock, mut running, mut last) = (&self.node.clock, FuturesUnordered::new(), None);
         loop {
             let next = clock.next_slot();
             let is_wanted = Some(next) > last && self.run.slots.lock().contains(&next);
-            // Start collecting a slot early, because the other operators' clocks may be ahead of ours.
+            // Start collecting the next slot's messages before it begins, because the other operators' clocks
+            // may be ahead of ours.
             let decisions = is_wanted.then(|| self.run.collector.lock().open(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
@@ -147,6 +150,7 @@ impl DryRunTask {
         }
     }
 
+    /// Simulates all duties of one slot and records their outcomes.
     async fn run_slot(&self, slot: Slot, decisions: mpsc::Receiver<Decision>) {
         let state = self.plan_slot(slot);
         let own_beacon_vote = async {
@@ -168,6 +172,7 @@ impl DryRunTask {
         tally.slots = tally.slots.saturating_add(1);
     }
 
+    /// Determines the duties that each of the operator's committees has in `slot`.
     fn plan_slot(&self, slot: Slot) -> SlotState {
         let (node, directory) = (&self.node, self.node.directory.load_full());
         self.watermarks.lock().retain(|key, _| directory.own(key).is_some());
@@ -177,7 +182,8 @@ impl DryRunTask {
             statuses: &node.statuses.all(),
             duty_cache: &node.duty_cache,
             proposals: &self.run.proposals,
-            // Plan validators in their waiting period too, since the other operators may attest for them.
+            // Include newly registered validators that we could not sign for yet, since the other operators
+            // may already attest for them.
             may_attest: &|_, epoch| epoch > Epoch(0),
             may_propose: &|_, _| true,
         };
@@ -190,8 +196,8 @@ impl DryRunTask {
         SlotState { slot, directory, plans, own_beacon_vote: OnceCell::new(), asked: Mutex::default() }
     }
 
-    /// Checks decided values until the slot's timeout. Returns the committees and roles that reached a
-    /// decision.
+    /// Checks each value that a committee decides, until [`DryRun::DECISION_TIMEOUT_SLOTS`] have passed.
+    /// Returns the committees and roles that reached a decision.
     async fn check_decisions(
         &self,
         state: &SlotState,
@@ -239,7 +245,8 @@ impl DryRunTask {
         }
     }
 
-    /// Compares the validators for which the operator's real node signed with those that the dry run planned.
+    /// Compares the attesters that the dry run planned with those that the operator's production node signed
+    /// for. Unplanned ones count as missed.
     fn compare_attesters(&self, state: &SlotState, attesters: &BTreeSet<ValidatorIndex>) {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();

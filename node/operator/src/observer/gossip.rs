@@ -17,6 +17,7 @@ use crate::overview::Overview;
 use crate::state::duty_view::DutyCacheView;
 use crate::state::registry_view::DirectoryView;
 
+/// An observer's handler of gossip messages: it validates them, and records their signers and arrival times.
 pub(super) struct GossipHandler {
     pub node: Arc<Overview>,
     pub network: NetworkHandle,
@@ -29,10 +30,12 @@ pub(super) struct GossipHandler {
 impl MessageHandler for GossipHandler {
     type Message = InboundMessage;
 
+    /// Returns `true` if the message id belongs to an observed committee or validator.
     fn is_own(&self, about: &MessageId) -> bool {
         self.node.directory.load().is_own_message(about)
     }
 
+    /// Validates a gossip message and, if it is for an observed duty, records its signers and arrival time.
     fn handle(&self, message: InboundMessage) {
         let Overview { clock, directory, duty_cache, verdicts, guards, ledger, .. } = &*self.node;
         let duties = DutyCacheView { duty_cache, exits: None, rules: &clock.rules().network };
@@ -51,7 +54,8 @@ impl MessageHandler for GossipHandler {
         if !self.is_own(id) || Probe::parse(&message.ssv_message).is_some() {
             return;
         }
-        // Proposer preferences name a future slot, which must not count as activity in that slot.
+        // Cap the slot at the next one. Proposer preferences are sent for a future slot, and do not show that
+        // their signer is online in that slot.
         guards.quorums.record_message(&candidate, slot.min(clock.slot().next()));
         let micros = clock.micros_into(slot, unix_micros());
         if let Some(dry_run) = &self.dry_run {
@@ -63,6 +67,8 @@ impl MessageHandler for GossipHandler {
         }
     }
 
+    /// Counts a message that was dropped from a full validation queue, and reports it to the network as
+    /// ignored.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
         self.node.drops.count(bound.into(), 1);
         self.network.verdict(message.receipt, Verdict::Ignore);

@@ -5,12 +5,12 @@ use duty::{End, FailureReason};
 use journal::{DutyRecord, DutyRole, quorum_time};
 use types::Slot;
 
-/// Slots after which a block or sync committee message is either on chain or never will be, including one
-/// slot to check the block.
+/// Number of slots after which an observed proposal or sync committee message that is not on chain counts as
+/// failed. This includes one slot for checking the block.
 const INCLUSION_TIMEOUT_SLOTS: u64 = 3;
 
-/// Fills in the record's step times from the observed messages. `signers` is the number of operators that
-/// signed for this validator.
+/// Fills in when each step of the duty (proposal, decision, signature quorums) happened, from the observed
+/// messages. `signers` is the number of operators that signed for this validator.
 pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
     let Some(quorum) = record.quorum() else { return };
     let (heard, micros) = (&record.heard, &mut record.micros);
@@ -23,8 +23,9 @@ pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
     micros.post_quorum = quorum_time(&heard.post_signatures, quorum).filter(|_| signers >= quorum);
 }
 
-/// Returns the duty's outcome, or `None` while a block may still include it. A duty that a quorum signed
-/// counts as submitted even if no block includes it, and gets the same warning as on an operator's node.
+/// Infers an observed duty's outcome, or returns `None` while a block may still include it. A duty that a
+/// quorum signed counts as submitted even if no block includes it. It then gets a warning that it was not
+/// included, as on an operator's node.
 pub(super) fn of(record: &DutyRecord, now: Slot, slots_per_epoch: u64) -> Option<End> {
     let micros = &record.micros;
     if record.included.is_some() || micros.post_quorum.is_some() {

@@ -24,13 +24,15 @@ use crate::state::directory::Directory;
 /// A validator that was registered or reactivated in epoch N attests and proposes from epoch N + 2 on.
 const WAITING_EPOCHS: u64 = 2;
 
-/// Slots after which a committee duty without a decision counts against its committee's health.
+/// Number of slots after which an undecided committee duty is reported to the committee health check as a
+/// failure.
 const UNDECIDED_AFTER_SLOTS: u64 = 2;
 
 /// Slots to wait after a beacon node outage, so that the missed blocks are checked before any duty is failed.
 const CATCH_UP_SLOTS: u64 = 2;
 
-/// Returns `true` if the waiting period after the validator's registration is over in `epoch`.
+/// Returns `true` if, in `epoch`, the validator was registered long enough ago ([`WAITING_EPOCHS`]) to attest
+/// and propose.
 pub(super) fn is_past_waiting_period(
     directory: &Directory,
     rules: &ChainRules,
@@ -41,6 +43,7 @@ pub(super) fn is_past_waiting_period(
     joined.is_none_or(|joined| joined.saturating_add(WAITING_EPOCHS) <= epoch)
 }
 
+/// An observed duty whose outcome is not known yet.
 struct PendingDuty {
     committee: CommitteeId,
     role: BeaconRole,
@@ -50,6 +53,7 @@ struct PendingDuty {
 
 type Duties = BTreeMap<(Slot, ValidatorIndex, DutyRole), PendingDuty>;
 
+/// The observer's task that tracks duties from the start of their slot until their outcome is known.
 pub(super) struct PendingDuties {
     node: Arc<Overview>,
     duties: Mutex<Duties>,
@@ -60,14 +64,15 @@ impl PendingDuties {
         Self { node, duties: Mutex::default() }
     }
 
-    /// Runs the task forever, one iteration per slot.
+    /// At the start of every slot, adds the slot's duties and ends those whose outcome is known. Never
+    /// returns.
     pub(super) async fn run(self: Arc<Self>, beacon: BeaconNodes) {
         let (clock, mut ready_slots) = (&self.node.clock, CATCH_UP_SLOTS);
         loop {
             let next = clock.next_slot();
             clock.try_sleep_until(clock.start_of(next)).await;
-            // Without a beacon node, an observer cannot tell a missed duty from one whose gossip it did not
-            // receive.
+            // Pause while no beacon node is ready. Without the chain, an observer cannot tell a missed duty
+            // from one whose gossip it did not receive.
             ready_slots = if beacon.status().is_ready() { ready_slots.saturating_add(1) } else { 0 };
             if ready_slots > CATCH_UP_SLOTS && clock.now() == Some(next) {
                 self.schedule_slot(next);
@@ -98,6 +103,7 @@ impl PendingDuties {
         }
     }
 
+    /// Creates records for the observed committee duties and proposals of `slot`, and starts tracking them.
     fn schedule_slot(&self, slot: Slot) {
         let node = &self.node;
         let (rules, directory) = (node.clock.rules(), node.directory.load_full());
@@ -159,7 +165,8 @@ impl PendingDuties {
             journal.write(slot, record.committee_id);
             self.duties.lock().remove(&key);
         }
-        // Forget old duties that the ledger evicted before they ended.
+        // Forget duties older than an epoch that are still pending, which happens if their records were
+        // evicted.
         self.duties.lock().retain(|(slot, ..), _| slot.saturating_add(slots_per_epoch) >= now);
     }
 }

@@ -13,10 +13,11 @@ use super::{BlockSource, InclusionTracker};
 use crate::ledger::inclusion::Block;
 use crate::ledger::scope::Scope;
 
-/// Maximum number of attempts to check a payment: one when the block is seen, then one per slot.
+/// Maximum number of attempts to check that a block paid its fee recipient: one when the block is seen, then
+/// one per slot.
 pub(super) const MAX_ATTEMPTS: u64 = 8;
 
-/// A block of our validator whose payment has not been checked yet.
+/// A block proposed by one of our validators, whose payment to the fee recipient has not been checked yet.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct UncheckedPayment {
     root: Root,
@@ -25,13 +26,13 @@ pub(super) struct UncheckedPayment {
     attempts: u64,
 }
 
-/// The blocks with unchecked payments, by slot.
+/// Our blocks whose payment to the fee recipient has not been checked yet, by slot.
 pub(super) type UncheckedPayments = BTreeMap<Slot, UncheckedPayment>;
 
-/// The result of one attempt to check a block's payment.
+/// The result of one attempt to check that a block paid the owner's fee recipient.
 enum PaymentCheck {
-    /// Nothing to report: the block paid, was already reported before signing, or cannot be checked by this
-    /// node.
+    /// Nothing to report: the fee recipient was paid, the wrong recipient was already reported before
+    /// signing, or this node cannot check the payment.
     Nothing,
     NotKnown,
     /// The owner was not paid; the fees went to this address.
@@ -39,7 +40,8 @@ enum PaymentCheck {
 }
 
 impl<B: BlockSource> InclusionTracker<B> {
-    /// Checks the payment of a new canonical block, if one of our validators proposed it.
+    /// Checks that a new canonical block paid the owner's fee recipient, if one of our validators proposed
+    /// it.
     pub(super) async fn check_payment(&mut self, block: &Block) {
         let mut committee = None;
         self.ledger.visit_slot(block.slot, |entry, _| {
@@ -57,7 +59,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Retries the unchecked payments of blocks that are still canonical.
+    /// Retries the fee recipient checks that have no result yet, for blocks that are still canonical.
     pub(super) async fn recheck_payments(&mut self) {
         for (slot, open) in std::mem::take(&mut self.unchecked) {
             if self.window.contains(open.root) {
@@ -66,12 +68,14 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
-    /// Returns `true` if these records await a payment check. They are held back so that the journal never
-    /// shows a block as included without its payment fault.
+    /// Returns `true` if the committee's block in `slot` still awaits its fee recipient check. Writing the
+    /// inclusion to the journal is delayed until then, so that a missing payment is written with it.
     pub(super) fn awaits_payment(&self, slot: Slot, committee: CommitteeId) -> bool {
         self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
     }
 
+    /// Makes one attempt to check a block's payment. Records a fault if the owner was not paid, and schedules
+    /// a retry if the result is not known yet.
     async fn try_payment_check(&mut self, slot: Slot, open: UncheckedPayment) {
         let mut records = self.ledger.of_slot(slot).into_iter().flatten();
         let Some(record) = records.find(|record| is_proposal_of(record, open.proposer)) else { return };
@@ -86,8 +90,8 @@ impl<B: BlockSource> InclusionTracker<B> {
                 "payment not checked: no beacon node gave the block's payload; look the block up in an explorer"
             ),
             PaymentCheck::Unpaid(paid) => {
-                // If we saw only the decision of a round and not its proposal, blame that round's scheduled
-                // leader.
+                // Blame the leader that proposed the block. If we saw only the decided message and not the
+                // proposal, use the scheduled leader of that round.
                 let (fork, round) =
                     (self.clock.rules().network.fork_at(slot), record.round.unwrap_or(Round::FIRST));
                 let by_turn = types::leader(fork, &record.operators, slot, round);
@@ -106,8 +110,11 @@ impl<B: BlockSource> InclusionTracker<B> {
         }
     }
 
+    /// Determines whether the block paid the owner's fee recipient, fetching its execution payload if
+    /// necessary.
     async fn look_up_payment(&self, record: &DutyRecord, root: Root) -> PaymentCheck {
-        // The other operators may have published the block before we received the decision.
+        // If our duty is still running, try again later: the other operators may have published the block
+        // before we received the decided value.
         let undecided =
             if record.outcome == Outcome::Running { PaymentCheck::NotKnown } else { PaymentCheck::Nothing };
         let Some(block) = record.block.as_ref().filter(|block| !block.owed_to.is_empty()) else {
@@ -142,6 +149,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 }
 
+/// Returns `true` if the record is of a block proposal by `validator`.
 fn is_proposal_of(record: &DutyRecord, validator: ValidatorIndex) -> bool {
     (record.role, record.validator_index) == (DutyRole::Proposer, validator)
 }

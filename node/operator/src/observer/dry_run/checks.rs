@@ -1,5 +1,5 @@
 //! Checks whether a decided value would be signed, using the value checks of the `duty` crate and the same
-//! guards as the real signer.
+//! safety checks as the real signer.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,7 +27,8 @@ use crate::safety::registration_mismatch::Difference;
 use crate::schedule::assign::RunnerFactory;
 use crate::schedule::plan::Plan;
 
-/// The slashing watermarks that a validator would have if the dry run signed.
+/// The slashing protection watermarks (latest attestation epochs and block slot) that a validator would have
+/// if the dry run signed.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Watermarks {
     vote: Option<Watermark>,
@@ -39,7 +40,8 @@ impl DryRunTask {
     pub(super) async fn check(&self, state: &SlotState, decision: Decision) {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
-            // Unplanned duties are detected separately, from the signatures of the operator's real node.
+            // Skip a committee for which we planned no duty. `compare_attesters` reports duties that we
+            // overlooked, using the signatures of the operator's production node.
             if let Some(plan) = plan.filter(|plan| !plan.committee_duties.is_empty()) {
                 self.check_committee_duty(state, plan, &decision).await;
             }
@@ -69,13 +71,15 @@ impl DryRunTask {
         self.request_aggregates(state, plan, &tasks).await;
     }
 
+    /// Checks whether each validator would have signed the decided beacon vote in time, and records the
+    /// outcomes.
     async fn check_committee_duty(&self, state: &SlotState, plan: &Plan, decision: &Decision) {
         let (slot, own) = (state.slot, self.own_beacon_vote(state).await);
         let is_gloas = self.node.clock.rules().forks_at(slot).beacon.is_gloas();
         let decided = AnyBeaconVote::decode(&decision.value, is_gloas).map(|vote| vote.beacon);
         let verified = match decided {
             Some(vote) => self.wait_until_verified([vote.block_root, vote.target.root]).await,
-            // The value check below reports a value that does not decode.
+            // An undecodable value has no blocks to verify. `check_value` refuses it below.
             None => Ok(()),
         };
         let view = self.check_slot_guards(slot).and(verified).and_then(|()| own.view.clone());
@@ -131,6 +135,8 @@ impl DryRunTask {
             .map_err(|refusal| Failure::value_refused(refusal.to_string()))
     }
 
+    /// Applies the signer's safety checks to a decided block, aggregate or contribution. For a block, also
+    /// raises the simulated watermark.
     fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
             return Err(Failure::guard(FailureReason::HeadUnverified));
@@ -142,7 +148,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Applies the guards that stop all duties of a slot: an unknown fork, and a clock ahead of the chain.
+    /// Applies the safety checks that stop all duties of a slot: they fail on an unknown fork, or if our
+    /// clock is ahead of the chain.
     pub(super) fn check_slot_guards(&self, slot: Slot) -> DutyResult {
         let rules = self.node.clock.rules();
         let forks = self.beacon.fork_notices();
@@ -160,7 +167,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Applies the guards for slashable messages: the validator's waiting period and the registry's age.
+    /// Applies the safety checks for attestations and blocks. They fail if the validator was registered too
+    /// recently, or if our copy of the SSV registry is too old.
     fn check_slashable_guards(&self, state: &SlotState, validator: &PublicKeyBytes) -> DutyResult {
         let rules = self.node.clock.rules();
         if !is_past_waiting_period(&state.directory, rules, validator, rules.network.epoch_of(state.slot)) {
@@ -173,8 +181,8 @@ impl DryRunTask {
         Ok(())
     }
 
-    /// Waits until an attestation's head and target blocks are no longer optimistic, with the real signer's
-    /// timeout.
+    /// Waits until an attestation's head and target blocks are no longer optimistic. Gives up after the same
+    /// timeout as the real signer.
     async fn wait_until_verified(&self, blocks: [Root; 2]) -> DutyResult {
         let pause = Duration::from_millis(self.node.clock.slot_millis() / VERIFICATION_POLLS_PER_SLOT);
         for _ in 0..MAX_VERIFICATION_POLLS {
@@ -186,8 +194,8 @@ impl DryRunTask {
         Err(Failure::guard(FailureReason::HeadUnverified))
     }
 
-    /// Returns when a QBFT round ends, in milliseconds into the slot. A proposal's rounds are timed from a
-    /// start that only participants know, so the end of the slot is used instead.
+    /// Returns when a QBFT round ends, in milliseconds into the slot. For a block proposal, returns the end
+    /// of the slot, because only the participants know when its rounds started.
     pub(super) fn round_end_ms(&self, slot: Slot, role: RunnerRole, round: Round) -> u64 {
         let rules = self.node.clock.rules();
         match rules.round_end(slot, role, round) {
@@ -196,6 +204,7 @@ impl DryRunTask {
         }
     }
 
+    /// Fails as late if the decision reached this node after its QBFT round had ended.
     fn check_in_time(&self, slot: Slot, Decision { id, round, millis, .. }: &Decision) -> DutyResult {
         let end = self.round_end_ms(slot, id.role(), *round);
         if *millis <= end {
@@ -206,8 +215,9 @@ impl DryRunTask {
         Err(Failure::new(Outcome::Late, "decision_late", detail))
     }
 
-    /// Compares our validator registrations and proposer preferences with those that the operator's real node
-    /// signed. These duties have no consensus, so a quorum must produce identical messages on its own.
+    /// Compares the validator registrations and proposer preferences that we would sign with those that the
+    /// operator's production node signed. These duties skip consensus, so they succeed only if a quorum of
+    /// operators independently builds the same message.
     pub(super) fn compare_signing_roots(&self, state: &SlotState, signing_roots: &SigningRoots) {
         let guess = |duty: &ValidatorDuty, domain| {
             let own = state.directory.own(&duty.public_key);
@@ -239,12 +249,13 @@ impl DryRunTask {
     }
 }
 
+/// Checks a decided beacon vote against our own attestation data and slashing protection watermarks.
 fn check_value(view: &LocalAttestationData, value: &[u8]) -> DutyResult {
     BeaconVoteCheck::new(view).check(value).map_err(|refusal| Failure::value_refused(refusal.reason))
 }
 
-/// Fails if the real node signs another message. A different gas limit alone is fine if ours is not
-/// configured, since we would adopt the committee's.
+/// Fails if the operator's production node signed a different registration or preference than we would. A
+/// different gas limit alone passes if we have none configured, since we would adopt the committee's.
 fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> DutyResult {
     match difference {
         None => Ok(()),
@@ -261,8 +272,8 @@ fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> 
     }
 }
 
-/// Returns the beacon role of a runner with consensus, other than the committee runner. The aggregator
-/// committee counts as an aggregator until its value is decoded.
+/// Maps the runner role of a proposal, aggregation or contribution to its beacon role, and other roles to
+/// `None`. `AggregatorCommittee` maps to `Aggregator`, although its value may also hold contributions.
 fn role_of(role: RunnerRole) -> Option<BeaconRole> {
     let roles = [
         (RunnerRole::Proposer, BeaconRole::Proposer),
@@ -273,6 +284,8 @@ fn role_of(role: RunnerRole) -> Option<BeaconRole> {
     roles.into_iter().find(|(runner, _)| *runner == role).map(|(_, role)| role)
 }
 
+/// Returns the planned proposal, aggregation or contribution that a decision is for, or `None` if we planned
+/// none.
 fn runner_plan(plan: &Plan, slot: Slot, decision: &Decision) -> Option<RunnerPlan> {
     let runner = decision.id.role();
     if runner == RunnerRole::AggregatorCommittee {

@@ -34,7 +34,7 @@ pub(super) struct Decision {
 /// The signing roots of validator registrations and proposer preferences.
 pub(super) type SigningRoots = BTreeMap<(ValidatorIndex, DutyRole), Root>;
 
-/// What the operator's real node signed in one slot of a dry run.
+/// What the operator's production node, which runs alongside the dry run, signed in one slot.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct RunningNodeSignatures {
     pub attesters: BTreeSet<ValidatorIndex>,
@@ -57,10 +57,13 @@ struct OpenSlot {
     decisions: mpsc::Sender<Decision>,
 }
 
+/// Reconstructs from gossip the values that committees decided, and what the operator's production node
+/// signed.
 pub(super) struct DecisionCollector {
     operator: OperatorId,
     slots: BTreeMap<Slot, OpenSlot>,
-    /// Kept outside `slots`, because proposer preferences arrive up to two epochs before their slot.
+    /// The roots of the registrations and proposer preferences that the operator signed. Kept outside
+    /// `slots`, because proposer preferences arrive up to two epochs before their slot.
     signing_roots: BTreeMap<(Slot, ValidatorIndex, DutyRole), Root>,
     dropped: u64,
 }
@@ -70,11 +73,12 @@ impl DecisionCollector {
         Self { operator, slots: BTreeMap::new(), signing_roots: BTreeMap::new(), dropped: 0 }
     }
 
+    /// Returns the number of values, decisions and signing roots that were dropped because a buffer was full.
     pub(super) const fn dropped(&self) -> u64 {
         self.dropped
     }
 
-    /// Starts collecting the decided values of `slot`, until [`Self::close`] is called.
+    /// Starts collecting the decided values of `slot`, until [`Self::close_slot`] is called.
     pub(super) fn open(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
         let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
         self.slots.insert(
@@ -84,6 +88,7 @@ impl DecisionCollector {
         receiver
     }
 
+    /// Stops collecting messages for `slot`, and returns what the operator's production node signed in it.
     pub(super) fn close(&mut self, slot: Slot) -> RunningNodeSignatures {
         let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
@@ -94,8 +99,8 @@ impl DecisionCollector {
         RunningNodeSignatures { attesters, signing_roots }
     }
 
-    /// Processes a verified message, received `millis` into its slot, of a committee with the given quorum
-    /// size.
+    /// Collects the value, commit or partial signatures of a verified message, and emits a decision once
+    /// `quorum` operators have committed. The message arrived `millis` into its slot.
     pub(super) fn on_message(
         &mut self,
         (message, content): (&SignedSsvMessage, &Content),
@@ -146,6 +151,7 @@ impl DecisionCollector {
         }
     }
 
+    /// Records the validators and signing roots in partial signatures sent by the operator's production node.
     fn on_running_node_signatures(&mut self, role: RunnerRole, bundle: &PartialSignatureMessages) {
         let stated = if bundle.msg_type == PartialSignatureType::ValidatorRegistration {
             DutyRole::ValidatorRegistration

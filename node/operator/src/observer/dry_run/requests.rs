@@ -25,16 +25,16 @@ use crate::committee::duties::deadlines;
 use crate::schedule::plan::Plan;
 use crate::schedule::wait_for_head;
 
-/// Maximum number of block requests. No more are sent after the first success.
+/// Maximum number of block production requests in a dry run. No more are sent after the first success.
 const BLOCK_ATTEMPTS: u64 = 3;
-/// Attestation data is awaited for `slot length / divisor` after the slot's end, so that the last request's
-/// error is known.
+/// The wait for attestation data extends past the slot's end by the slot length divided by this. That lets
+/// the last request fail, so that its error can be reported.
 const GRACE_SLOT_DIVISOR: u64 = 2;
 
 /// The beacon vote that our own beacon nodes would attest to.
 pub(super) struct OwnBeaconVote {
-    /// If the request failed, the data of an earlier slot of the epoch, which a real non-leader also falls
-    /// back to.
+    /// Our attestation data. If the request failed, this is the data of an earlier slot of the epoch, which a
+    /// real node also uses when it is not the leader.
     pub view: Result<LocalAttestationData, Failure>,
     /// Whether the response arrived before the first QBFT round ended.
     pub in_time: DutyResult,
@@ -53,6 +53,8 @@ impl DryRunTask {
         state.own_beacon_vote.get_or_init(|| Box::pin(self.fetch_beacon_vote(state.slot))).await
     }
 
+    /// Fetches attestation data when a real node would, on the head event or when attestations are due, and
+    /// notes whether it came in time.
     async fn fetch_beacon_vote(&self, slot: Slot) -> OwnBeaconVote {
         let (clock, mut heads) = (&self.node.clock, self.heads.clone());
         let (start, length) = (clock.start_of(slot), clock.slot_millis());
@@ -99,8 +101,9 @@ impl DryRunTask {
         }
     }
 
-    /// Requests the aggregates and contributions of these decided tasks, as their QBFT leader did. Only
-    /// during the slot itself, since beacon nodes do not keep the data longer.
+    /// Requests the decided aggregates and contributions from our beacon nodes, as the QBFT leader did from
+    /// its own. Requests are sent only during the duty's slot, since beacon nodes do not keep the data
+    /// longer.
     pub(super) async fn request_aggregates(
         &self,
         state: &SlotState,
@@ -150,6 +153,8 @@ impl DryRunTask {
         }
     }
 
+    /// Requests a test block from the beacon nodes, if the dry run is set to and no request has succeeded
+    /// yet.
     pub(super) async fn request_block(&self, state: &SlotState) {
         let so_far = self.run.tally.lock().questions.get(&Question::Block).cloned().unwrap_or_default();
         let is_wanted = self.run.asks_block && so_far.failed == so_far.asked && so_far.asked < BLOCK_ATTEMPTS;
@@ -159,8 +164,8 @@ impl DryRunTask {
         }
     }
 
-    /// Returns `true` if the proposers of the slot and both neighbours are known and none is an SSV
-    /// validator. Other operators count too, because they may share our beacon node.
+    /// Returns `true` if no SSV validator proposes in this slot or an adjacent one, and `false` if the
+    /// proposers are unknown. Other operators' validators count too, because they may share our beacon node.
     pub(super) fn is_far_from_proposals(&self, SlotState { slot, directory, .. }: &SlotState) -> bool {
         [slot.saturating_sub(1), *slot, slot.next()].into_iter().all(|slot| {
             let proposers = self.node.duty_cache.proposers(self.node.clock.epoch_of(slot), slot);
@@ -169,6 +174,7 @@ impl DryRunTask {
         })
     }
 
+    /// Awaits a beacon node request, and records its response time or error in the dry run's results.
     async fn timed_request<T>(
         &self,
         question: Question,
@@ -184,6 +190,8 @@ impl DryRunTask {
     }
 }
 
+/// Returns the beacon node request for the aggregate or contribution that `task` signs, or `None` for other
+/// objects.
 fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> {
     if let ShareObject::Contribution(signed) = &task.object {
         let subcommittee = match &**signed {
@@ -199,6 +207,7 @@ fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> 
     Some(AggregateRequest::Aggregate(data_of(aggregate).tree_hash_root(), duty.committee_index))
 }
 
+/// Returns the attestation data of an aggregate of any fork.
 fn data_of(aggregate: &AggregateObject) -> AttestationData {
     match aggregate {
         AggregateObject::Phase0(one) => one.aggregate.data,

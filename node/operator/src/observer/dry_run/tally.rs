@@ -10,7 +10,7 @@ use journal::DutyRole;
 use types::text::printable;
 use types::{Slot, ValidatorIndex};
 
-/// Maximum length of a stored example message.
+/// Maximum length, in characters, of an error or failure description kept in the dry run's results.
 const MAX_DETAIL_CHARS: usize = 400;
 
 types::named_enum! {
@@ -21,7 +21,7 @@ types::named_enum! {
         Done => "done",
         /// The duty would have been signed, but this node got the data only after a QBFT round had ended.
         Late => "late",
-        /// A value check or a safety guard would have prevented signing.
+        /// A check of the decided value, or one of the signer's safety checks, would have prevented signing.
         Refused => "refused",
         /// The other operators performed the duty, but this node lacked data for it.
         Missed => "missed",
@@ -72,7 +72,7 @@ pub struct Answers {
     pub last_failure: Option<String>,
 }
 
-/// The number of duties of one role that failed for one reason, with the first as an example.
+/// One cause of failure in a dry run: how many duties of a role it affected, with the first as an example.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
     /// The number of affected duties.
@@ -96,11 +96,11 @@ pub struct Tally {
     pub causes: BTreeMap<(DutyRole, Outcome, &'static str), Cause>,
     /// Statistics of the beacon nodes' responses, by kind of request.
     pub questions: BTreeMap<Question, Answers>,
-    /// Validators with an attestation or sync committee duty, summed over all slots.
+    /// The number of validators with an attestation or sync committee duty, summed over all slots.
     pub voters: usize,
-    /// How many of `voters` the operator's real node was seen to sign for.
+    /// How many of the validators counted in `voters` the operator's production node was seen to sign for.
     pub voters_signed: usize,
-    /// Values and decisions that were not checked because a buffer was full.
+    /// The number of values and decisions that were not checked because a buffer was full.
     pub dropped: u64,
 }
 
@@ -119,15 +119,17 @@ impl Failure {
         Self { outcome, reason, detail: detail.into() }
     }
 
-    /// A refusal by a safety guard, named as in the duty ledger.
+    /// Returns the failure of a duty that one of the signer's safety checks would have refused for `reason`.
     pub(super) fn guard(reason: FailureReason) -> Self {
         Self::new(Outcome::Refused, reason.name(), reason.meaning())
     }
 
+    /// Returns the failure of a duty whose decided value breaks the validity rule `rule`.
     pub(super) fn value_refused(rule: impl Into<String>) -> Self {
         Self::new(Outcome::Refused, FailureReason::DecidedValueRefused.name(), rule)
     }
 
+    /// Returns the failure of a duty that the committee worked on but this node had not scheduled.
     pub(super) fn not_scheduled() -> Self {
         Self::new(
             Outcome::Missed,
@@ -163,6 +165,7 @@ impl Tally {
         }
     }
 
+    /// Records the response time or the error of one beacon node request.
     pub(super) fn record_response(&mut self, question: Question, answer: Result<Duration, &str>) {
         let answers = self.questions.entry(question).or_default();
         answers.asked = answers.asked.saturating_add(1);
