@@ -29,10 +29,10 @@ use crate::committee::duties::precedence::SigningPrecedence;
 use crate::committee::routes::Routes;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
-use crate::drops::Drops;
-use crate::intake::Intake;
+use crate::drops::DropCounters;
+use crate::intake::GossipIntake;
 use crate::intake::duplicate_search::DuplicateSearcher;
-use crate::intake::verdicts::Verdicts;
+use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
@@ -150,7 +150,7 @@ impl Conductor {
             );
         }
         let clock = Arc::new(SlotClock::new(Arc::clone(&parts.rules)));
-        let (spoken, used) = restore_guards(&parts, &clock)?;
+        let (spoken, used) = restore_used_slots(&parts, &clock)?;
         let (context, earlier) = start_context(&parts, &clock)?;
         let routes = Arc::new(Routes::default());
         let registry_view = Arc::new(ArcSwap::from_pointee(DirectoryView::default()));
@@ -164,14 +164,14 @@ impl Conductor {
             log: parts.log,
             guards: Arc::clone(&context.guards),
             freshness: context.freshness.clone(),
-            verdicts: Verdicts::default(),
+            verdicts: VerdictCounters::default(),
             drops: context.drops.clone(),
             findings: ArcSwap::default(),
             signing: Some(Arc::clone(&context)),
         });
         let duty_cache = &overview.duty_cache;
-        let (fetcher, head_events, heads) = overview.chain_followers(&parts.beacon, &registry_view);
-        let intake = Intake {
+        let (fetcher, head_events, heads) = overview.duty_fetching_tasks(&parts.beacon, &registry_view);
+        let intake = GossipIntake {
             context: Arc::clone(&context),
             duty_cache: Arc::clone(duty_cache),
             registry_view,
@@ -246,7 +246,7 @@ impl Conductor {
 /// Restores from the slashing protection database which slots this node used before it restarted, and sets up
 /// duplicate instance detection. Returns the last slot in which it started consensus, and the slots in which
 /// it must not send messages again.
-fn restore_guards(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
+fn restore_used_slots(parts: &Parts, clock: &SlotClock) -> Result<(Slot, UsedSlots), StartError> {
     let Parts { rules, identity, beacon, vault, stranger, safety, .. } = parts;
     let status = beacon.status();
     let witness = TimeEvidence::of(&status).without_minority_clocks(status.nodes.len());
@@ -284,7 +284,7 @@ fn start_context(
     let directory = Arc::new(ArcSwap::new(parts.directories.borrow().clone()));
     let exits = Arc::new(Exits::open(Arc::clone(vault), Arc::clone(clock))?);
     let ledger = Arc::new(Ledger::new(Some(identity.id), Arc::clone(&directory), Arc::clone(clock)));
-    ledger.resume_after(log);
+    ledger.note_journal_end(log);
     let watch = DoppelgangerWatch::new(safety.doppelganger);
     let guards = Arc::new(Guards::new(watch.clone()));
     let nodes = beacon.clone();
@@ -319,7 +319,7 @@ fn start_context(
         costs: Costs::default(),
         recombiner,
         batches,
-        drops: Drops::default(),
+        drops: DropCounters::default(),
         registrations: Registrations::default(),
         preferences: Preferences::of_records(&earlier),
         authorisations: BuilderAuthorisations::default(),
@@ -344,7 +344,7 @@ fn start_context(
 impl Overview {
     /// Creates the duty fetcher and the head event listener that wakes it. Also returns a channel with the
     /// latest head.
-    pub(crate) fn chain_followers(
+    pub(crate) fn duty_fetching_tasks(
         &self,
         beacon: &BeaconNodes,
         registry_view: &Arc<ArcSwap<DirectoryView>>,

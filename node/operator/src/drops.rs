@@ -30,9 +30,9 @@ types::named_enum! {
 
 /// Shared counters of dropped messages and work, one for each [`DropReason`].
 #[derive(Clone, Default)]
-pub(crate) struct Drops(Arc<[AtomicU64; DropReason::ALL.len()]>);
+pub(crate) struct DropCounters(Arc<[AtomicU64; DropReason::ALL.len()]>);
 
-impl Drops {
+impl DropCounters {
     /// Adds `times` to the counter of `reason`.
     pub(crate) fn count(&self, reason: DropReason, times: u64) {
         self.of(reason).fetch_add(times, Ordering::Relaxed);

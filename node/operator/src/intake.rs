@@ -39,7 +39,7 @@ use crate::committee::duties::run::RunId;
 use crate::committee::routes::Routes;
 use crate::drops::DropReason;
 use crate::intake::probe::{Probe, ProbeKind};
-use crate::intake::verdicts::Verdicts;
+use crate::intake::verdicts::VerdictCounters;
 use crate::pool::CryptoPool;
 use crate::safety::duplicate_instance::{SearchStage, earliest_send_slot};
 use crate::state::costs::Cost;
@@ -50,16 +50,16 @@ use crate::state::ranks::Rank;
 use crate::state::registry_view::DirectoryView;
 
 /// The task that validates incoming gossip messages and delivers them to committees.
-pub(crate) struct Intake {
+pub(crate) struct GossipIntake {
     pub context: Arc<Context>,
     pub duty_cache: Arc<DutyCache>,
     pub registry_view: Arc<ArcSwap<DirectoryView>>,
     pub routes: Arc<Routes>,
     pub seen: Arc<Mutex<SeenState>>,
-    pub verdicts: Verdicts,
+    pub verdicts: VerdictCounters,
 }
 
-impl Intake {
+impl GossipIntake {
     /// Validates and delivers incoming gossip messages until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let (pool, network) = (self.context.pool.clone(), self.context.network.clone());
@@ -76,7 +76,7 @@ impl Intake {
             registry_view: Arc::clone(&self.registry_view),
             routes: Arc::clone(&self.routes),
             seen: Arc::new(Mutex::new(SeenState::new(slots_per_epoch))),
-            verdicts: Verdicts::default(),
+            verdicts: VerdictCounters::default(),
         }
     }
 
@@ -98,7 +98,7 @@ impl Intake {
     ///
     /// If we are already active and the message is the probe of an instance that is still starting, we answer
     /// the probe and return `false`, so that the other instance shuts down.
-    pub(crate) fn is_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
+    pub(crate) fn detect_duplicate_instance(&self, candidate: &Candidate, from: &network::PeerId) -> bool {
         let (identity, message) = (&self.context.identity, &candidate.message);
         if message.operator_ids.as_slice() != [identity.id] {
             return false;
@@ -121,7 +121,7 @@ impl Intake {
             && *detector.search_stage().borrow() == SearchStage::Active
         {
             if detector.is_foreign(&message.ssv_message, since) {
-                self.answer_question(question, candidate.committee, from);
+                self.answer_probe(question, candidate.committee, from);
             }
             return false;
         }
@@ -135,7 +135,7 @@ impl Intake {
 
     /// Answers the probe message of a duplicate instance that is starting, so that it shuts down. Answers
     /// need no rate limit: a probe requires our operator key, and only one per QBFT round is accepted.
-    fn answer_question(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
+    fn answer_probe(&self, question: Probe, committee: CommitteeId, from: &network::PeerId) {
         tracing::warn!(slot = %question.slot, %from, "duplicate instance of this operator started: signalling the duplicate to shut down");
         let context = Arc::clone(&self.context);
         self.context.runtime.spawn(async move {
@@ -179,12 +179,12 @@ impl Intake {
             }
         }
         if !self.routes.mailbox(committee, &self.context).offer(id, candidate.message) {
-            self.context.drops.count(DropReason::MailboxFull, 1);
+            self.context.drops.add(DropReason::MailboxFull, 1);
         }
     }
 }
 
-impl MessageHandler for Intake {
+impl MessageHandler for GossipIntake {
     type Message = InboundMessage;
 
     /// Returns `true` if the message id belongs to one of our committees or validators.
@@ -206,7 +206,7 @@ impl MessageHandler for Intake {
         let validate = |message: &InboundMessage| {
             let judged = self.validate_signed(message);
             if matches!(judged, Err(Refusal::EarlySlot)) {
-                early_message::note(context, &message.data);
+                early_message::record_signer(context, &message.data);
             }
             judged
         };
@@ -214,7 +214,7 @@ impl MessageHandler for Intake {
         let accepted =
             self.verdicts.validate_and_report(&context.network, &context.clock, message, is_own, validate);
         if let Some((candidate, from)) = accepted
-            && !self.is_duplicate_instance(&candidate, &from)
+            && !self.detect_duplicate_instance(&candidate, &from)
         {
             if Probe::parse(&candidate.message.ssv_message).is_some() {
                 context.guards.quorums.record_probe(candidate.committee, candidate.slot());
@@ -226,7 +226,7 @@ impl MessageHandler for Intake {
 
     /// Counts a message that was dropped from a full validation queue, and informs the network.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
-        self.context.drops.count(bound.into(), 1);
+        self.context.drops.add(bound.into(), 1);
         // If the message is for one of our duties, let the network deliver it again from another peer.
         // Otherwise mark it as ignored, since further copies would only add to the load.
         if validation::claimed_id(&message.data).is_some_and(|about| self.is_own(&about)) {
@@ -255,11 +255,11 @@ pub(crate) async fn handle_all(
 ) {
     // Create the validation queues (`Gate`) here, so that tasks spawned by the handler run on the caller's
     // runtime and not on the network's.
-    network.host(admit_all(Gate::new(handler, pool), events)).await;
+    network.host(queue_gossip(Gate::new(handler, pool), events)).await;
 }
 
 /// Adds every gossip message from `events` to the validation queues, and logs peer events.
-async fn admit_all(
+async fn queue_gossip(
     gate: Gate<impl MessageHandler<Message = InboundMessage>>,
     mut events: mpsc::Receiver<NetworkEvent>,
 ) {

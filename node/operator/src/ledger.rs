@@ -81,7 +81,7 @@ struct LedgerState {
     balance: Balance,
     figures: Figures,
     failed_proposals: u64,
-    written_off: written_off::WrittenOff,
+    written_off: written_off::AlertExemptions,
     wrong_blocks: BTreeMap<(OperatorId, journal::Flaw), u64>,
     /// Slots and committees whose records have changed since they were last written to the journal.
     unwritten: BTreeSet<(Slot, CommitteeId)>,
@@ -119,7 +119,7 @@ impl Ledger {
 
     /// Notes the last slot that may have records in the on-disk journal from before the restart. Queries for
     /// later slots are then answered from memory alone.
-    pub(crate) fn resume_after(&self, log: &DutyLog) {
+    pub(crate) fn note_journal_end(&self, log: &DutyLog) {
         let Some(clock) = &self.clock else { return };
         // Proposer preferences are recorded up to two epochs ahead.
         let (now, ahead) = (clock.slot(), clock.slots_per_epoch().saturating_mul(2));
@@ -184,7 +184,7 @@ impl Ledger {
         message: &SignedSsvMessage,
         micros: u64,
     ) {
-        let key = message_times::key(slot, &message.ssv_message.msg_id);
+        let key = message_times::runner_key(slot, &message.ssv_message.msg_id);
         let mut inner = self.inner.lock();
         if inner.times_of(key).is_some_and(|noted| noted.times.record_message(message, micros)) {
             inner.unwritten.insert((slot, committee));
@@ -193,7 +193,7 @@ impl Ledger {
 
     /// Records that this node entered a QBFT round of the duty with this message id.
     pub(crate) fn enter_round(&self, slot: Slot, id: &MessageId, round: Round, span: RoundSpan) {
-        if let Some(noted) = self.inner.lock().times_of(message_times::key(slot, id)) {
+        if let Some(noted) = self.inner.lock().times_of(message_times::runner_key(slot, id)) {
             noted.times.enter(round, span);
         }
     }
@@ -300,7 +300,7 @@ impl Ledger {
 
     /// Records the duties of `slot` that were skipped because their key shares are not yet allowed to sign.
     /// They are listed apart from the duty records, so that they do not count as failed.
-    pub(crate) fn note_waiting(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
+    pub(crate) fn record_skipped_duties(&self, slot: Slot, duties: Vec<(ValidatorIndex, DutyRole)>) {
         let waiting = &mut self.inner.lock().waiting;
         waiting.retain(|known, _| (slot.saturating_sub(Self::SLOTS)..slot).contains(known));
         if !duties.is_empty() {
@@ -363,7 +363,8 @@ impl LedgerState {
     /// Returns a copy of the record with its duty's message times filled in.
     fn full_record(&self, entry: &LedgerEntry) -> DutyRecord {
         let mut record = entry.record.clone();
-        if let Some(noted) = message_times::keys_of(&record).find_map(|key| self.message_times.get(&key)) {
+        if let Some(noted) = message_times::runner_keys(&record).find_map(|key| self.message_times.get(&key))
+        {
             noted.times.write_into(&mut record);
         }
         record
@@ -404,7 +405,7 @@ impl LedgerState {
     /// Adds a duty runner's message arrival times to the latency metrics. A runner can serve many validators,
     /// so this is done only for the first of their duties that ends.
     fn record_timings(&mut self, mut record: DutyRecord) {
-        let found = message_times::keys_of(&record).find(|key| self.message_times.contains_key(key));
+        let found = message_times::runner_keys(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
         if let Some(noted) = self.message_times.get_mut(&key)
             && !noted.measured

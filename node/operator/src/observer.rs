@@ -24,9 +24,9 @@ use self::gossip::GossipHandler;
 use self::pending::PendingDuties;
 use crate::clock::SlotClock;
 use crate::conductor::StartError;
-use crate::drops::Drops;
+use crate::drops::DropCounters;
 use crate::intake::handle_all;
-use crate::intake::verdicts::Verdicts;
+use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
 use crate::overview::Overview;
@@ -81,7 +81,7 @@ impl Observer {
         let clock = Arc::new(SlotClock::new(rules));
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));
         let ledger = Arc::new(Ledger::new(None, Arc::clone(&directory), Arc::clone(&clock)));
-        ledger.resume_after(&log);
+        ledger.note_journal_end(&log);
         let nodes = beacon.clone();
         let newest_block = move || TimeEvidence::of(&nodes.status()).newest_block;
         let node = Arc::new(Overview {
@@ -94,13 +94,13 @@ impl Observer {
             log,
             guards: Arc::default(),
             freshness: Freshness::new(Arc::clone(&clock), registry, None).with_newest_block(newest_block),
-            verdicts: Verdicts::default(),
-            drops: Drops::default(),
+            verdicts: VerdictCounters::default(),
+            drops: DropCounters::default(),
             findings: ArcSwap::default(),
             signing: None,
         });
         let registry_view = Arc::default();
-        let (fetcher, head_events, heads) = node.chain_followers(&beacon, &registry_view);
+        let (fetcher, head_events, heads) = node.duty_fetching_tasks(&beacon, &registry_view);
         let pending = Arc::new(PendingDuties::new(Arc::clone(&node)));
         let listener = GossipHandler {
             node: Arc::clone(&node),

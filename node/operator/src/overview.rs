@@ -17,8 +17,8 @@ use types::{Address, CommitteeId, PublicKeyBytes, Slot};
 use self::slot_checks::CheckResults;
 use crate::clock::SlotClock;
 use crate::committee::context::Context;
-use crate::drops::Drops;
-use crate::intake::verdicts::{GossipCounts, Verdicts};
+use crate::drops::DropCounters;
+use crate::intake::verdicts::{GossipCounts, VerdictCounters};
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Balance, Ledger};
 use crate::safety::clock_offset::ClockState;
@@ -130,8 +130,8 @@ pub struct Overview {
     pub(crate) log: DutyLog,
     pub(crate) guards: Arc<Guards>,
     pub(crate) freshness: Freshness,
-    pub(crate) verdicts: Verdicts,
-    pub(crate) drops: Drops,
+    pub(crate) verdicts: VerdictCounters,
+    pub(crate) drops: DropCounters,
     pub(crate) findings: ArcSwap<CheckResults>,
     /// `None` in an observer, which signs nothing.
     pub(crate) signing: Option<Arc<Context>>,
@@ -176,8 +176,8 @@ impl Overview {
                     || self.duty_cache.has_attesters(epoch, &asked, Coverage::of(&directory))),
             balance: self.ledger.balance(),
             journal_writes_left_out: self.journal.dropped_writes(),
-            refusals: self.verdicts.refusals(),
-            drops: self.drops.all(),
+            refusals: self.verdicts.refusal_counts(),
+            drops: self.drops.counts(),
             observation: guards.watch.status(),
             registry_age: self.freshness.age(),
             clock: guards.clock(),
@@ -326,7 +326,7 @@ impl Overview {
     /// Returns the number of faulty blocks since the node started, by leader and flaw.
     #[must_use]
     pub fn wrong_blocks(&self) -> Vec<((types::OperatorId, journal::Flaw), u64)> {
-        self.ledger.wrong_blocks()
+        self.ledger.block_fault_counts()
     }
 
     /// Returns the duty records of `slot`, from memory or, for older slots, from the journal.

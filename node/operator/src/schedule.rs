@@ -226,7 +226,7 @@ impl Schedule {
     async fn first_slot(&self) -> (Slot, DuplicateRisk) {
         let Some(start) = self.context.clock.now() else { return (Slot(0), DuplicateRisk::default()) };
         let Some(searcher) = &self.searcher else { return (start.next(), DuplicateRisk::default()) };
-        let (mut search, mut slots) = (searcher.search().await, 0_u64);
+        let (mut search, mut slots) = (searcher.start_search().await, 0_u64);
         loop {
             let (slot, found) = search.search_next_slot().await;
             let is_in_vain = found == SearchOutcome::Inconclusive && slots >= MAX_MESH_WAIT_SLOTS;
@@ -568,7 +568,7 @@ impl Schedule {
             may_propose: &|share, slot| watermarks.block_watermark(share) < slot,
             ..self.plan_inputs(snapshot)
         };
-        self.context.ledger.note_waiting(slot, plan::withheld_duties(&known, slot));
+        self.context.ledger.record_skipped_duties(slot, plan::withheld_duties(&known, slot));
         plan::plan(&known, slot)
     }
 

@@ -23,7 +23,7 @@ use crate::committee::consensus::starts::ConsensusStarts;
 use crate::committee::duties::precedence::SigningPrecedence;
 use crate::committee::signing::recombiner::Recombiner;
 use crate::committee::signing::signer::{SignJob, SignResult, Signer};
-use crate::drops::Drops;
+use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::{CryptoPool, Priority};
@@ -60,7 +60,7 @@ pub(crate) struct Context {
     pub precedence: SigningPrecedence,
     pub costs: Costs,
     pub recombiner: Recombiner,
-    pub drops: Drops,
+    pub drops: DropCounters,
     pub starts: ConsensusStarts,
     pub registrations: Registrations,
     pub preferences: Preferences,
@@ -123,7 +123,7 @@ impl Context {
     /// Ends all of a committee's duties in the ledger as failed, and writes them to the journal. Called when
     /// its task ends.
     pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) {
-        for slot in self.ledger.end_all(committee, reason) {
+        for slot in self.ledger.fail_running_duties(committee, reason) {
             self.journal.write(slot, committee);
         }
     }

@@ -20,7 +20,7 @@ use types::rules::ForkLifecycle;
 use types::{CommitteeId, Round, SignedSsvMessage, Slot, Wire};
 
 use crate::committee::context::Context;
-use crate::intake::Intake;
+use crate::intake::GossipIntake;
 use crate::intake::probe::{Probe, ProbeKind};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::used_slots::UsedSlots;
@@ -50,7 +50,7 @@ const OWN_PEER_ID_AT_TWELFTHS: u64 = 9;
 pub(crate) struct DuplicateSearcher {
     pub context: Arc<Context>,
     /// Validates the gossip received under the temporary peer id, with its own record of seen messages.
-    pub intake: Intake,
+    pub intake: GossipIntake,
     /// Configuration for a temporary peer id. If `None`, the node searches under its own peer id.
     pub stranger: Option<NetworkConfig>,
     /// The latest slot in which this node took part in consensus before it restarted.
@@ -133,7 +133,7 @@ impl DuplicateSearcher {
         }
         match self.intake.validate_signed(message) {
             Ok(candidate) => {
-                self.intake.is_duplicate_instance(&candidate, &message.from);
+                self.intake.detect_duplicate_instance(&candidate, &message.from);
                 if is_probe { Verdict::Accept } else { Verdict::Ignore }
             }
             Err(_) => Verdict::Ignore,
@@ -211,7 +211,7 @@ impl Search<'_> {
             return SearchOutcome::Inconclusive;
         }
         let has_committee = !searcher.committees().is_empty();
-        if has_committee && !self.send_questions(slot).await {
+        if has_committee && !self.send_probes(slot).await {
             return SearchOutcome::Inconclusive;
         }
         if !self.listen_until_twelfth(slot, OWN_PEER_ID_AT_TWELFTHS, 0).await {
@@ -226,7 +226,7 @@ impl Search<'_> {
 
     /// Sends the probe messages that ask a duplicate instance to answer. Returns `true` if at least one was
     /// published.
-    async fn send_questions(&mut self, slot: Slot) -> bool {
+    async fn send_probes(&mut self, slot: Slot) -> bool {
         let searcher = self.searcher;
         // If this process was suspended, a standby instance may have taken over this slot. Send nothing then.
         if searcher.context.identity.own_slots().is_some_and(|own| !own.contains(slot)) {

@@ -167,7 +167,7 @@ impl<P: MessageHandler> Lane<P> {
     }
 
     /// Handles one message from each higher-priority validation queue that this queue's threads also serve.
-    fn help_urgent_lanes(&self) {
+    fn serve_urgent_queues(&self) {
         for lane in &self.urgent_lanes {
             lane.handle_next();
         }
@@ -187,9 +187,9 @@ impl<P: MessageHandler> Job<P> {
         if !lane.urgent_lanes.is_empty() {
             // A relay thread may run until its queue is empty, because it serves the higher-priority queues
             // between its own messages.
-            lane.help_urgent_lanes();
+            lane.serve_urgent_queues();
             while lane.handle_next() {
-                lane.help_urgent_lanes();
+                lane.serve_urgent_queues();
                 // Yield the CPU core, because a thread that validates messages for our duties may be waiting
                 // for it. If the queue is long, throughput matters more, so keep running. Lowering this
                 // thread's OS priority instead would be unsafe: a busy host could suspend it while it holds a
@@ -197,7 +197,7 @@ impl<P: MessageHandler> Job<P> {
                 let keeps_up = lane.backlog.lock().queue.is_short();
                 if keeps_up {
                     std::thread::yield_now();
-                    lane.help_urgent_lanes();
+                    lane.serve_urgent_queues();
                 }
             }
         } else {

@@ -93,30 +93,30 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
 }
 
 /// One peer's queued messages for one duty, each with its weight (length plus a fixed overhead).
-struct DutyLane<T> {
+struct DutyQueue<T> {
     items: VecDeque<(T, usize)>,
     weight: usize,
 }
 
-impl<T> Default for DutyLane<T> {
+impl<T> Default for DutyQueue<T> {
     fn default() -> Self {
         Self { items: VecDeque::new(), weight: 0 }
     }
 }
 
 /// One peer's queued messages, grouped by duty.
-struct PeerLane<D, T> {
-    duties: RoundRobin<D, DutyLane<T>>,
+struct PeerQueue<D, T> {
+    duties: RoundRobin<D, DutyQueue<T>>,
     weight: usize,
 }
 
-impl<D: Eq + Hash + Clone, T> Default for PeerLane<D, T> {
+impl<D: Eq + Hash + Clone, T> Default for PeerQueue<D, T> {
     fn default() -> Self {
         Self { duties: RoundRobin::new(), weight: 0 }
     }
 }
 
-impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
+impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
     /// Removes this peer's next message, taking its duties in turn, and returns it with its weight in bytes.
     fn pop(&mut self) -> Option<(T, usize)> {
         let popped = self.duties.take(|lane| {
@@ -145,7 +145,7 @@ impl<D: Eq + Hash + Clone, T> PeerLane<D, T> {
 /// A bounded queue that serves peers round-robin, and each peer's duties round-robin.
 pub struct FairQueue<P, D, T> {
     bounds: Bounds,
-    peers: RoundRobin<P, PeerLane<D, T>>,
+    peers: RoundRobin<P, PeerQueue<D, T>>,
     weight: usize,
 }
 

@@ -32,9 +32,9 @@ pub struct GossipCounts {
 
 /// Shared counters of gossip verdicts, and the slots in which operators were last seen.
 #[derive(Clone, Default)]
-pub(crate) struct Verdicts(Arc<Mutex<GossipCounts>>, LastSeen);
+pub(crate) struct VerdictCounters(Arc<Mutex<GossipCounts>>, LastSeen);
 
-impl Verdicts {
+impl VerdictCounters {
     /// Validates a message, reports the verdict to the network and counts it. Returns an accepted message
     /// together with the peer that forwarded it.
     pub(crate) fn validate_and_report(

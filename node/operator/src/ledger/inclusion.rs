@@ -103,7 +103,7 @@ impl BlockAttestation {
 
     /// Returns `true` if the attestation spans several beacon committees, whose sizes are needed to locate a
     /// bit.
-    pub(crate) const fn needs_committees(&self) -> bool {
+    pub(crate) const fn needs_committee_sizes(&self) -> bool {
         self.committees.len() > 1
     }
 }

@@ -26,7 +26,7 @@ use types::preset::{ByPreset, Preset};
 use types::{Address, CommitteeId, CommitteeIndex, Root, Slot};
 
 use crate::clock::{SlotClock, unix_micros};
-use crate::drops::{DropReason, Drops};
+use crate::drops::{DropCounters, DropReason};
 use crate::ledger::Ledger;
 use crate::ledger::canonical_chain::{CanonicalChain, InsertOutcome};
 use crate::ledger::inclusion::{self, Block, BlockAttestation, Committees, InclusionCheck};
@@ -139,7 +139,7 @@ fn from_electra<P: Preset>(attestation: &AttestationElectra<P>) -> BlockAttestat
 pub(crate) struct InclusionTracker<B> {
     blocks: B,
     ledger: Arc<Ledger>,
-    drops: Drops,
+    drops: DropCounters,
     clock: Arc<SlotClock>,
     window: CanonicalChain,
     /// Cached beacon committees by slot, the most recently fetched first.
@@ -150,7 +150,7 @@ pub(crate) struct InclusionTracker<B> {
 }
 
 impl<B: BlockSource> InclusionTracker<B> {
-    pub(crate) fn new(ledger: Arc<Ledger>, clock: Arc<SlotClock>, drops: Drops, blocks: B) -> Self {
+    pub(crate) fn new(ledger: Arc<Ledger>, clock: Arc<SlotClock>, drops: DropCounters, blocks: B) -> Self {
         Self {
             blocks,
             ledger,
@@ -195,13 +195,13 @@ impl<B: BlockSource> InclusionTracker<B> {
         let before = self.window.tip();
         let new = self.walk_back(root).await;
         let Some(oldest) = new.last() else {
-            return self.drops.count(DropReason::BlockNotSeen, 1);
+            return self.drops.add(DropReason::BlockNotSeen, 1);
         };
         if !self.window.contains(oldest.parent) {
             if let Some(before) = before {
                 let gap = slot.get().saturating_sub(before.get());
                 let seen = u64::try_from(new.len()).unwrap_or(u64::MAX);
-                self.drops.count(DropReason::BlockNotSeen, gap.saturating_sub(seen));
+                self.drops.add(DropReason::BlockNotSeen, gap.saturating_sub(seen));
             }
             self.window.restart(oldest.slot, oldest.root);
             self.check_block(oldest).await;
@@ -274,7 +274,7 @@ impl<B: BlockSource> InclusionTracker<B> {
         let mut is_needed = block
             .attestations
             .iter()
-            .any(|attestation| attestation.data.slot == slot && attestation.needs_committees());
+            .any(|attestation| attestation.data.slot == slot && attestation.needs_committee_sizes());
         is_needed &= self.committees_of(slot).is_none();
         if is_needed
             && self.ledger.has_unincluded_attestation(slot)
@@ -323,17 +323,18 @@ impl<B: BlockSource> InclusionTracker<B> {
             });
             self.closed = Some(slot);
         }
-        for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.is_buried(*slot)) {
+        for slot in (due.next().get()..now.get()).map(Slot).filter(|slot| self.has_enough_later_blocks(*slot))
+        {
             self.ledger.visit_slot(slot, |entry, _| flag_lost_proposal(&mut entry.record));
         }
-        let mut unwritten = self.ledger.unwritten(now.saturating_sub(SETTLE_SLOTS));
-        unwritten.retain(|(slot, committee)| !self.awaits_payment(*slot, *committee));
+        let mut unwritten = self.ledger.unwritten_slots(now.saturating_sub(SETTLE_SLOTS));
+        unwritten.retain(|(slot, committee)| !self.awaits_payment_check(*slot, *committee));
         unwritten
     }
 
     /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and all blocks from
     /// `slot` on are known.
-    fn is_buried(&self, slot: Slot) -> bool {
+    fn has_enough_later_blocks(&self, slot: Slot) -> bool {
         let tip = self.window.tip().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
         let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));

@@ -36,7 +36,7 @@ const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
 const PAUSE: Duration = Duration::from_secs(1);
 /// How long to batch journal writes while the host is short of CPU time. Most duty records are then written
 /// once instead of after each step of the duty.
-const LONG_PAUSE: Duration = Duration::from_secs(12);
+const THROTTLED_DELAY: Duration = Duration::from_secs(12);
 
 /// The storage that duty records are written to.
 pub(crate) trait RecordSink: Clone + Send + Sync + 'static {
@@ -104,7 +104,7 @@ impl JournalWriter {
                     let is_throttled = collected.is_throttled.load(Ordering::Relaxed);
                     asked = wait_for_flush_request(
                         &mut wakeups,
-                        if is_throttled { LONG_PAUSE } else { time_to_next_write(&ledger) },
+                        if is_throttled { THROTTLED_DELAY } else { time_to_next_write(&ledger) },
                     )
                     .await;
                 }
@@ -282,7 +282,7 @@ mod tests {
         }
         journal.flush().await;
         assert!((1..=200).all(|slot| log.of_slot(Slot(slot)).unwrap().len() == 1));
-        assert!(ledger.unwritten(Slot(200)).is_empty());
+        assert!(ledger.unwritten_slots(Slot(200)).is_empty());
         assert_eq!(journal.dropped_writes(), 0);
     }
 

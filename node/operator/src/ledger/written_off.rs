@@ -13,7 +13,7 @@ use super::Ledger;
 
 /// Marks a committee as inactive, so that its failed duties are expected and raise no alert.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct WriteOff {
+pub(super) struct AlertExemption {
     /// The slot in which the committee became active again. The exemption is kept beyond it, because an
     /// earlier duty can still fail up to an epoch after its slot.
     until: Option<Slot>,
@@ -22,12 +22,12 @@ pub(super) struct WriteOff {
 
 /// The committees whose failed duties raise no alert, because they are known or acknowledged to be inactive.
 #[derive(Debug, Default)]
-pub(super) struct WrittenOff(HashMap<CommitteeId, WriteOff>);
+pub(super) struct AlertExemptions(HashMap<CommitteeId, AlertExemption>);
 
-impl WrittenOff {
+impl AlertExemptions {
     /// Returns the alert exemption that covers this duty, or `None` if its committee has none or was active
     /// again by the duty's slot.
-    pub(super) fn of(&self, record: &DutyRecord) -> Option<WriteOff> {
+    pub(super) fn of(&self, record: &DutyRecord) -> Option<AlertExemption> {
         self.0
             .get(&record.committee_id)
             .copied()
@@ -39,9 +39,11 @@ impl Ledger {
     /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
     /// operator has acknowledged that it is inactive.
     pub(crate) fn write_off(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
-        let WrittenOff(all) = &mut self.inner.lock().written_off;
+        let AlertExemptions(all) = &mut self.inner.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);
-        all.extend(committees.map(|(id, is_acknowledged)| (id, WriteOff { until: None, is_acknowledged })));
+        all.extend(
+            committees.map(|(id, is_acknowledged)| (id, AlertExemption { until: None, is_acknowledged })),
+        );
     }
 }
 
@@ -57,8 +59,8 @@ mod tests {
         for (is_acknowledged, failed_proposals) in [(false, 2), (true, 1)] {
             let (ledger, id) =
                 (Ledger { own: Some(OperatorId(1)), ..Ledger::default() }, CommitteeId([1; 32]));
-            ledger.write_off([(id, is_acknowledged)].into_iter(), Slot(9));
-            ledger.write_off(std::iter::empty(), Slot(20));
+            ledger.exempt_from_alerts([(id, is_acknowledged)].into_iter(), Slot(9));
+            ledger.exempt_from_alerts(std::iter::empty(), Slot(20));
             let (role, validator) = (BeaconRole::Proposer, ValidatorIndex(7));
             for slot in [19, 20].map(Slot) {
                 let duty = ValidatorDuty::without_committee(role, PublicKeyBytes([1; 48]), validator, slot);
@@ -68,7 +70,7 @@ mod tests {
             let ended = ledger.figures().ended.into_iter().map(|(end, count)| (end.in_dead_committee, count));
             assert_eq!(ended.collect::<Vec<_>>(), [(false, 1), (true, 1)]);
             assert_eq!((ledger.failed_proposals(), ledger.balance().failed), (failed_proposals, 2));
-            ledger.write_off(std::iter::empty(), Slot(21 + Ledger::SLOTS));
+            ledger.exempt_from_alerts(std::iter::empty(), Slot(21 + Ledger::SLOTS));
             assert!(ledger.inner.lock().written_off.0.is_empty());
         }
     }

@@ -11,7 +11,7 @@ use crate::ledger::scope::Scope;
 impl Ledger {
     /// Records and logs a fault in a block that a QBFT leader proposed. Each kind of flaw counts once per
     /// leader and duty.
-    pub(crate) fn note_wrong_block(&self, scope: Scope, fault: BlockFault) {
+    pub(crate) fn record_block_fault(&self, scope: Scope, fault: BlockFault) {
         let mut inner = self.inner.lock();
         let mut entries = inner.slots.get_mut(&scope.slot).into_iter().flatten();
         let Some(entry) = entries.find(|entry| scope.covers(&entry.record)) else { return };

@@ -165,7 +165,7 @@ impl DryRunTask {
             self.check_payload_attestations(&state),
         );
         let heard = self.run.collector.lock().close(slot);
-        self.end_undecided(&state, &decided);
+        self.record_undecided_duties(&state, &decided);
         self.compare_attesters(&state, &heard.attesters);
         self.compare_signing_roots(&state, &heard.signing_roots);
         let mut tally = self.run.tally.lock();
@@ -222,7 +222,7 @@ impl DryRunTask {
 
     /// Records the committee duties and proposals for which no decision arrived. If the chain includes the
     /// duty, it counts as missed: the committee decided, but the decision did not reach this node.
-    fn end_undecided(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
+    fn record_undecided_duties(&self, state: &SlotState, decided: &HashSet<(CommitteeId, RunnerRole)>) {
         let records = self.node.ledger.of_slot(state.slot).unwrap_or_default();
         let done = records.iter().filter(|record| record.included.is_some());
         let done: HashSet<_> = done.map(|record| (record.validator_index, record.role)).collect();

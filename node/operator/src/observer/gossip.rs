@@ -70,7 +70,7 @@ impl MessageHandler for GossipHandler {
     /// Counts a message that was dropped from a full validation queue, and reports it to the network as
     /// ignored.
     fn dropped(&self, message: InboundMessage, bound: ReachedBound) {
-        self.node.drops.count(bound.into(), 1);
+        self.node.drops.add(bound.into(), 1);
         self.network.verdict(message.receipt, Verdict::Ignore);
     }
 }

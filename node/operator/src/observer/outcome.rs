@@ -11,7 +11,7 @@ const INCLUSION_TIMEOUT_SLOTS: u64 = 3;
 
 /// Fills in when each step of the duty (proposal, decision, signature quorums) happened, from the observed
 /// messages. `signers` is the number of operators that signed for this validator.
-pub(super) fn note_steps(record: &mut DutyRecord, signers: usize) {
+pub(super) fn fill_step_times(record: &mut DutyRecord, signers: usize) {
     let Some(quorum) = record.quorum() else { return };
     let (heard, micros) = (&record.heard, &mut record.micros);
     let proposal = heard.proposals.first_key_value();
@@ -83,7 +83,7 @@ mod tests {
             (record.heard.proposals, record.heard.commits) = (heard(proposals), heard(commits));
             // For other validators of the committee.
             record.heard.post_signatures = heard(commits);
-            note_steps(&mut record, signers);
+            fill_step_times(&mut record, signers);
             assert_eq!(of(&record, Slot(16), 8), None);
             assert_eq!(of(&record, Slot(17), 8), Some(End::Failed(reason)));
         }
@@ -96,7 +96,7 @@ mod tests {
         assert_eq!(of(&DutyRecord { included, ..vote() }, Slot(10), 8), Some(End::Submitted));
         let mut record = vote();
         record.heard.post_signatures = heard(3);
-        note_steps(&mut record, 3);
+        fill_step_times(&mut record, 3);
         assert_eq!(of(&record, Slot(9), 8), Some(End::Submitted));
     }
 }

@@ -147,7 +147,7 @@ impl PendingDuties {
             else {
                 continue;
             };
-            outcome::note_steps(&mut record, signers);
+            outcome::fill_step_times(&mut record, signers);
             let is_open = record.micros.decided.is_none() && record.included.is_none();
             if is_open
                 && record.role != DutyRole::Proposer

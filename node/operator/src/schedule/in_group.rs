@@ -103,7 +103,7 @@ impl Schedule {
             "checking for a duplicate instance of this operator outside the standby group before starting duties"
         );
         let detector = self.context.identity.duplicate_detector();
-        let (mut search, mut silent) = (searcher.search().await, None);
+        let (mut search, mut silent) = (searcher.start_search().await, None);
         for tries in 0_u64.. {
             let (slot, found) = search.search_next_slot().await;
             if found != SearchOutcome::Inconclusive {

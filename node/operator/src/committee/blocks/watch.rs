@@ -207,7 +207,7 @@ impl BlockWatch {
             if let Some(objection) = objection.filter(is_proven) {
                 let fault =
                     BlockFault { leader, flaw: objection.flaw(), was_signed, fee_recipient: claims.payee };
-                ledger.note_wrong_block(self.scope, fault);
+                ledger.record_block_fault(self.scope, fault);
             }
         }
     }

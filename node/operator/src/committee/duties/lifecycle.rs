@@ -57,7 +57,7 @@ impl Committee {
                 self.act_on_gas_votes(id).await;
             }
         } else if !self.early.keep(id, message, self.context.clock.slot()) {
-            self.context.drops.count(DropReason::TooManyEarly, 1);
+            self.context.drops.add(DropReason::TooManyEarly, 1);
         }
     }
 
@@ -85,7 +85,7 @@ impl Committee {
     pub(crate) fn remove_run(&mut self, id: RunId) {
         if let Some(mut run) = self.runs.remove(&id) {
             run.record_proposed_blocks();
-            self.context.drops.count(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
+            self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             if id.role() == RunnerRole::Committee {
                 self.interpreter.decided.end(id.slot);
             }
@@ -103,7 +103,7 @@ impl Committee {
             tracing::info!(committee = %self.id, count, %reason, "aborting running duties");
         }
         for (id, run) in std::mem::take(&mut self.runs) {
-            self.context.drops.count(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
+            self.context.drops.add(DropReason::TooManyWaiting, run.duty.runner.dropped_messages());
             self.early.note_ended(id);
         }
         self.context.end_all(self.id, reason);

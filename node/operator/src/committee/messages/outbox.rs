@@ -66,7 +66,7 @@ impl Outbox {
             && let Some(oldest) = queue.pop_front()
         {
             oldest.note_unsent(&self.context);
-            self.context.drops.count(DropReason::OutboxFull, 1);
+            self.context.drops.add(DropReason::OutboxFull, 1);
         }
         queue.push_back(message);
     }
@@ -133,7 +133,7 @@ fn drop_stale(queue: &mut VecDeque<Outgoing>, context: &Context, is_stale: impl 
         let is_stale = is_stale(one);
         if is_stale {
             one.note_unsent(context);
-            context.drops.count(DropReason::OutboxLate, 1);
+            context.drops.add(DropReason::OutboxLate, 1);
         }
         !is_stale
     });

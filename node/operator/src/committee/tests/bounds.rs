@@ -28,7 +28,7 @@ fn round_change(world: &World, operator: OperatorId, data_round: u64, full_data:
 }
 
 fn dropped(world: &World, reason: &str) -> u64 {
-    world.context.drops.all().into_iter().find(|(name, _)| *name == reason).unwrap().1
+    world.context.drops.counts().into_iter().find(|(name, _)| *name == reason).unwrap().1
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,8 +12,8 @@ use crate::committee::routes::Routes;
 use crate::intake::duplicate_search::{DuplicateSearcher, SearchOutcome};
 use crate::intake::probe::tests::question;
 use crate::intake::probe::{Probe, ProbeKind};
-use crate::intake::verdicts::Verdicts;
-use crate::intake::{Intake, MessageHandler};
+use crate::intake::verdicts::VerdictCounters;
+use crate::intake::{GossipIntake, MessageHandler};
 use crate::safety::duplicate_instance::SearchStage;
 use crate::safety::identity::SignError;
 use crate::safety::lease::{Lease, SlotClaim};
@@ -22,7 +22,7 @@ use crate::state::duty_cache::DutyCache;
 use crate::state::registry_view::DirectoryView;
 
 /// The intake of the world's node, which knows the committee and that its validator is at work.
-fn intake(world: &World) -> Intake {
+fn intake(world: &World) -> GossipIntake {
     let context = &world.context;
     let mut directory = Directory::clone(&context.directory.load());
     directory.operators = members().into_iter().collect();
@@ -39,13 +39,13 @@ fn intake(world: &World) -> Intake {
     context.directory.store(Arc::new(directory));
     let routes = Routes::default();
     routes.put(id(), world.mailbox.clone());
-    Intake {
+    GossipIntake {
         context: Arc::clone(context),
         duty_cache: Arc::new(DutyCache::default()),
         registry_view: Arc::new(arc_swap::ArcSwap::from_pointee(registry_view)),
         routes: Arc::new(routes),
         seen: Arc::new(std::sync::Mutex::new(SeenState::new(8))),
-        verdicts: Verdicts::default(),
+        verdicts: VerdictCounters::default(),
     }
 }
 
@@ -88,7 +88,7 @@ async fn neighbour(world: &mut World) -> Witness {
 }
 
 /// Publishes a message from the other node, and takes it in at ours.
-async fn bring(world: &mut World, other: &Witness, intake: &Intake, message: &SignedSsvMessage) {
+async fn bring(world: &mut World, other: &Witness, intake: &GossipIntake, message: &SignedSsvMessage) {
     let sizes = world.context.clock.rules().forks_at(world.slot).sizes();
     other.handle.publish(topic(), message.to_wire(sizes).unwrap()).await.unwrap();
     loop {
@@ -120,13 +120,13 @@ async fn another_live_copy_is_recognised_and_nothing_more_is_said() {
     // What this node said itself may come back.
     let own = identity.sign(step(&world, QbftMessageType::Prepare)).unwrap();
     bring(&mut world, &other, &intake, &own).await;
-    assert_eq!(intake.verdicts.refusals(), []);
+    assert_eq!(intake.verdicts.refusal_counts(), []);
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare]);
     assert!(!identity.duplicate_detector().has_detected());
 
     let foreign = made_elsewhere(&world, step(&world, QbftMessageType::Commit));
     bring(&mut world, &other, &intake, &foreign).await;
-    assert_eq!(intake.verdicts.refusals(), []);
+    assert_eq!(intake.verdicts.refusal_counts(), []);
     assert!(delivered(&mut world).is_empty(), "nobody acts on it");
     let told = identity.duplicate_detector().subscribe().borrow().clone().unwrap();
     assert_eq!((told.operator, told.slot, told.role), (world.own, world.slot, RunnerRole::Committee));
@@ -153,10 +153,10 @@ async fn what_was_said_before_the_start_and_what_others_say_is_nobodys_duplicate
     let signature = ByteList::new(signature.to_vec()).unwrap();
     let theirs = unsigned.clone().signed(next, signature.clone());
     bring(&mut world, &other, &intake, &theirs).await;
-    assert_eq!(intake.verdicts.refusals(), []);
+    assert_eq!(intake.verdicts.refusal_counts(), []);
     let forged = unsigned.signed(world.own, signature);
     bring(&mut world, &other, &intake, &forged).await;
-    assert_eq!(intake.verdicts.refusals().len(), 1, "a signature that does not hold");
+    assert_eq!(intake.verdicts.refusal_counts().len(), 1, "a signature that does not hold");
     assert!(!identity.duplicate_detector().has_detected());
     assert_eq!(delivered(&mut world), [QbftMessageType::Prepare, QbftMessageType::Commit]);
 }
@@ -198,7 +198,7 @@ async fn preferences_are_a_duplicate_instances_if_they_cannot_be_from_before_the
         identity.duplicate_detector().detect_after(last_of(epoch.get() - epochs_at_work));
         let preferences = wishes_made_elsewhere(&world, last_of(epoch.get() + 1));
         bring(&mut world, &other, &intake, &preferences).await;
-        assert_eq!(intake.verdicts.refusals(), []);
+        assert_eq!(intake.verdicts.refusal_counts(), []);
         assert_eq!(
             identity.duplicate_detector().has_detected(),
             is_doubled,
@@ -230,7 +230,7 @@ async fn who_is_at_work_answers_a_newcomer_and_goes_on() {
     let asked = question(world.id().message_id, world.slot, Round(1));
     let asked = made_elsewhere(&world, asked);
     bring(&mut world, &other, &intake, &asked).await;
-    assert_eq!(intake.verdicts.refusals(), []);
+    assert_eq!(intake.verdicts.refusal_counts(), []);
     let answer = next_probe(&mut other).await;
     assert_eq!(answer, Probe { kind: ProbeKind::Answer, slot: world.slot, round: Round(2) });
     assert!(!detector.has_detected() && delivered(&mut world).is_empty());
@@ -278,7 +278,7 @@ async fn newcomer(world: &mut World) -> (DuplicateSearcher, Witness) {
 async fn a_newcomer_asks_and_takes_silence_for_an_answer() {
     let mut world = World::new().await;
     let (searcher, mut other) = newcomer(&mut world).await;
-    let mut search = searcher.search().await;
+    let mut search = searcher.start_search().await;
     let asked = tokio::spawn(async move { [next_probe(&mut other).await, next_probe(&mut other).await] });
     let (slot, found) = loop {
         let (slot, found) = search.search_next_slot().await;
@@ -305,7 +305,7 @@ async fn without_a_bootnode_those_are_asked_that_the_node_has_met() {
     // The neighbour may be connected before discovery has met it.
     world.context.network.meet(vec![other.handle.local_enr()]).await.unwrap();
     let searching = tokio::spawn(async move {
-        let mut search = searcher.search().await;
+        let mut search = searcher.start_search().await;
         while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
     let asked = tokio::time::timeout(Duration::from_secs(60), next_probe(&mut other)).await.unwrap();
@@ -328,7 +328,7 @@ async fn the_nodes_own_peer_id_is_no_peer_of_its_search() {
         spoken: Slot(0),
         used: Default::default(),
     };
-    let mut search = searcher.search().await;
+    let mut search = searcher.start_search().await;
     while !matches!(world.events.recv().await.unwrap(), NetworkEvent::PeerSubscribed { .. }) {}
     for _ in 0..2 {
         assert_eq!(search.search_next_slot().await.1, SearchOutcome::Inconclusive);
@@ -344,7 +344,7 @@ async fn a_newcomer_ends_at_an_answer() {
     let mut world = World::new().await;
     let (searcher, mut other) = newcomer(&mut world).await;
     let searching = tokio::spawn(async move {
-        let mut search = searcher.search().await;
+        let mut search = searcher.start_search().await;
         while search.search_next_slot().await.1 == SearchOutcome::Inconclusive {}
     });
     let answer = next_probe(&mut other).await.answer().again(world.id().message_id);
@@ -402,7 +402,7 @@ async fn in_a_standby_group_a_duplicate_instance_is_one_that_speaks_in_our_slot(
         identity.own_slots().unwrap().claim(SlotClaim { slot, is_alone: true, cleared: None }).await;
         let message = made_elsewhere(&world, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
-        assert_eq!(intake.verdicts.refusals(), []);
+        assert_eq!(intake.verdicts.refusal_counts(), []);
         assert_eq!(
             [identity.duplicate_detector().has_detected(), lease.duplicate_instance.get().is_some()],
             [is_copy; 2]
@@ -426,7 +426,7 @@ async fn one_member_alone_does_not_make_a_standby_report_an_attestation() {
     ] {
         let message = signed_by(&world, signer, step(&world, kind));
         bring(&mut world, &other, &intake, &message).await;
-        assert_eq!(intake.verdicts.refusals(), []);
+        assert_eq!(intake.verdicts.refusal_counts(), []);
         assert_eq!(lease.heard.get().copied(), heard);
     }
 }

@@ -48,10 +48,10 @@ async fn what_comes_after_the_end_of_a_duty_is_noted_and_waits_to_be_written() {
     world.give_up().await;
     assert_eq!(record(&world).outcome, Outcome::Failed);
     let _written = world.context.ledger.of_committee(world.slot, id());
-    assert!(world.context.ledger.unwritten(world.slot).is_empty());
+    assert!(world.context.ledger.unwritten_slots(world.slot).is_empty());
     let heard_before = record(&world).heard.prepares.len();
     let late = world.prepare_of(members().into_iter().find(|id| *id != world.own).unwrap());
     world.committee.open(late).await;
     assert_eq!(record(&world).heard.prepares.len(), heard_before + 1);
-    assert_eq!(world.context.ledger.unwritten(world.slot), [(world.slot, id())]);
+    assert_eq!(world.context.ledger.unwritten_slots(world.slot), [(world.slot, id())]);
 }

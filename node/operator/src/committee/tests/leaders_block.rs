@@ -132,7 +132,7 @@ async fn a_block_on_an_old_parent_is_refused_and_its_leader_is_named() {
     let block = scene.decide(HEAD, OWNERS);
     assert_eq!((block.proposed_by, block.owed_to), (Some(scene.world.own), vec![OWNERS]));
     assert_eq!(block.faults, [scene.fault(Flaw::Parent, false, OWNERS)]);
-    assert_eq!(scene.world.context.ledger.wrong_blocks(), [((scene.leader(1), Flaw::Parent), 1)]);
+    assert_eq!(scene.world.context.ledger.block_fault_counts(), [((scene.leader(1), Flaw::Parent), 1)]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

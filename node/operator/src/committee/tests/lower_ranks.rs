@@ -165,7 +165,7 @@ impl Joined {
             guards: Arc::clone(&context.guards),
             freshness: context.freshness.clone(),
             verdicts: Default::default(),
-            drops: Drops::default(),
+            drops: DropCounters::default(),
             findings: Default::default(),
             signing: Some(Arc::clone(context)),
         }

@@ -71,7 +71,7 @@ use crate::committee::context::{start_signing_batcher, start_submission_batchers
 use crate::committee::duties::runner::DutyRunner;
 use crate::committee::signing::recombiner::{RecombineWorker, Recombiner};
 use crate::committee::signing::signer::Signer;
-use crate::drops::Drops;
+use crate::drops::DropCounters;
 use crate::ledger::Ledger;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::pool::CryptoPool;
@@ -255,7 +255,7 @@ impl World {
             ranks: Default::default(),
             precedence: Default::default(),
             costs: Default::default(),
-            drops: Drops::default(),
+            drops: DropCounters::default(),
             registrations: Registrations::default(),
             preferences: crate::state::preferences::Preferences::default(),
             authorisations: BuilderAuthorisations::default(),

@@ -70,7 +70,7 @@ impl<B: BlockSource> InclusionTracker<B> {
 
     /// Returns `true` if the committee's block in `slot` still awaits its fee recipient check. Writing the
     /// inclusion to the journal is delayed until then, so that a missing payment is written with it.
-    pub(super) fn awaits_payment(&self, slot: Slot, committee: CommitteeId) -> bool {
+    pub(super) fn awaits_payment_check(&self, slot: Slot, committee: CommitteeId) -> bool {
         self.unchecked.get(&slot).is_some_and(|open| open.committee == committee)
     }
 
@@ -102,7 +102,7 @@ impl<B: BlockSource> InclusionTracker<B> {
                     .or(by_turn)
                     .unwrap_or_default();
                 let (committee, validator) = (open.committee, Some(open.proposer));
-                self.ledger.note_wrong_block(
+                self.ledger.record_block_fault(
                     Scope { slot, committee, role: RunnerRole::Proposer, validator },
                     BlockFault { leader, flaw: Flaw::Unpaid, was_signed: true, fee_recipient: Some(paid) },
                 );

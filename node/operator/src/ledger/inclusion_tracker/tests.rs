@@ -122,7 +122,7 @@ fn tracker(
 ) -> InclusionTracker<Arc<Shelf>> {
     let blocks = blocks.into_iter().map(|block| (block.root, block)).collect();
     let shelf = Arc::new(Shelf { blocks, committees, ..Shelf::default() });
-    InclusionTracker::new(Arc::clone(ledger), clock(), Drops::default(), shelf)
+    InclusionTracker::new(Arc::clone(ledger), clock(), DropCounters::default(), shelf)
 }
 
 fn asked(tracker: &InclusionTracker<Arc<Shelf>>) -> Vec<String> {
@@ -138,7 +138,7 @@ fn warnings(ledger: &Ledger, slot: u64) -> String {
 }
 
 fn unseen(tracker: &InclusionTracker<Arc<Shelf>>) -> u64 {
-    tracker.drops.all().into_iter().find(|(name, _)| *name == "block_not_seen").unwrap().1
+    tracker.drops.counts().into_iter().find(|(name, _)| *name == "block_not_seen").unwrap().1
 }
 
 /// Slots 100 to `last`, one block each, each with our attestation of the slot before.

@@ -271,7 +271,7 @@ async fn what_the_others_did_without_this_node_is_missed_and_what_nobody_did_is_
     ledger.update_record(world.slot, (VALIDATOR, BeaconRole::Attester), |record| {
         record.included = Some(included);
     });
-    world.judge.end_undecided(&state, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
+    world.judge.record_undecided_duties(&state, &HashSet::from([(COMMITTEE, RunnerRole::Proposer)]));
     assert_eq!(world.endings(), ["attester missed decision_not_heard", "sync_committee excused not_decided"]);
     world.judge.compare_attesters(&state, &BTreeSet::from([VALIDATOR, ValidatorIndex(8)]));
     assert_eq!(world.judge.run.tally().voters_signed, 1);
