@@ -34,20 +34,20 @@ pub(crate) struct DropCounters(Arc<[AtomicU64; DropReason::ALL.len()]>);
 
 impl DropCounters {
     /// Adds `times` to the counter of `reason`.
-    pub(crate) fn count(&self, reason: DropReason, times: u64) {
-        self.of(reason).fetch_add(times, Ordering::Relaxed);
+    pub(crate) fn add(&self, reason: DropReason, times: u64) {
+        self.counter(reason).fetch_add(times, Ordering::Relaxed);
     }
 
     /// Returns the name of each drop reason with its count.
-    pub(crate) fn all(&self) -> Vec<(&'static str, u64)> {
+    pub(crate) fn counts(&self) -> Vec<(&'static str, u64)> {
         DropReason::ALL
             .iter()
-            .map(|reason| (reason.name(), self.of(*reason).load(Ordering::Relaxed)))
+            .map(|reason| (reason.name(), self.counter(*reason).load(Ordering::Relaxed)))
             .collect()
     }
 
     /// Returns the counter of `reason`.
-    fn of(&self, reason: DropReason) -> &AtomicU64 {
+    fn counter(&self, reason: DropReason) -> &AtomicU64 {
         &self.0[reason as usize]
     }
 }
