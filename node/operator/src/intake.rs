@@ -63,7 +63,7 @@ impl GossipIntake {
     /// Validates and delivers incoming gossip messages until the network stops.
     pub(crate) async fn run(self, events: mpsc::Receiver<NetworkEvent>) {
         let (pool, network) = (self.context.pool.clone(), self.context.network.clone());
-        handle_all(self, pool, network, events).await;
+        handle_gossip(self, pool, network, events).await;
     }
 
     /// Returns a copy with an empty record of seen messages, to validate gossip that arrives under a
@@ -247,7 +247,7 @@ impl From<ReachedBound> for DropReason {
 }
 
 /// Queues every incoming gossip message for validation by `handler`, until the network stops.
-pub(crate) async fn handle_all(
+pub(crate) async fn handle_gossip(
     handler: impl MessageHandler<Message = InboundMessage>,
     pool: CryptoPool,
     network: NetworkHandle,
@@ -312,7 +312,7 @@ impl SignerKeys for Directory {
 
 /// Maps a validation failure to the gossip verdict, which affects the forwarding peer's score. If the message
 /// id cannot be decoded, the role counts as unknown.
-fn verdict(refusal: Refusal, about: Option<MessageId>) -> Verdict {
+fn gossip_verdict(refusal: Refusal, about: Option<MessageId>) -> Verdict {
     match refusal.verdict(about.map_or(RunnerRole::UNKNOWN, |id| id.role())) {
         validation::Verdict::Accept => Verdict::Accept,
         validation::Verdict::Ignore => Verdict::Ignore,

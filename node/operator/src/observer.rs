@@ -25,7 +25,7 @@ use self::pending::PendingDuties;
 use crate::clock::SlotClock;
 use crate::conductor::StartError;
 use crate::drops::DropCounters;
-use crate::intake::handle_all;
+use crate::intake::handle_gossip;
 use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::journal_writer::JournalWriter;
 use crate::ledger::{Ledger, settle};
@@ -118,7 +118,7 @@ impl Observer {
         tasks.start("duty fetcher", fetcher.run());
         tasks.start("beacon listener", head_events.run(beacon.subscribe()));
         tasks.start("lag", node.measure_lag(pool.clone()));
-        tasks.start("gossip intake", handle_all(listener, pool, network, events));
+        tasks.start("gossip intake", handle_gossip(listener, pool, network, events));
         if let Some(dry_run) = dry_run {
             let task = DryRunTask::new(dry_run, Arc::clone(&node), beacon.clone(), heads.clone());
             tasks.start("dry run", task.run());

@@ -26,9 +26,9 @@ fn who_left_the_registry_a_moment_ago_costs_no_peer_its_standing() {
     let (directory, id) = directory(&[1, 3, 4]);
     let refusal = |answer: Result<_, Refusal>| answer.map(|_: Arc<CommitteeKeys>| ()).unwrap_err();
     let removed = refusal(directory.keys_of(id, &signer));
-    assert_eq!((removed, verdict(removed, None)), (Refusal::UnknownOperator, Verdict::Ignore));
+    assert_eq!((removed, gossip_verdict(removed, None)), (Refusal::UnknownOperator, Verdict::Ignore));
     let gone = refusal(Directory::default().keys_of(id, &signer));
-    assert_eq!((gone, verdict(gone, None)), (Refusal::NonExistentCommittee, Verdict::Ignore));
+    assert_eq!((gone, gossip_verdict(gone, None)), (Refusal::NonExistentCommittee, Verdict::Ignore));
     assert!(directory.keys_of(id, &[OperatorId(3)]).is_ok());
 }
 

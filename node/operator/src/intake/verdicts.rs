@@ -56,7 +56,7 @@ impl VerdictCounters {
             }
             Err(refusal) => {
                 tracing::debug!(rule = refusal.rule(), %refusal, from = %message.from, "message refused");
-                let verdict = super::verdict(refusal, claimed_id(&message.data));
+                let verdict = super::gossip_verdict(refusal, claimed_id(&message.data));
                 self.count_refused(refusal, verdict, began.elapsed());
                 network.verdict(message.receipt, verdict);
                 None
