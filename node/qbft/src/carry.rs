@@ -33,8 +33,8 @@ pub(crate) fn check_round_change_size(round_change: &ProcessingMessage) -> Resul
     round_change.prepared_value_proof()?.iter().try_for_each(check_prepare_size)
 }
 
-/// Strips the full data from a round change without a prepared value. It is never used, and could be
-/// megabytes.
+/// Strips the full data from a round change that has no prepared value. Nobody reads that data, and a sender
+/// could attach megabytes of it.
 #[must_use]
 pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
     if message.full_data.is_empty() {
@@ -49,8 +49,9 @@ pub fn without_unused_full_data(message: SignedSsvMessage) -> SignedSsvMessage {
 }
 
 impl Instance {
-    /// Prepares a message for storage: strips unused full data, and shares a value that is already stored.
-    /// Each message arrives with its own copy of the value, and an operator may send one in every round.
+    /// Returns the message in a form that takes less memory to store. Unused full data is stripped, and a
+    /// value that is stored already is shared by reference. Otherwise every round could add a copy of the
+    /// value for each operator.
     pub(crate) fn deduplicate_full_data(&self, message: Arc<ProcessingMessage>) -> Arc<ProcessingMessage> {
         if message.full_data().is_empty() {
             return message;
@@ -64,8 +65,8 @@ impl Instance {
         }
     }
 
-    /// Returns the full data of a stored message with the same root. Stored full data was checked against its
-    /// root.
+    /// Returns the full data of a stored message that has the same root as `message`. It needs no hashing,
+    /// because it was checked against its root before it was stored.
     fn stored_value_for_root(&self, message: &ProcessingMessage) -> Option<Value> {
         let containers = [&self.state.proposals, &self.state.round_changes, &self.state.commits];
         let mut kept = containers.into_iter().flat_map(|all| all.rounds()).flat_map(|(_, messages)| messages);

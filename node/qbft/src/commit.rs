@@ -38,8 +38,8 @@ impl Instance {
         Err(RefusalCode::SignerIsNotInCommittee.into())
     }
 
-    /// Checks a decided message, including its RSA signatures. Its round is not checked and the value check
-    /// is not run, because a quorum has signed it.
+    /// Checks a decided message, including its RSA signatures. A quorum has signed it, so it is accepted for
+    /// any round and without running the value check.
     pub(crate) fn check_decided(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_commit(message)?;
         self.check_signatures(message)?;
@@ -49,9 +49,9 @@ impl Instance {
         Ok(())
     }
 
-    /// Stores a valid commit, and decides if it completes a quorum. Only commits over identical bytes count
-    /// together, because the decided message has one body for all signatures, and unchecked fields may differ
-    /// between commits.
+    /// Stores a valid commit. If that completes a quorum, the instance is decided. Only commits with
+    /// identical signed bytes count together, because a decided message has one body for all its signatures.
+    /// Two valid commits can differ in fields that are not checked.
     pub(crate) fn accept_commit(
         &mut self,
         message: &Arc<ProcessingMessage>,

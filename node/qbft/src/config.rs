@@ -1,5 +1,5 @@
-//! The fixed parameters of a QBFT instance: committee, leader selection, signature verifier and cut-off
-//! round.
+//! The fixed parameters of a QBFT instance: committee, leader selection, signature verifier, and the cut-off
+//! round at which it gives up.
 
 use std::sync::Arc;
 
@@ -17,19 +17,19 @@ pub struct Committee {
 }
 
 impl Committee {
-    /// Creates a committee of `members`, in the order of the committee record. `own` is this node's operator.
+    /// Creates a committee of `members`, which keep the given order. `own` is this node's operator ID.
     #[must_use]
     pub fn new(own: OperatorId, members: Vec<OperatorId>, thresholds: Thresholds) -> Self {
         Self { own, members, thresholds }
     }
 
-    /// The local operator.
+    /// Returns this node's operator ID.
     #[must_use]
     pub fn own(&self) -> OperatorId {
         self.own
     }
 
-    /// Returns all operators, in the order of the committee record.
+    /// Returns the IDs of all operators in the committee, in the order given at its creation.
     #[must_use]
     pub fn members(&self) -> &[OperatorId] {
         &self.members
@@ -75,8 +75,8 @@ pub struct Config {
     pub capacity: usize,
 }
 
-/// The QBFT cut-off round of the public networks. The 8 quick and 3 slow rounds before it last about one
-/// epoch.
+/// The round at which a QBFT instance gives up on the public networks. The rounds before it (8 with a short
+/// timeout, then 3 with a long one) together last about one epoch.
 pub const CUT_OFF_ROUND: Round = RoundTimeouts::PUBLIC.cutoff_round;
 
 /// The number of QBFT instances to keep: the current duty's, and the previous one's for late messages.

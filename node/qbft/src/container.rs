@@ -16,7 +16,7 @@ use crate::ProcessingMessage;
 /// Maximum number of messages of one type that a QBFT instance stores.
 pub const MAX_MESSAGES: usize = 512;
 
-/// QBFT messages of one type, by round. See the [module](self).
+/// Stores the received QBFT messages of one type (for example, prepares), grouped by round.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Container {
     rounds: BTreeMap<Round, Vec<Arc<ProcessingMessage>>>,
@@ -68,21 +68,22 @@ impl Container {
         self.rounds.is_empty()
     }
 
-    /// Returns the set of messages for `root` in `round` that has the most signers and no signer twice. The
-    /// search is greedy from each starting message, and the first set wins a tie.
+    /// Returns the largest set of messages for `root` in `round` in which no operator signs twice, measured
+    /// by number of signers. The search is greedy from each starting message, and the first set wins a tie.
     #[must_use]
     pub fn longest_unique_signers(&self, round: Round, root: Root) -> UniqueSigners<'_> {
         self.longest_where(round, |message| message.root() == root)
     }
 
-    /// Returns the set of messages with the same signed bytes as `like` that has the most signers and no
-    /// signer twice.
+    /// Returns stored messages whose signed bytes equal those of `like`, so that their signatures can be
+    /// aggregated. They are chosen to have the most signers, with no operator signing twice.
     #[must_use]
     pub fn identical_messages(&self, like: &ProcessingMessage) -> UniqueSigners<'_> {
         self.longest_where(like.round(), |message| message.signed().ssv_message == like.signed().ssv_message)
     }
 
-    /// Returns the set of matching messages in `round` that has the most signers and no signer twice.
+    /// Among the messages of `round` for which `keep` is `true`, returns the set with the most signers in
+    /// which no operator signs twice.
     fn longest_where(&self, round: Round, keep: impl Fn(&ProcessingMessage) -> bool) -> UniqueSigners<'_> {
         let matching: Vec<&ProcessingMessage> =
             self.of_round(round).iter().map(Arc::as_ref).filter(|message| keep(message)).collect();

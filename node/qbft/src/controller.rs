@@ -58,7 +58,8 @@ impl Controller {
         self.instances.iter().find(|instance| instance.state.height == height)
     }
 
-    /// Processes one input. The effects must be performed in order, even if the input was refused.
+    /// Advances the QBFT controller by one input (a start, a value, a message or a timeout). The caller must
+    /// perform the returned effects in order, even if the input was refused.
     pub fn step(&mut self, input: Input) -> Step {
         match input {
             Input::Start { height, value, check } => self.start(height, value, check),
@@ -97,7 +98,8 @@ impl Controller {
         step
     }
 
-    /// Replaces the input value of an instance. Refused if this node did not start or join that instance.
+    /// Replaces the value that this node would propose at `height`. Refused if this node has not started that
+    /// instance, or if the value fails the value check.
     fn replace_value(&mut self, height: Slot, value: Value) -> Step {
         let Some(instance) = self.instance_mut(height).filter(|instance| instance.has_begun()) else {
             return Step::refused(Refusal::NoInstance);
@@ -169,6 +171,7 @@ impl Controller {
         }
     }
 
+    /// Returns the stored instance of `height` for modification, if there is one.
     fn instance_mut(&mut self, height: Slot) -> Option<&mut Instance> {
         self.instances.iter_mut().find(|instance| instance.state.height == height)
     }
@@ -181,8 +184,8 @@ impl Controller {
     }
 }
 
-/// Publishes the decided message if this step completed a commit quorum, for operators who missed the
-/// commits.
+/// If this step reached a decision, adds an effect that publishes the decided message. Operators who missed
+/// the commits can then decide too.
 fn publish_own_decision(mut step: Step) -> Step {
     let decided = step.effects.iter().find_map(|effect| match effect {
         Effect::Decided(message) => Some(message.clone()),

@@ -86,8 +86,8 @@ impl Instance {
         })
     }
 
-    /// Encodes the stored prepares that justify our prepared value. Without a quorum the list is empty, as in
-    /// ssv-spec, and other operators then refuse the round change.
+    /// Encodes the quorum of prepares that proves our prepared value, for use in a round change. Returns an
+    /// empty list if no quorum is stored, as ssv-spec does; other operators then refuse that round change.
     fn encode_prepares(&self, prepared: Round, root: Root) -> Vec<Vec<u8>> {
         let prepares: Vec<&ProcessingMessage> = self
             .state

@@ -7,18 +7,18 @@ use crate::{Refusal, Unsigned};
 /// An action that the QBFT state machine asks its caller to perform.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// Start the round timer of this height, replacing the running one, and report its expiry as
-    /// [`Input::Timeout`](crate::Input::Timeout). The caller chooses the duration, which depends on the role
-    /// and the network.
+    /// Asks the caller to start the round timer of this height, replacing the running one, and to report its
+    /// expiry as [`Input::Timeout`](crate::Input::Timeout). The caller chooses the duration, which depends on
+    /// the role and the network.
     ArmTimer {
         /// The height of the instance.
         height: Slot,
         /// The round that begins.
         round: Round,
     },
-    /// Sign the message with the operator's RSA key, publish it, and loop it back as
-    /// [`Input::Message`](crate::Input::Message). Our messages count like any others, and gossip does not
-    /// deliver them to their sender.
+    /// Asks the caller to sign the message with the operator's RSA key, publish it, and feed it back as
+    /// [`Input::Message`](crate::Input::Message). It must be fed back because our own messages count towards
+    /// quorums, and gossip does not deliver them to their sender.
     Broadcast(Unsigned),
     /// Consensus is reached. The message aggregates a quorum of commits, and its full data is the decided
     /// value. Emitted once per height.
@@ -43,10 +43,12 @@ pub struct Step {
 }
 
 impl Step {
+    /// Creates a step with these effects. An error in `result` becomes the step's refusal.
     pub(crate) fn from_result(effects: Vec<Effect>, result: Result<(), Refusal>) -> Self {
         Self { effects, refusal: result.err() }
     }
 
+    /// Creates a step that refuses the input and has no effects.
     pub(crate) fn refused(refusal: Refusal) -> Self {
         Self { effects: Vec::new(), refusal: Some(refusal) }
     }

@@ -18,8 +18,8 @@ pub enum Input {
         /// The value check for our input value and for every proposal.
         check: Arc<dyn ValueCheck>,
     },
-    /// Starts the instance of this height before we have an input value. We vote on other operators'
-    /// proposals, but propose no value of our own until [`Input::Value`].
+    /// Starts the instance of this height before we have a value to propose. We prepare and commit other
+    /// operators' proposals, but propose no value of our own until [`Input::Value`] supplies one.
     Join {
         /// The slot of the duty.
         height: Slot,
@@ -31,8 +31,7 @@ pub enum Input {
     Value {
         /// The slot of the duty.
         height: Slot,
-        /// Our input value, as encoded full data. It must pass the value check that the instance started
-        /// with.
+        /// The value that we would propose, encoded as full data. It must pass the instance's value check.
         value: Value,
     },
     /// A QBFT message from a peer, or our own looped back. Its outer RSA signatures are already verified.

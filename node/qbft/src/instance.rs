@@ -24,17 +24,18 @@ pub struct Instance {
     /// Whether the instance was started without an input value.
     joined: bool,
     stopped: bool,
-    /// The last round that we lead and that has a quorum of round changes, and whether we have proposed in
-    /// it.
+    /// Our state as leader in the latest round that we lead and that has a quorum of round changes: we have
+    /// either proposed, or still owe the proposal.
     pub(crate) leader_status: Option<LeaderStatus>,
 }
 
-/// Whether we have proposed yet in a round that we lead and that has a quorum of round changes.
+/// Tracks whether this node, as the leader of a round with a quorum of round changes, has sent its proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeaderStatus {
     /// We have proposed in this round, and must not propose again.
     Proposed(Round),
-    /// The round changes so far justify no value that we can propose. Another round change may do so.
+    /// We lead this round but have not proposed, because the round changes received so far justify no value.
+    /// We try again when another round change arrives.
     ProposalDue(Round),
 }
 
@@ -77,18 +78,18 @@ impl Instance {
         &self.state
     }
 
-    /// Returns our input value, if we have one.
+    /// Returns the value that this node would propose as leader, if it has one yet.
     #[must_use]
     pub fn start_value(&self) -> Option<&Value> {
         self.start_value.as_ref()
     }
 
-    /// Returns `true` if this node has started or joined the instance.
+    /// Returns `true` if this node has started the instance, with or without a value to propose.
     pub(crate) const fn has_begun(&self) -> bool {
         self.joined || self.start_value.is_some()
     }
 
-    /// Returns `true` if this node joined the instance and still has no input value.
+    /// Returns `true` if this node started the instance without a value to propose, and still has none.
     pub(crate) const fn waits_for_value(&self) -> bool {
         self.joined && self.start_value.is_none()
     }
@@ -104,7 +105,8 @@ impl Instance {
         self.stopped = true;
     }
 
-    /// Processes one input. The effects must be performed in order, even if the input was refused.
+    /// Advances the QBFT instance by one input (a start, a value, a message or a timeout). The caller must
+    /// perform the returned effects in order, even if the input was refused.
     pub fn step(&mut self, input: InstanceInput) -> Step {
         let mut effects = Effects::new();
         let result = match input {
@@ -214,10 +216,12 @@ impl Instance {
         self.start_round_timer(round, effects);
     }
 
+    /// Returns the committee of operators that runs this instance.
     pub(crate) fn committee(&self) -> &Committee {
         &self.config.committee
     }
 
+    /// Returns the operator who proposes in `round` of this instance.
     pub(crate) fn leader(&self, round: Round) -> OperatorId {
         self.config.leader.leader(self.state.height, round)
     }
@@ -227,6 +231,7 @@ impl Instance {
         self.leader(round) == self.committee().own()
     }
 
+    /// Refuses a message whose height is not that of this instance.
     pub(crate) fn check_height(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         if message.qbft().height == self.state.height {
             return Ok(());
@@ -234,8 +239,8 @@ impl Instance {
         Err(RefusalCode::WrongMessageHeight.into())
     }
 
-    /// Returns the signer of a message, after checking that it has exactly one and that it is a committee
-    /// member.
+    /// Checks that a message has exactly one signer and that this signer is a committee member. Returns the
+    /// signer.
     pub(crate) fn check_single_member(&self, message: &ProcessingMessage) -> Result<OperatorId, Refusal> {
         let signer = message.single_signer()?;
         if self.committee().contains(signer) {

@@ -23,7 +23,7 @@ impl CommitteeKeys {
 impl TryFrom<&CommitteeMember> for CommitteeKeys {
     type Error = RsaError;
 
-    /// Parses the PEM-encoded keys of a committee record.
+    /// Parses the PEM-encoded RSA public keys of all operators in the member's committee.
     fn try_from(member: &CommitteeMember) -> Result<Self, RsaError> {
         let keys = member.committee.iter().map(|operator| {
             OperatorPublicKey::try_from(&operator.public_key).map(|key| (operator.operator_id, key))

@@ -1,13 +1,14 @@
 //! Round-robin selection of the QBFT leader ([`types::leader`]), whose formula depends on the SSV fork.
 //!
-//! A committee whose operators use different formulas cannot decide. So the fork is that of the duty's slot
-//! and not of the current time, and all operators switch at the same duty.
+//! A committee whose operators use different formulas cannot decide. So the duty's slot selects the fork, not
+//! the current time, and all operators switch formulas at the same duty.
 
 use types::{OperatorId, Round, Slot, SsvFork};
 
 use crate::Leader;
 
-/// Round-robin leader selection for one committee, by the formula of the SSV fork at each height.
+/// Selects the QBFT leader of one committee by round robin. The formula depends on which SSV fork is active
+/// at the instance's height.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RoundRobin {
     ascending: Vec<OperatorId>,
@@ -15,8 +16,8 @@ pub struct RoundRobin {
 }
 
 impl RoundRobin {
-    /// Creates the leader selection of a committee. `boole_from` is the first slot of Boole, if that is
-    /// scheduled.
+    /// Creates the leader selection of a committee. `boole_from` is the first slot of the SSV Boole fork, if
+    /// that fork is scheduled.
     #[must_use]
     pub fn new(mut members: Vec<OperatorId>, boole_from: Option<Slot>) -> Self {
         members.sort_unstable();

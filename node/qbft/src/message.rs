@@ -107,7 +107,8 @@ impl ProcessingMessage {
         self.qbft.validate()
     }
 
-    /// Decodes the round changes that justify a proposal, or the prepares that justify a round change.
+    /// Decodes the message's `round_change_justification` field. In a proposal it holds round changes, and in
+    /// a round change it holds prepares.
     pub(crate) fn round_change_justification(&self) -> Result<Vec<Self>, Refusal> {
         decode_all(self.qbft.round_change_justifications())
     }

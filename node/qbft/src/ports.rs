@@ -7,9 +7,9 @@ use types::{OperatorId, Round, Slot};
 
 use crate::ValueRefusal;
 
-/// Decides whether a QBFT value is acceptable. It is created when an instance starts, with all the data it
-/// needs (slashing protection watermarks, the current epoch, our attestation data), so it reads no clock and
-/// no disk.
+/// Decides whether a proposed QBFT value is acceptable. The check is created when an instance starts, with
+/// all the data that it needs (slashing protection watermarks, the current epoch, our attestation data). So
+/// it reads no clock and no disk.
 pub trait ValueCheck: Send + Sync {
     /// Checks the encoded full data of a proposal.
     ///

@@ -17,7 +17,8 @@ impl Instance {
         self.check_prepare(message, self.state.round, proposal.root())
     }
 
-    /// Checks that a message is a valid prepare for `root` in `round`. The order of checks is ssv-spec's.
+    /// Checks that a message is a valid prepare for `root` in `round`. The checks run in the same order as in
+    /// ssv-spec.
     pub(crate) fn check_prepare(
         &self,
         message: &ProcessingMessage,
@@ -69,6 +70,7 @@ impl Instance {
         self.broadcast(commit, effects)
     }
 
+    /// Returns `true` if a quorum of operators has sent prepares in the current round.
     fn has_prepare_quorum(&self) -> bool {
         let prepares = self.state.prepares.of_round(self.state.round);
         self.committee().has_quorum(distinct_signers(prepares.iter().map(Arc::as_ref)))

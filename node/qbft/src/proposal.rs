@@ -8,14 +8,16 @@ use crate::instance::Effects;
 use crate::{Instance, ProcessingMessage, Refusal};
 
 impl Instance {
-    /// Checks a proposal's leader, value, justification and round. The order of checks is ssv-spec's.
+    /// Checks a proposal's leader, value, justification and round. The checks run in the same order as in
+    /// ssv-spec.
     pub(crate) fn check_proposal(&self, message: &ProcessingMessage) -> Result<(), Refusal> {
         self.check_height(message)?;
         let signer = self.check_single_member(message)?;
         if signer != self.leader(message.round()) {
             return Err(RefusalCode::ProposalLeaderInvalid.into());
         }
-        // ssv-spec validates the message's structure again here. `process` has already done so.
+        // ssv-spec validates the message's structure a second time here. We skip that, because `process` has
+        // validated it already.
         if !message.full_data_matches() {
             return Err(RefusalCode::RootHashInvalid.into());
         }

@@ -90,7 +90,7 @@ pub struct ValueRefusal {
 }
 
 impl ValueRefusal {
-    /// Creates a refusal that has an ssv-spec error code.
+    /// Creates the refusal of a value that breaks an ssv-spec rule, with that rule's error code.
     #[must_use]
     pub const fn rule(code: RefusalCode, reason: &'static str) -> Self {
         Self { code: Some(code), reason }

@@ -20,9 +20,9 @@ struct ProposalCandidate {
 }
 
 impl Instance {
-    /// Checks that a message is a valid round change to `round`, in ssv-spec's order. `full_data` is the
-    /// prepared value: the message's own, or the proposal's if the message is embedded in a proposal and so
-    /// has none.
+    /// Checks that a message is a valid round change to `round`. The checks run in the same order as in
+    /// ssv-spec. `full_data` is the prepared value. A round change that is embedded in a proposal has no full
+    /// data, so the caller passes the proposal's.
     pub(crate) fn check_round_change(
         &self,
         message: &ProcessingMessage,
@@ -57,7 +57,7 @@ impl Instance {
         self.check_signatures(message)
     }
 
-    /// Checks that a quorum of valid prepares proves that a round change's value was prepared in round
+    /// Checks that a round change carries a quorum of valid prepares for its value, all from round
     /// `prepared`.
     fn check_prepare_quorum(
         &self,
@@ -92,7 +92,8 @@ impl Instance {
     ) -> Result<(), Refusal> {
         let round = message.round();
         if round > self.config.cut_off {
-            // No honest operator sends a round change past the cut-off, and this limit bounds the container.
+            // Ignore round changes beyond the cut-off round. No honest operator sends them, and storing them
+            // would let a faulty one fill the message container.
             return Ok(());
         }
         let had_quorum = self.has_round_change_quorum(round);
@@ -127,14 +128,16 @@ impl Instance {
         self.broadcast(proposal, effects)
     }
 
+    /// Returns `true` if a quorum of operators has sent round changes to `round`.
     fn has_round_change_quorum(&self, round: Round) -> bool {
         let messages = self.state.round_changes.of_round(round);
         self.committee().has_quorum(distinct_signers(messages.iter().map(Arc::as_ref)))
     }
 
-    /// Returns a justified value to propose, if we lead `round` and it has a quorum of round changes. One
-    /// faulty round change must not keep us from proposing. So if no value is justified by all of them, each
-    /// value is tried again without the round changes that prepared a different one.
+    /// Returns a value to propose with its justification, if we lead `round` and it has a quorum of round
+    /// changes. We first try to justify a value with all round changes. If that fails, we retry each value
+    /// without the round changes that prepared a different one, so that one faulty operator cannot block our
+    /// proposal.
     fn justified_candidate(&self, round: Round) -> Option<ProposalCandidate> {
         let may_propose =
             round > self.state.round || (round == self.state.round && self.state.accepted_proposal.is_none());
@@ -160,8 +163,8 @@ impl Instance {
         })
     }
 
-    /// Returns the prepared value of `message`, or our input value if it has none, provided that
-    /// `round_changes` and the prepares in `message` justify proposing it.
+    /// Builds a proposal candidate from the round change `message`: its prepared value, or our own value if
+    /// it has none. Returns `None` unless `round_changes` and the prepares in `message` justify that value.
     fn candidate_from(
         &self,
         message: &ProcessingMessage,
@@ -177,9 +180,9 @@ impl Instance {
         Some(ProposalCandidate { value, round_changes, prepares })
     }
 
-    /// Moves to the highest round that f + 1 operators have reached, since one of them is honest. Each
-    /// operator counts with its highest round; otherwise one who sends a round change for every round would
-    /// hold us back in each.
+    /// Moves to the highest round that f + 1 operators have reached, and broadcasts our round change. At
+    /// least one of them is honest. Only each operator's highest round change counts. Otherwise an operator
+    /// who sends one for every round could make us advance a single round at a time.
     fn jump_to_partial_quorum_round(&mut self, effects: &mut Effects) -> Result<(), Refusal> {
         let mut reached: BTreeMap<OperatorId, Round> = BTreeMap::new();
         for message in self.state.round_changes.above(self.state.round) {

@@ -1,4 +1,5 @@
-//! Arming a key share loads it for signing and sets its minimum watermarks. Disarming unloads it.
+//! Loading and unloading of key shares. To "arm" a share is to load it for signing and set its minimum
+//! slashing protection watermarks. To "disarm" it is to unload it.
 
 use types::{Epoch, PublicKeyBytes};
 
@@ -9,28 +10,29 @@ use crate::keys::ArmShare;
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// Whether loading a share for signing raises its existing watermarks to the watermark floor.
+/// Why a key share is being loaded for signing ("armed"). This decides whether its stored slashing protection
+/// watermarks are kept, or raised to a safe minimum (the watermark floor).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arming {
-    /// The node restarted. A share that is stored as armed for signing keeps its watermarks; only unknown or
-    /// disarmed shares are raised to the watermark floor.
+    /// The node restarted. A share that was signing before (stored as `armed`) keeps its watermarks. Any
+    /// other share has its watermarks raised to a safe minimum (the watermark floor).
     Resume,
     /// The share was just assigned to us, or its cluster was reactivated. Its watermarks are always raised to
-    /// the floor.
+    /// a safe minimum (the watermark floor).
     Anew,
 }
 
 impl Vault {
-    /// Arms shares for signing: stores their watermarks, raised to `floor` as `arming` specifies, and loads
-    /// their secret keys. Idempotent.
+    /// Loads key shares for signing ("arms" them). First stores their slashing protection watermarks, raised
+    /// to the minimum values in `floor` if `arming` requires it. Idempotent.
     ///
     /// # Errors
-    /// A secret key does not match its share's public key, or the database failed. No share is armed then.
+    /// A secret key does not match its share's public key, or the database failed. No share is loaded then.
     pub fn arm(&self, shares: Vec<ArmShare>, floor: Floor, arming: Arming) -> Result<(), ArmError> {
         self.arm_each(shares.into_iter().map(|share| (share, floor)).collect(), arming)
     }
 
-    /// Arms shares for signing like [`Vault::arm`], each with its own watermark floor.
+    /// Loads key shares for signing like [`Vault::arm`], but each with its own minimum watermarks (floor).
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -47,8 +49,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Returns the target epoch of a share's latest recorded attestation. Unlike the target watermark, which
-    /// arming and imports also raise, it shows that this node permitted an attestation.
+    /// Returns the target epoch of a share's latest recorded attestation. This shows that this node really
+    /// approved an attestation. The target watermark does not, since loading a share or an import also raises
+    /// it.
     ///
     /// # Errors
     /// The database failed.
@@ -56,8 +59,8 @@ impl Vault {
         Ok(history::attestations(&self.history, share)?.last().map(|record| record.target))
     }
 
-    /// Stores the watermarks of shares that are being armed for signing, in one transaction, and returns
-    /// them.
+    /// Stores the watermarks of shares that are being loaded for signing, raised to their minimum values
+    /// (floors) if `arming` requires it. Uses one transaction, and returns the resulting watermarks.
     pub(crate) fn store_floors(
         &self,
         shares: impl Iterator<Item = (Signer, Floor)>,
@@ -92,9 +95,9 @@ impl Vault {
         Ok(recorded)
     }
 
-    /// Binds each share to the validator that it was registered for, in order and in one transaction. A share
-    /// stays bound to its first validator. Returns the entries whose share is already bound to a different
-    /// one.
+    /// Records which validator each key share was registered for, in order and in one transaction. A share
+    /// always keeps its first validator. Returns the entries whose share already belongs to a different
+    /// validator.
     ///
     /// # Errors
     /// The database failed. Nothing is changed then.
@@ -117,8 +120,8 @@ impl Vault {
         })
     }
 
-    /// Binds shares to the given validators, replacing earlier bindings and keeping the watermarks. Used
-    /// after all contract events have been read, since a forged registry checkpoint may have named the wrong
+    /// Overwrites the recorded validator of each key share, and keeps its watermarks. Used after the node has
+    /// read all contract events itself, because a forged registry checkpoint may have named the wrong
     /// validator.
     ///
     /// # Errors
@@ -134,8 +137,8 @@ impl Vault {
         })
     }
 
-    /// Returns `true` if all these shares are stored as armed for signing, so that a restart
-    /// ([`Arming::Resume`]) leaves their watermarks unchanged.
+    /// Returns `true` if the database lists all these shares as loaded for signing ("armed"). A restart
+    /// ([`Arming::Resume`]) then leaves their watermarks unchanged.
     ///
     /// # Errors
     /// The database failed.
@@ -148,8 +151,8 @@ impl Vault {
         Ok(true)
     }
 
-    /// Raises the watermarks of every share that is armed for signing to `floor`. Other shares get a floor
-    /// when they are armed.
+    /// Raises the watermarks of every share that is loaded for signing to at least the values in `floor`.
+    /// Other shares are raised later, when they are loaded.
     ///
     /// # Errors
     /// The database failed.
@@ -176,9 +179,9 @@ impl Vault {
         })
     }
 
-    /// Unloads shares, which stop signing at once. Their watermarks are kept, and are raised to a new floor
-    /// if they are armed again. A secret key stays in memory only while another validator uses the share, or
-    /// a database failure has stopped it.
+    /// Unloads key shares, which stop signing at once. Their watermarks are kept, and are raised to a new
+    /// safe minimum if they are loaded again. A secret key stays in memory only if another validator uses the
+    /// same share, or until a failed database has recovered.
     ///
     /// # Errors
     /// The database failed. The shares are unloaded nevertheless.

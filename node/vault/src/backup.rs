@@ -1,9 +1,9 @@
 //! Backup and restore of the slashing protection database.
 //!
 //! A new host cannot know what was signed after the backup was taken, so a restored database is never assumed
-//! to be complete. Its shares are stored as disarmed, which raises their watermarks to the current epoch at
-//! the next start. It is also *provisional*: the watermarks keep following the current slot until the node
-//! has checked that no duplicate instance of the operator is running.
+//! to be complete. Its shares are stored as not loaded (disarmed), so the next start raises their watermarks
+//! to the current epoch. The watermarks then keep following the current slot until the node has checked that
+//! no duplicate instance of the operator is running.
 
 use serde::{Deserialize, Serialize};
 use store::{HistoryDb, HistoryTable};
@@ -41,13 +41,14 @@ struct Share {
 }
 
 impl Share {
+    /// Returns the share's backed-up source, target and slot watermarks.
     const fn watermarks(&self) -> Watermarks {
         Watermarks { source: self.source, target: self.target, slot: self.slot }
     }
 }
 
 impl HistoryBackup {
-    /// Takes a backup of the database. The node may be signing meanwhile.
+    /// Takes a backup of the slashing protection database. The node may keep signing meanwhile.
     ///
     /// # Errors
     /// The database failed.
@@ -69,23 +70,23 @@ impl HistoryBackup {
         })
     }
 
-    /// Number of shares.
+    /// Returns the number of key shares in the backup.
     #[must_use]
     pub const fn shares(&self) -> usize {
         self.shares.len()
     }
 
-    /// Returns the watermarks as an EIP-3076 interchange document, or `None` if the database was not bound to
-    /// a chain yet.
+    /// Returns the watermarks as an EIP-3076 interchange document, or `None` if the backup has no genesis
+    /// validators root.
     #[must_use]
     pub fn interchange(&self) -> Option<Interchange> {
         let shares = self.shares.iter().map(|saved| (saved.share, saved.watermarks()));
         Some(Interchange::of_watermarks(self.genesis_validators_root?, shares))
     }
 
-    /// Returns the number of shares in `db` that this backup lacks or has lower watermarks for. Returns zero
-    /// if the backup is ahead of `db` for any share: then neither replaces the other, and they must be
-    /// merged.
+    /// Returns the number of shares that are newer in `db` than in this backup: missing from the backup, or
+    /// with higher watermarks. Returns zero if the backup has a higher watermark for any share, because `db`
+    /// then still needs the backup merged in.
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`], or a database failure.
@@ -141,8 +142,9 @@ fn read_slot_rows(db: &HistoryDb, table: HistoryTable) -> Result<Vec<(Vec<u8>, u
 }
 
 impl Vault {
-    /// Returns `true` if the operator may have been running elsewhere until now: the database was restored
-    /// from a backup, or has never recorded a consensus instance.
+    /// Returns `true` if this operator may have been running on another host until now. That is the case if
+    /// the slashing protection database was restored from a backup, or has never recorded a consensus
+    /// instance.
     ///
     /// # Errors
     /// The database failed.
@@ -159,7 +161,8 @@ impl Vault {
         Ok(self.history.get(HistoryTable::Binding, RESTORED)?.is_some())
     }
 
-    /// Clears the flag of a restored database. Call it once no duplicate instance of the operator was found.
+    /// Clears the database's "restored from a backup" flag. Call it after checking that no duplicate instance
+    /// of this operator is running.
     ///
     /// # Errors
     /// The database failed.

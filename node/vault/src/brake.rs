@@ -19,31 +19,32 @@ use crate::group::SharedRow;
 use crate::history::{Tables, read_rows};
 use crate::vault::Vault;
 
-/// Key prefix in the table `binding`, followed by the owner and the validator. The value is one byte: 0 for
-/// engaged, 1 for released.
+/// Key prefix of a slashing brake (the signing pause after a slashing) in the `binding` table. The owner and
+/// the validator follow it. The value is one byte: 0 while the pause applies, 1 once it is released.
 const PREFIX: &[u8] = b"brake/";
-/// Key prefix in a standby group's shared database, followed by the owner and the validator.
+/// Key prefix of a slashing brake (the signing pause after a slashing) in a standby group's shared database.
+/// The owner and the validator follow it.
 pub(crate) const SHARED: u8 = b'b';
 
-/// A slashing brake: because `validator` was slashed, no attestation or block is signed for any validator of
-/// `owner` until the brake is released.
+/// A signing pause after a slashing ("brake"). Because `validator` was slashed, no attestation or block is
+/// signed for any validator of `owner` until the node's operator releases the pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Brake {
     /// The owner whose validators are stopped.
     pub owner: Address,
     /// The validator that was slashed.
     pub validator: PublicKeyBytes,
-    /// Whether the operator has released the brake by hand.
+    /// Whether the node's operator has manually ended this signing pause.
     pub is_released: bool,
 }
 
 impl Brake {
-    /// Returns the slashing brake's database key: `prefix`, owner, validator.
+    /// Returns the database key of this signing pause: `prefix`, then the owner, then the slashed validator.
     fn key(&self, prefix: &[u8]) -> Vec<u8> {
         [prefix, self.owner.as_slice(), &self.validator.0[..]].concat()
     }
 
-    /// Decodes a stored slashing brake. `name` is the row's key without its prefix.
+    /// Decodes a stored signing pause after a slashing (brake). `name` is the row's key without its prefix.
     pub(crate) fn decode(name: &[u8], value: &[u8]) -> Option<Self> {
         let (owner, validator) = name.split_first_chunk::<20>()?;
         let is_released = match value {
@@ -54,28 +55,29 @@ impl Brake {
         Some(Self { owner: Address::from(*owner), validator: validator.try_into().ok()?, is_released })
     }
 
-    /// Encodes the slashing brake as a row of a standby group's shared database.
+    /// Encodes this signing pause as a row of the database that a standby group's nodes share.
     pub(crate) fn to_shared_row(&self) -> SharedRow {
         SharedRow { key: self.key(&[SHARED]), value: vec![self.is_released.into()] }
     }
 }
 
-/// Maps (owner, slashed validator) to whether that slashing brake is released.
+/// Maps (owner, slashed validator) to whether the signing pause caused by that slashing has been released.
 type States = BTreeMap<(Address, PublicKeyBytes), bool>;
 
-/// All slashing brakes in memory, including those that are not written to the database yet.
+/// The in-memory set of signing pauses after slashings (brakes), including those not yet written to the
+/// database.
 #[derive(Default)]
 pub(crate) struct Brakes(Mutex<States>);
 
 impl Brakes {
-    /// Loads the slashing brakes from the database.
+    /// Loads the signing pauses after slashings (brakes) from the database into memory.
     pub(crate) fn load(db: &HistoryDb) -> Result<Self, HistoryError> {
         let brakes = Self::default();
         brakes.merge(&read_brakes(db)?);
         Ok(brakes)
     }
 
-    /// Merges slashing brakes into memory. A released brake stays released.
+    /// Adds signing pauses after slashings (brakes) to the in-memory set. A released pause stays released.
     fn merge(&self, brakes: &[Brake]) {
         let mut states = self.lock();
         for brake in brakes {
@@ -83,13 +85,13 @@ impl Brakes {
         }
     }
 
-    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
+    // Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, States> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Reads all slashing brakes from the database.
+/// Reads all signing pauses after slashings (brakes) from the database, including released ones.
 pub(crate) fn read_brakes(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
     read_rows(db, HistoryTable::Binding, PREFIX, |key, value| {
         let brake = key.strip_prefix(PREFIX).and_then(|name| Brake::decode(name, value));
@@ -98,8 +100,8 @@ pub(crate) fn read_brakes(db: &HistoryDb) -> Result<Vec<Brake>, HistoryError> {
 }
 
 impl Tables<'_, '_> {
-    /// Stores a slashing brake, unless it is stored already in the same state or as released. Returns `true`
-    /// if it was written.
+    /// Stores a signing pause after a slashing (brake) if it is new, or newly released. A release is never
+    /// undone. Returns `true` if the row was written.
     pub(crate) fn merge_brake(&mut self, brake: &Brake) -> Result<bool, HistoryError> {
         let (key, value) = (brake.key(PREFIX), vec![u8::from(brake.is_released)]);
         let is_later = self.0.get(HistoryTable::Binding, &key)?.is_none_or(|stored| stored < value);
@@ -111,14 +113,16 @@ impl Tables<'_, '_> {
 }
 
 impl Vault {
-    /// Returns `true` if a slashing brake stops this owner's validators. Does no I/O.
+    /// Returns `true` if this owner's validators must not attest or propose, because one of them was slashed
+    /// (the slashing brake). Does no I/O.
     #[must_use]
     pub fn is_braked(&self, owner: Address) -> bool {
         let of_owner = (owner, PublicKeyBytes([0; 48]))..=(owner, PublicKeyBytes([0xff; 48]));
         self.brakes.lock().range(of_owner).any(|(_, is_released)| !is_released)
     }
 
-    /// Returns all slashing brakes, sorted by owner and validator. Does no I/O.
+    /// Returns all signing pauses after slashings (brakes), including released ones, sorted by owner and
+    /// validator. Does no I/O.
     #[must_use]
     pub fn brakes(&self) -> Vec<Brake> {
         let states = self.brakes.lock();
@@ -128,8 +132,9 @@ impl Vault {
             .collect()
     }
 
-    /// Engages the slashing brake for a slashed validator, in memory only: call [`Self::save_brakes`] next.
-    /// Returns `false` if this validator already has a brake, engaged or released.
+    /// Pauses attestations and blocks for all validators of `owner`, because `validator` was slashed. The
+    /// pause (brake) is only in memory until [`Self::save_brakes`] is called. Returns `false` if this
+    /// validator's slashing has caused a pause before, even a released one.
     pub fn engage_brake(&self, owner: Address, validator: PublicKeyBytes) -> bool {
         let mut states = self.brakes.lock();
         let is_new = !states.contains_key(&(owner, validator));
@@ -137,7 +142,7 @@ impl Vault {
         is_new
     }
 
-    /// Writes the slashing brakes that exist only in memory to the database.
+    /// Writes to the database any signing pauses after slashings (brakes) that so far exist only in memory.
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The brakes still apply until the process ends.
@@ -150,8 +155,8 @@ impl Vault {
         self.write_brakes(&unsaved)
     }
 
-    /// Loads the slashing brakes that were merged into the database from a standby group. Call it before this
-    /// member of the group signs.
+    /// Reloads the signing pauses after slashings (brakes) from the database, to pick up those that other
+    /// nodes of the standby group wrote. Call it before this node starts to sign for the group.
     ///
     /// # Errors
     /// The database failed.
@@ -159,8 +164,8 @@ impl Vault {
         read_brakes(&self.history).map(|stored| self.brakes.merge(&stored))
     }
 
-    /// Releases an owner's engaged slashing brakes and stores that. Returns the slashed validators that had
-    /// caused them.
+    /// Ends an owner's signing pauses after slashings (brakes), and stores the release. Returns the slashed
+    /// validators that had caused the pauses.
     ///
     /// # Errors
     /// A database failure, or [`HistoryError::Fenced`]. The brakes stay engaged then.
@@ -172,7 +177,8 @@ impl Vault {
         Ok(released.iter().map(|brake| brake.validator).collect())
     }
 
-    /// Writes slashing brakes to the database, and to the standby group's shared database if there is one.
+    /// Writes signing pauses after slashings (brakes) to the local database, and to the standby group's
+    /// shared database if there is one.
     fn write_brakes(&self, brakes: &[Brake]) -> Result<(), HistoryError> {
         if brakes.is_empty() {
             return Ok(());

@@ -8,7 +8,7 @@ use crate::rules::RuleViolation;
 /// Why the vault refuses to sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
-    /// The share is not loaded for signing, or is waiting until the current slot is certain.
+    /// The key share is not loaded for signing, or it must wait until the node is sure of the current slot.
     #[error("the share is not activated")]
     NotArmed,
     /// The database has no watermarks for the share, so a slashable conflict cannot be ruled out.
@@ -39,7 +39,8 @@ pub enum Refused {
         /// As in the attestation.
         slot: Slot,
     },
-    /// The database holds no request of the owner for this voluntary exit.
+    /// The voluntary exit is refused, because the database has no record that the validator's owner requested
+    /// it.
     #[error(
         "voluntary exit not signed: the slashing protection database has no record that the owner requested it"
     )]
@@ -84,7 +85,8 @@ pub enum HistoryError {
         "the shared slashing protection database has a row in an unsupported format: upgrade this machine"
     )]
     SharedLayout,
-    /// A node's genesis time, slot length or epoch length differs from that in the remote signer's database.
+    /// A node connected to the remote signer with a genesis time, slot length or epoch length that differs
+    /// from the one in the signer's database.
     #[error(
         "the slashing protection database was created with a different genesis time or slot length: check the network and the data directory"
     )]
@@ -109,7 +111,8 @@ impl HistoryError {
         if let Self::Store(error) = self { error.may_pass() } else { !self.operator_must_decide() }
     }
 
-    /// Returns `true` if no retry can help and the operator must intervene. Commands then exit with code 3.
+    /// Returns `true` if no retry can fix the error, so the person who runs the node must intervene. CLI
+    /// commands then exit with code 3.
     #[must_use]
     pub const fn operator_must_decide(&self) -> bool {
         match self {

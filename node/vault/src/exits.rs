@@ -17,7 +17,8 @@ use crate::history::{Tables, decode_slot, read_rows, stored_slot};
 use crate::permit::Signer;
 use crate::vault::Vault;
 
-/// Maximum number of pending exit requests: many times the number of validators that an operator can have.
+/// Maximum number of pending exit requests. It is far above the number of validators that an operator can
+/// have.
 pub const MAX_PENDING: usize = 1 << 16;
 
 /// A voluntary exit that the owner has requested and that is not completed yet.
@@ -47,9 +48,9 @@ impl From<StoreError> for ExitError {
 }
 
 impl Vault {
-    /// Stores an exit request durably, and returns `true` if it is new. It replaces the validator's earlier
-    /// request only if its epoch is later: within one epoch the signed message would be the same, and peers
-    /// ignore a second exit duty.
+    /// Stores a voluntary exit request durably, and returns `true` if it is new. It replaces the validator's
+    /// earlier request only if its epoch is later. A second request in the same epoch is useless: the signed
+    /// message would be the same, and peers ignore a second exit duty.
     ///
     /// # Errors
     /// [`ExitError::TooMany`], or a database failure. The request is not stored then.

@@ -1,4 +1,5 @@
-//! The watermark floor: the values to which a share's watermarks are raised when it is armed for signing.
+//! The watermark floor: the minimum values to which a key share's slashing protection watermarks are raised
+//! when it is loaded for signing ("armed").
 //!
 //! A share may have signed elsewhere until a moment ago: on another host of the same operator, or on this one
 //! before the slashing protection database was lost. Its validator may also have been with other operators
@@ -67,8 +68,8 @@ use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// A watermark floor: the minimum watermarks of a share that is being armed for signing. They exclude
-/// conflicts with anything that may have been signed elsewhere.
+/// Minimum slashing protection watermarks for a key share that is being loaded for signing. They keep it from
+/// conflicting with anything that may have been signed elsewhere.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Floor {
     /// Later attestations must have at least this source epoch.
@@ -77,32 +78,34 @@ pub struct Floor {
     pub target: Epoch,
     /// Later blocks must have a slot above this one.
     pub slot: Slot,
-    /// Which of these values are final.
+    /// Whether these minimums are final, or still depend on the justified epoch or the current slot.
     pub certainty: Certainty,
 }
 
-/// Which parts of a watermark floor are final. [`crate::Vault::complete_floors`] completes the others later.
+/// Whether a share's minimum watermarks ([`Floor`]) are final, or still wait for the justified epoch or the
+/// current slot. [`crate::Vault::complete_floors`] completes them later.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Certainty {
-    /// The floor is complete.
+    /// All three minimums are final.
     Known,
-    /// The justified epoch is unknown. Until it is known, the source floor is the epoch before the target
-    /// floor, and is held in memory only.
+    /// The justified epoch is not known yet. Meanwhile the minimum source epoch is set to one below the
+    /// floor's target epoch, and is enforced from memory without being stored.
     OpenSource,
-    /// The current slot is uncertain, so the share signs nothing. Target and slot cover only the waiting
-    /// period of a newly registered validator.
+    /// The node is not sure of the current slot, so the share signs nothing. The minimum target and slot so
+    /// far cover only the epoch that a newly registered validator must wait.
     OpenTime,
 }
 
 impl Floor {
-    /// Returns a complete watermark floor with these values.
+    /// Creates final minimum watermarks (a floor) from these values.
     #[must_use]
     pub const fn known(source: Epoch, target: Epoch, slot: Slot) -> Self {
         Self { source, target, slot, certainty: Certainty::Known }
     }
 
-    /// Returns the provisional watermark floor of a share that cannot sign yet, because the current slot is
-    /// uncertain. `since` is the epoch of the block that assigned the share to us, if it is newly assigned.
+    /// Returns temporary minimum watermarks for a share that cannot sign yet, because the node is not sure of
+    /// the current slot. `since` is the epoch of the block that assigned the share to us, if it is newly
+    /// assigned.
     #[must_use]
     pub fn waiting(network: &NetworkRules, since: Option<Epoch>) -> Self {
         let (target, slot) =
@@ -110,8 +113,9 @@ impl Floor {
         Self { source: Epoch(0), target, slot, certainty: Certainty::OpenTime }
     }
 
-    /// Returns the watermark floor for the current `epoch` and `slot`. `justified` is our beacon node's
-    /// justified epoch, or `None` if that node is not synced or does not respond.
+    /// Returns the minimum watermarks that rule out attestations and blocks up to the current `epoch` and
+    /// `slot`. `justified` is our beacon node's justified epoch, or `None` if that node is not synced or does
+    /// not respond.
     #[must_use]
     pub fn now(epoch: Epoch, slot: Slot, justified: Option<Epoch>) -> Self {
         let plain = epoch.saturating_sub(1);
@@ -120,8 +124,9 @@ impl Floor {
         Self { source, target: epoch, slot, certainty }
     }
 
-    /// Returns the watermark floor, at slot `now`, of a share that was assigned to us in epoch `since`. It
-    /// covers the epoch after `since` too, as the validator's previous operators may sign until its end.
+    /// Returns the minimum watermarks, at slot `now`, of a share that was assigned to us in epoch `since`.
+    /// They also rule out signing in the epoch after `since`, because the validator's previous operators may
+    /// sign until that epoch ends.
     #[must_use]
     pub fn assigned(network: &NetworkRules, since: Epoch, now: Slot, justified: Option<Epoch>) -> Self {
         let waits = since.next();
@@ -129,8 +134,8 @@ impl Floor {
         Self::now(epoch, now.max(network.last_slot(waits)), justified)
     }
 
-    /// Raises an incomplete watermark floor to the share's stored target watermark. After a restart, that
-    /// watermark is the only record of a new validator's waiting period.
+    /// Raises these not yet final minimum watermarks to the share's stored `target` watermark. After a
+    /// restart, only that watermark shows how long a newly registered validator must still wait.
     #[must_use]
     pub fn raised_to_target(self, target: Epoch) -> Self {
         let target = self.target.max(target);
@@ -138,8 +143,8 @@ impl Floor {
         Self { source: self.source.max(plain), target, ..self }
     }
 
-    /// Returns the watermarks to store: the maximum of `old` and this floor. The source floor is left out
-    /// unless the floor is complete.
+    /// Raises the `old` watermarks to these minimums, and returns the result for storing. The minimum source
+    /// epoch is applied only if it is final, because a stored watermark can never be lowered.
     #[must_use]
     pub fn raise(self, old: Option<Watermarks>) -> Watermarks {
         let Self { source, target, slot, certainty } = self;

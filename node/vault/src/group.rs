@@ -1,5 +1,5 @@
-//! The slashing protection database of a node in a standby group, whose members share their watermarks
-//! through etcd. `decisions/0095-standby-groups.md` shows why this is safe.
+//! Slashing protection in a standby group: several nodes of one operator, of which only one signs at a time.
+//! They share their watermarks through etcd. `decisions/0095-standby-groups.md` shows why this is safe.
 
 use std::collections::BTreeMap;
 
@@ -18,57 +18,62 @@ const MEMBERSHIP: &[u8] = b"group";
 const WATERMARKS: u8 = b'm';
 const STARTED: u8 = b's';
 
-/// A row of a standby group's shared database: a share's watermarks, a committee's last consensus slot, or a
-/// slashing brake.
+/// A row of the etcd database that an operator's active and standby nodes share. It holds a share's
+/// watermarks, a committee's last consensus slot, or a signing pause after a slashing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharedRow {
-    /// One byte for the kind of row, then its key.
+    /// The key: one byte that identifies the kind of row, followed by the identifier of its subject.
     pub key: Vec<u8>,
     /// The value, encoded as in the local database.
     pub value: Vec<u8>,
 }
 
 impl SharedRow {
+    /// Encodes a key share's watermarks as a row of the standby group's shared database.
     pub(crate) fn watermarks(share: &PublicKeyBytes, row: &WatermarksRow) -> Self {
         Self { key: [&[WATERMARKS], &share.0[..]].concat(), value: row.encode() }
     }
 
-    /// Encodes the last consensus slot of a committee and role.
+    /// Encodes the last slot in which a committee started consensus for a role, as a row of the standby
+    /// group's shared database.
     pub(crate) fn from_start(key: &[u8], slot: Slot) -> Self {
         Self { key: [&[STARTED], key].concat(), value: slot.get().to_le_bytes().to_vec() }
     }
 }
 
-/// A version of a standby group's shared slashing protection database.
+/// A position in the write history of the slashing protection database that an operator's active and standby
+/// nodes share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Position {
     /// The group's identifier, chosen at random when it was created.
     pub group: u64,
-    /// The fencing token, which increases with each takeover by a member.
+    /// The fencing token. It increases each time a node of the standby group takes over as the active one.
     pub term: u64,
     /// The sequence number, which increases with each write.
     pub sequence: u64,
 }
 
 impl Position {
+    /// Decodes a stored position: group, term and sequence number.
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let [group, term, sequence] = decode_three_u64(bytes)?;
         Ok(Self { group, term, sequence })
     }
 }
 
-/// Writes to a standby group's shared slashing protection database, guarded by a fencing token so that only
-/// the active member succeeds.
+/// Fenced writer for the slashing protection database that active and standby nodes share. Only the active
+/// node's writes succeed, because each write carries a fencing token.
 pub trait Fence: Send + Sync {
-    /// Stores rows durably if this process still holds the term of `position`, and returns the new position.
-    /// Blocks. Returns `None` if the write is not confirmed; no later write of that term may then succeed.
+    /// Writes rows durably to the shared database, if this node is still the active one for the term in
+    /// `position`. Blocks, and returns the new position. Returns `None` if the write is not confirmed; all
+    /// later writes of that term must then fail too.
     fn record(&self, position: Position, rows: Vec<SharedRow>) -> Option<Position>;
 }
 
 impl Vault {
-    /// Adopts the source floors that the previously active member of the standby group held only in memory;
-    /// it shared those rows as disarmed. Call it after [`merge`] with the same rows, and before this node
-    /// signs.
+    /// Takes over the minimum source epochs that the standby group's previous active node enforced only from
+    /// memory. They are recomputed for each share whose shared row is not flagged `armed`. Call this after
+    /// [`merge`] with the same rows, and before this node signs.
     ///
     /// # Errors
     /// The database failed.
@@ -91,7 +96,7 @@ impl Vault {
         })
     }
 
-    /// Returns `true` if any share that is armed for signing has a target watermark below `target`.
+    /// Returns `true` if any share that is loaded for signing has a target watermark below `target`.
     ///
     /// # Errors
     /// The database failed.
@@ -103,8 +108,8 @@ impl Vault {
     }
 }
 
-/// Yields the shares that a standby group's rows list as disarmed, each with the watermark floor that the
-/// active member may have enforced from memory.
+/// Yields each share whose minimum watermarks (floor) the standby group's active node may not have stored
+/// yet, with those minimums recomputed. These are the shares whose shared row is not flagged `armed`.
 fn incomplete_floors(
     rows: &[SharedRow],
 ) -> impl Iterator<Item = Result<(PublicKeyBytes, Floor), HistoryError>> {
@@ -125,19 +130,19 @@ fn read_watermarks(share: &[u8], value: &[u8]) -> Result<(PublicKeyBytes, Waterm
 }
 
 impl Tables<'_, '_> {
-    /// Returns the version of the standby group's shared database that the local one includes.
+    /// Returns the position up to which the local database has merged the standby group's shared database.
     pub(crate) fn position(&mut self) -> Result<Option<Position>, HistoryError> {
         self.0.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
     }
 
-    /// Stores the version of the standby group's shared database that the local one includes.
+    /// Stores the position up to which the local database has merged the standby group's shared database.
     fn set_position(&mut self, Position { group, term, sequence }: Position) -> Result<(), HistoryError> {
         let bytes = [group, term, sequence].map(u64::to_le_bytes).concat();
         Ok(self.0.put(HistoryTable::Binding, MEMBERSHIP, &bytes)?)
     }
 
-    /// Writes rows of this transaction to the standby group's shared database. After an error the transaction
-    /// must not be committed.
+    /// Copies rows that this transaction wrote to the standby group's shared database. If that fails, the
+    /// caller must not commit the local transaction.
     pub(crate) fn replicate(&mut self, fence: &dyn Fence, rows: Vec<SharedRow>) -> Result<(), HistoryError> {
         if rows.is_empty() {
             return Ok(());
@@ -146,14 +151,14 @@ impl Tables<'_, '_> {
         self.set_position(next.ok_or(HistoryError::Fenced)?)
     }
 
-    /// Merges one row of the standby group's shared database. Stored values are only raised.
+    /// Merges one row of the standby group's shared database into the local one. No stored value is lowered.
     fn merge(&mut self, row: &SharedRow) -> Result<(), HistoryError> {
         match row.key.split_first() {
             Some((&WATERMARKS, share)) => {
                 let (share, shared) = read_watermarks(share, &row.value)?;
                 let old = self.watermarks(&share)?;
-                // The `armed` flag stays local: each member arms shares from its own registry, with its own
-                // watermark floor.
+                // The `armed` flag (share loaded for signing) is not copied: each node of the group loads its
+                // shares itself, and sets their minimum watermarks itself.
                 let merged = old.unwrap_or_default().merged(shared.validator, shared.watermarks);
                 self.update_watermarks(&share, old, merged)?;
             }
@@ -164,15 +169,15 @@ impl Tables<'_, '_> {
             Some((&brake::SHARED, name)) => {
                 self.merge_brake(&Brake::decode(name, &row.value).ok_or(HistoryError::SharedLayout)?)?;
             }
-            // An unknown row may be a safeguard of a later version, so it must not be ignored.
+            // Fail on an unknown kind of row: a newer release may have written it to restrict signing.
             Some(_) | None => return Err(HistoryError::SharedLayout),
         }
         Ok(())
     }
 }
 
-/// Returns the version of the standby group's shared database that `db` includes, or `None` if `db` is in no
-/// group.
+/// Returns the position up to which `db` has merged its standby group's shared database, or `None` if `db` is
+/// in no group.
 ///
 /// # Errors
 /// The database failed.
@@ -180,7 +185,8 @@ pub fn position(db: &HistoryDb) -> Result<Option<Position>, HistoryError> {
     db.get(HistoryTable::Binding, MEMBERSHIP)?.map(|bytes| Position::decode(&bytes)).transpose()
 }
 
-/// Returns the rows of `db` that a standby group shares: watermarks, consensus slots and slashing brakes.
+/// Returns the rows of `db` that a standby group's nodes share: watermarks, last consensus slots, and signing
+/// pauses after slashings.
 ///
 /// # Errors
 /// The database failed.
@@ -214,7 +220,7 @@ pub fn may_be_incomplete(db: &HistoryDb) -> Result<bool, HistoryError> {
         || (!rows.is_empty() && last_consensus(&rows).is_none()))
 }
 
-/// Merges a standby group's rows into `db` and stores their version, in one transaction. Afterwards `db`
+/// Merges a standby group's rows into `db` and stores their position, in one transaction. Afterwards `db`
 /// belongs to that group.
 ///
 /// # Errors
@@ -232,10 +238,10 @@ pub fn merge(
     })
 }
 
-/// Stores shares as disarmed if their watermarks are below a floor that the standby group enforces, so that
-/// the next start raises them. That is either a source floor that the active member held only in memory, or
-/// the epoch in which the group `resumed` after a pause. Call it on a stopped node's database, after
-/// [`merge`] with the same rows.
+/// Clears the `armed` flag of shares whose watermarks are below the standby group's minimums, so that the
+/// next start raises them. There are two such minimums: a source epoch that the active node enforced only
+/// from memory, and the epoch in which the group `resumed` signing after a pause. Call this on a stopped
+/// node's database, after [`merge`] with the same rows.
 ///
 /// # Errors
 /// The rows cannot be decoded, or the database failed. Nothing is changed then.
@@ -265,8 +271,8 @@ pub fn leave(db: &HistoryDb) -> Result<(), HistoryError> {
     db.transact(|transaction| Ok(transaction.remove(HistoryTable::Binding, MEMBERSHIP)?))
 }
 
-/// Removes `db` from a standby group that may have signed more than `db` records. Afterwards `db` is treated
-/// as restored from a backup.
+/// Removes `db` from its standby group even though it may lack some of the group's signatures. To stay safe,
+/// `db` is then treated as restored from a backup.
 ///
 /// # Errors
 /// The database failed.

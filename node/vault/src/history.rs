@@ -7,9 +7,11 @@ use types::{ChainRules, CommitteeId, Epoch, PublicKeyBytes, Root, RunnerRole, Sl
 use crate::error::HistoryError;
 use crate::rules::{self, RuleViolation, Safe};
 
-/// Number of epochs for which individual attestations are kept. The watermarks cover older ones.
+/// Number of epochs for which individual attestations stay in the slashing protection database. Older ones
+/// are pruned, since the watermarks still prevent conflicts with them.
 pub(crate) const KEPT_EPOCHS: u64 = 256;
-/// Number of slots for which individual blocks are kept. The watermarks cover older ones.
+/// Number of slots for which individual blocks stay in the slashing protection database. Older ones are
+/// pruned, since the watermarks still prevent conflicts with them.
 pub(crate) const KEPT_SLOTS: u64 = 8192;
 
 const CHAIN_KEY: &[u8] = b"genesis_validators_root";
@@ -28,7 +30,7 @@ pub struct Watermarks {
 }
 
 impl Watermarks {
-    /// Returns the maximum of both values for each watermark.
+    /// Returns the field-wise maximum of these watermarks and `other`.
     pub(crate) fn raised_to(self, other: Self) -> Self {
         Self {
             source: self.source.max(other.source),
@@ -41,8 +43,8 @@ impl Watermarks {
 /// A key share's row in the slashing protection database.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WatermarksRow {
-    /// Whether the share is armed for signing with its whole watermark floor stored. If not, the next arming
-    /// raises its watermarks to a new floor.
+    /// Whether the share is loaded for signing and its final minimum watermarks are stored. If `false`, its
+    /// watermarks are raised to a new safe minimum the next time it is loaded.
     pub armed: bool,
     /// The share's validator; all zeros if the row only comes from an EIP-3076 import.
     pub validator: PublicKeyBytes,
@@ -55,19 +57,21 @@ impl WatermarksRow {
         Some(self.validator).filter(|key| *key != PublicKeyBytes::default())
     }
 
-    /// Merges in a share's row from a backup or a standby group. Watermarks are only raised, and a known
-    /// validator is kept.
+    /// Returns this row merged with the same share's data from a backup or a standby group. Watermarks are
+    /// only raised, and a validator that is already recorded is kept.
     pub(crate) fn merged(self, validator: PublicKeyBytes, watermarks: Watermarks) -> Self {
         let validator = self.known_validator().unwrap_or(validator);
         Self { armed: self.armed, validator, watermarks: self.watermarks.raised_to(watermarks) }
     }
 
+    /// Encodes the row for storage: the `armed` flag, the validator, then the three watermarks.
     pub(crate) fn encode(&self) -> Vec<u8> {
         let Watermarks { source, target, slot } = self.watermarks;
         let numbers = [source.get(), target.get(), slot.get()].map(u64::to_le_bytes);
         [&[u8::from(self.armed)], &self.validator.0[..], numbers.as_flattened()].concat()
     }
 
+    /// Decodes a key share's stored row of watermarks.
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let layout = || HistoryError::Layout { table: "marks" };
         let bytes: &[u8; WATERMARKS_LEN] = bytes.try_into().map_err(|_| layout())?;
@@ -85,12 +89,14 @@ impl WatermarksRow {
     }
 }
 
+/// Decodes a little-endian `u64` from a database row. `table` is named in the error.
 pub(crate) fn decode_u64(bytes: &[u8], table: &'static str) -> Result<u64, HistoryError> {
     let bytes: [u8; 8] = bytes.try_into().map_err(|_| HistoryError::Layout { table })?;
     Ok(u64::from_le_bytes(bytes))
 }
 
-/// Decodes three little-endian `u64`. An error names the table `binding`, where most such values are.
+/// Decodes three little-endian `u64` values. Errors are attributed to the `binding` table, which holds most
+/// values of this form.
 pub(crate) fn decode_three_u64(bytes: &[u8]) -> Result<[u64; 3], HistoryError> {
     let (&[a, b, c], []) = bytes.as_chunks() else { return Err(HistoryError::Layout { table: "binding" }) };
     Ok([a, b, c].map(u64::from_le_bytes))
@@ -122,13 +128,14 @@ pub(crate) fn read_rows<T>(
     Ok(rows)
 }
 
-/// Returns the key of a recorded attestation or block: share, target epoch or slot (big-endian), signing
-/// root.
+/// Returns the database key of a recorded attestation or block. It consists of the share's public key, the
+/// target epoch or slot (`number`, big-endian), and the signing root.
 fn record_key(share: &PublicKeyBytes, number: u64, root: &Root) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes(), root.as_slice()].concat()
 }
 
-/// Returns the lower bound of the keys of a share's records from the target epoch or slot `number` on.
+/// Returns the database key prefix of a share's attestations with target epoch `number`, or of its blocks at
+/// slot `number`. Used as a bound in range scans.
 fn key_prefix(share: &PublicKeyBytes, number: u64) -> Vec<u8> {
     [&share.0[..], &number.to_be_bytes()].concat()
 }
@@ -155,6 +162,7 @@ impl Tables<'_, '_> {
         db.transact(|transaction| work(&mut Tables(transaction)))
     }
 
+    /// Reads a key share's row of watermarks, if it has one.
     pub(crate) fn watermarks(
         &mut self,
         share: &PublicKeyBytes,
@@ -163,6 +171,7 @@ impl Tables<'_, '_> {
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
+    /// Writes a key share's row of watermarks, replacing any earlier one.
     pub(crate) fn set_watermarks(
         &mut self,
         share: &PublicKeyBytes,
@@ -245,7 +254,7 @@ impl Tables<'_, '_> {
         Ok(Some(verdict))
     }
 
-    /// Removes a share's records whose target epoch or slot is below `number`.
+    /// Removes a share's recorded attestations or blocks whose target epoch or slot is below `number`.
     fn prune_records(
         &mut self,
         table: HistoryTable,
@@ -289,7 +298,8 @@ impl Tables<'_, '_> {
         }
     }
 
-    /// Stores the chain's genesis time and slot length, and fails if different ones are stored already.
+    /// Stores the chain's genesis time, slot length and epoch length. Fails if different values are stored
+    /// already.
     pub(crate) fn bind_clock(&mut self, clock: ChainClock) -> Result<(), HistoryError> {
         match self
             .0
@@ -323,10 +333,11 @@ pub(crate) struct ChainClock {
 }
 
 impl ChainClock {
-    /// Fallback for a database without stored time parameters. It runs ahead of every real chain, so no valid
-    /// import is refused as being in the future.
+    /// Time parameters for a database that has none stored. Their epochs advance faster than on any real
+    /// chain, so no valid EIP-3076 import is refused for being in the future.
     const FASTEST: Self = Self { genesis_time: 0, slot_millis: 1_000, slots_per_epoch: 8 };
 
+    /// Takes the genesis time, slot length and epoch length from the chain's rules.
     pub(crate) fn of(chain: &ChainRules) -> Self {
         Self {
             genesis_time: chain.beacon.genesis.genesis_time,
@@ -341,14 +352,17 @@ impl ChainClock {
         self.epoch_of(Slot(since.checked_div(self.slot_millis).unwrap_or(0)))
     }
 
+    /// Returns the epoch that contains `slot`.
     pub(crate) fn epoch_of(&self, slot: Slot) -> Epoch {
         Epoch(slot.get().checked_div(self.slots_per_epoch).unwrap_or(0))
     }
 
+    /// Encodes the chain's time parameters for storage.
     fn encode(&self) -> Vec<u8> {
         [self.genesis_time, self.slot_millis, self.slots_per_epoch].map(u64::to_le_bytes).concat()
     }
 
+    /// Decodes the chain's stored time parameters.
     fn decode(bytes: &[u8]) -> Result<Self, HistoryError> {
         let [genesis_time, slot_millis, slots_per_epoch] = decode_three_u64(bytes)?;
         Ok(Self { genesis_time, slot_millis, slots_per_epoch })
@@ -391,7 +405,8 @@ pub(crate) fn attestations(
     })
 }
 
-/// Decodes a record's key into its target epoch or slot, and its signing root.
+/// Decodes the database key of a recorded attestation or block into its target epoch or slot, and its signing
+/// root.
 fn decode_record_key(key: &[u8], table: &'static str) -> Result<(u64, Root), HistoryError> {
     let layout = || HistoryError::Layout { table };
     let (_, rest) = key.split_first_chunk::<48>().ok_or_else(layout)?;

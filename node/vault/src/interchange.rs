@@ -2,9 +2,9 @@
 //! share.
 //!
 //! Entries are keyed by share public key, since the share is what signs. An entry for a validator's public
-//! key is applied to its share when that is armed for signing. Export writes one entry per share with its
-//! watermarks (the "minimal" format). Import only raises watermarks, so it is safe to import twice, in any
-//! order, or from an outdated file.
+//! key is applied to its share when the share is loaded for signing. Export writes one entry per share with
+//! its watermarks (the "minimal" format). Import only raises watermarks, so it is safe to import twice, in
+//! any order, or from an outdated file.
 
 use std::collections::BTreeMap;
 
@@ -120,8 +120,8 @@ impl From<store::StoreError> for ImportError {
 }
 
 /// Imports an EIP-3076 document by raising watermarks, in one transaction, and returns the number of keys in
-/// it. `now` is the current Unix time in seconds. Entries after the next epoch are refused; the next epoch
-/// itself is allowed, because a newly registered validator's watermarks are that far ahead.
+/// it. `now` is the current Unix time in seconds. Entries later than the next epoch are refused. The next
+/// epoch is allowed, because a newly registered validator's watermarks are set one epoch ahead.
 ///
 /// # Errors
 /// Any [`ImportError`]. The database is unchanged then.
@@ -130,8 +130,8 @@ pub fn import(db: &HistoryDb, document: &Interchange, now: u64) -> Result<usize,
     import_and_bind(db, document, now)
 }
 
-/// Like [`import`], but also works before the node's first start. It then binds the database to the
-/// document's chain, and a node on another chain refuses to open it.
+/// Imports an EIP-3076 document like [`import`], but also works before the node's first start. The database
+/// then adopts the document's genesis validators root, so a node on another chain refuses to open it.
 ///
 /// # Errors
 /// As [`import`].
@@ -223,7 +223,8 @@ impl Interchange {
     }
 }
 
-/// Returns the genesis validators root to which the database is bound, or `None` if it is not bound yet.
+/// Returns the genesis validators root of the chain that the database belongs to, or `None` if none is stored
+/// yet.
 ///
 /// # Errors
 /// The database failed.
@@ -238,7 +239,7 @@ pub struct ShareReport {
     pub share: PublicKeyBytes,
     /// The share's validator; absent if the share is known only from an import.
     pub validator: Option<PublicKeyBytes>,
-    /// Whether the share is stored as armed for signing.
+    /// Whether the database lists the share as loaded for signing, with its final minimum watermarks stored.
     pub armed: bool,
     /// The source watermark.
     pub source: Epoch,

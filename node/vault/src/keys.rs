@@ -29,8 +29,8 @@ impl ArmShare {
     }
 }
 
-/// A loaded key share. The contract lets several validators register the same share key, so it lists all of
-/// them.
+/// A key share that is loaded for signing, with the validators that use it. The SSV contract does not stop
+/// several validators from registering the same share key.
 struct LoadedShare {
     /// The secret key; `None` if a remote signer holds it.
     secret: Option<Arc<SecretKey>>,
@@ -47,7 +47,7 @@ pub(crate) struct KeyRing {
 }
 
 impl KeyRing {
-    /// Loads a share for a validator. A share that a database failure has stopped stays stopped.
+    /// Loads a key share for a validator. If a database failure has disabled the share, it stays disabled.
     pub(crate) fn load(&self, signer: Signer, secret: Option<SecretKey>) {
         let mut held = self.write();
         let entry = held.entry(signer.share).or_insert_with(|| LoadedShare {
@@ -58,15 +58,16 @@ impl KeyRing {
         entry.validators.insert(signer.validator);
     }
 
-    /// Unloads a share for one validator. Returns `true` if no validator uses the share any more. Its secret
-    /// key is then dropped, for a stopped share only at [`Self::resume`].
+    /// Unloads a key share for one validator. Returns `true` if no validator uses the share any more, and
+    /// then drops its secret key. If a database failure has disabled the share, the key is dropped later, by
+    /// [`Self::resume`].
     pub(crate) fn unload(&self, signer: Signer) -> bool {
         let mut held = self.write();
         let Some(entry) = held.get_mut(&signer.share) else { return true };
         entry.validators.remove(&signer.validator);
         let unused = entry.validators.is_empty();
-        // Keep a stopped share's entry even without a validator, so that loading it again does not clear the
-        // flag.
+        // If a database failure has disabled the share, keep its entry even though no validator uses it.
+        // Otherwise unloading and reloading the share would let it sign again.
         if unused && !entry.stopped {
             held.remove(&signer.share);
         }
@@ -103,7 +104,7 @@ impl KeyRing {
         Ok(entry.secret.clone())
     }
 
-    /// Stops shares after a database failure. They sign nothing until [`Self::resume`].
+    /// Disables signing for these shares after a database failure, until [`Self::resume`] is called.
     pub(crate) fn stop(&self, shares: impl IntoIterator<Item = PublicKeyBytes>) {
         let mut held = self.write();
         for share in shares {
@@ -113,7 +114,8 @@ impl KeyRing {
         }
     }
 
-    /// Lets the stopped shares sign again, and drops those that were unloaded while they were stopped.
+    /// Lets the shares that a database failure disabled sign again, and drops those that were unloaded
+    /// meanwhile.
     pub(crate) fn resume(&self) {
         self.write().retain(|_, entry| {
             entry.stopped = false;
@@ -121,7 +123,7 @@ impl KeyRing {
         });
     }
 
-    /// Returns the shares that a database failure has stopped.
+    /// Returns the shares that may not sign because a database write for them has failed.
     pub(crate) fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.read().iter().filter(|(_, held)| held.stopped).map(|(share, _)| *share).collect()
     }
@@ -132,11 +134,13 @@ impl KeyRing {
         held.saturating_sub(self.floors.count(Certainty::OpenTime))
     }
 
-    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
+    // Locks the shares for reading. Lock poisoning is ignored: no operation under this lock can leave the map
+    // inconsistent.
     fn read(&self) -> RwLockReadGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
         self.held.read().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Locks the map of loaded key shares for writing.
     fn write(&self) -> RwLockWriteGuard<'_, HashMap<PublicKeyBytes, LoadedShare>> {
         self.held.write().unwrap_or_else(PoisonError::into_inner)
     }

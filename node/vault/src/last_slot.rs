@@ -11,8 +11,8 @@ use crate::vault::{ConsensusStart, Vault};
 const LAST_SLOT: &[u8] = b"last_slot";
 
 impl Vault {
-    /// Returns the last slot in which this node may have sent a message, as stored by [`Vault::record_slot`]
-    /// in this or an earlier process.
+    /// Returns the last slot in which this node may have sent an SSV message. [`Vault::record_slot`] stores
+    /// it, so it survives a restart.
     ///
     /// # Errors
     /// The database failed.
@@ -20,9 +20,9 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Binding, LAST_SLOT)
     }
 
-    /// Records durably that this node sends messages in `slot`. A later recorded slot is kept, unless it is
-    /// more than `max_slots_ahead` after `slot`: a clock that was once far ahead must not block all later
-    /// records.
+    /// Records durably that this node sends SSV messages in `slot`. If a later slot is recorded already, it
+    /// is kept, unless it is more than `max_slots_ahead` later. Such a slot comes from a clock that once ran
+    /// far ahead, and is overwritten.
     ///
     /// # Errors
     /// The database failed.
@@ -30,7 +30,8 @@ impl Vault {
         self.record_slot_and_starts(slot, max_slots_ahead, &[], slot).map(drop)
     }
 
-    /// Does [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, which saves a
+    /// Records that this node sends messages in `slot`, and that it starts consensus for `committees`. This
+    /// combines [`Vault::record_slot`] and [`Vault::begin_consensus_within`] in one transaction, to save a
     /// disk sync.
     ///
     /// # Errors

@@ -1,10 +1,10 @@
 //! The messages that are not slashable, apart from sync committee messages.
 //!
-//! These objects need no permit. Their domain and signing root are computed here, for the vault's chain.
-//! Voluntary exits always use Capella's fork version (EIP-7044). Builder registrations and authorisations of
-//! builder requests use the genesis fork version and a zero root (builder-specs). All others use the fork at
-//! the epoch of the duty's slot (`ssv-spec types/beacon_types.go`); payload attestations and proposer
-//! preferences use their own slot instead.
+//! These objects need no slashing check. Their domain and signing root are computed here, for the vault's
+//! chain. Voluntary exits always use Capella's fork version (EIP-7044). Builder registrations and
+//! authorisations of builder requests use the genesis fork version and a zero root (builder-specs). All
+//! others use the fork at the epoch of the duty's slot (`ssv-spec types/beacon_types.go`); payload
+//! attestations and proposer preferences use their own slot instead.
 //!
 //! There is no variant for blocks, attestations or raw bytes:
 //!
@@ -88,6 +88,7 @@ impl Object {
         signing::signing_root(self.root(), chain.beacon.domain(self.domain(), epoch))
     }
 
+    /// Returns the SSZ hash tree root of the message.
     fn root(&self) -> Root {
         match self {
             Self::Randao(epoch) => epoch.tree_hash_root(),
@@ -106,6 +107,7 @@ impl Object {
         }
     }
 
+    /// Returns the beacon chain signature domain type of the message.
     const fn domain(&self) -> BeaconDomainType {
         match self {
             Self::Randao(_) => BeaconDomainType::Randao,
@@ -124,8 +126,9 @@ impl Object {
         }
     }
 
-    /// Returns the object's own slot, if that determines the fork instead of the duty's slot. Proposer
-    /// preferences, for example, are signed ahead of their proposal's slot.
+    /// Returns the slot inside the message, if that slot selects the fork for signing. Otherwise the duty's
+    /// slot does. For example, proposer preferences are signed ahead of time, with the fork of the proposal's
+    /// slot.
     const fn slot(&self) -> Option<Slot> {
         match self {
             Self::PayloadAttestation(data) => Some(data.slot),
@@ -150,7 +153,7 @@ impl Object {
 pub struct ObjectRequest {
     /// The validator and its share.
     pub signer: Signer,
-    /// The slot of the duty, whose epoch decides the fork.
+    /// The slot of the duty. Its epoch selects the fork version of the signature domain.
     pub slot: Slot,
     /// The object to sign.
     pub object: Object,

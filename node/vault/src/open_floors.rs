@@ -1,7 +1,8 @@
-//! Open floors: watermark floors for which the current slot or the justified epoch is still unknown
-//! ([`Certainty`]). They are enforced from memory, and stored once they are complete.
+//! Minimum watermarks (floors) that are still incomplete, or "open", because the current slot or the
+//! justified epoch is unknown ([`Certainty`]). They are enforced from memory, and stored once they are
+//! complete.
 //!
-//! **Bound**: one entry for each share that is armed for signing.
+//! **Bound**: one entry for each share that is loaded for signing.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,18 +15,20 @@ use crate::history::{Tables, Watermarks, WatermarksRow};
 use crate::rules::RuleViolation;
 use crate::vault::Vault;
 
-/// The incomplete watermark floors, by share public key. Entries are added and raised inside database
-/// transactions, which serialises them with changes to the stored watermarks.
+/// Each share's minimum watermarks (floor) while they still wait for the current slot or the justified epoch.
+/// Entries are added and raised only inside database transactions, so they cannot race with changes to the
+/// stored watermarks.
 #[derive(Default)]
 pub(crate) struct OpenFloors(Mutex<BTreeMap<PublicKeyBytes, Floor>>);
 
 impl OpenFloors {
+    /// Returns a share's minimum watermarks, if they are still incomplete.
     pub(crate) fn get(&self, share: &PublicKeyBytes) -> Option<Floor> {
         self.lock().get(share).copied()
     }
 
-    /// Sets a share's incomplete watermark floor. If it has one already, each value becomes the maximum of
-    /// both.
+    /// Sets a share's incomplete minimum watermarks (floor). If the share has an entry already, each value
+    /// becomes the maximum of the old and the new one.
     pub(crate) fn insert_or_raise(&self, share: PublicKeyBytes, floor: Floor) {
         let mut all = self.lock();
         let old = all.get(&share).copied().unwrap_or(floor);
@@ -33,11 +36,13 @@ impl OpenFloors {
         all.insert(share, Floor { source, target, slot: old.slot.max(floor.slot), ..floor });
     }
 
+    /// Forgets a share's incomplete minimum watermarks.
     pub(crate) fn remove(&self, share: &PublicKeyBytes) {
         self.lock().remove(share);
     }
 
-    /// Removes the in-memory floors that are now stored on disk, except those that have changed meanwhile.
+    /// Removes the in-memory minimum watermarks of shares whose final ones are now on disk. An entry that has
+    /// changed since the caller read it is kept.
     pub(crate) fn remove_stored(&self, stored: &[(PublicKeyBytes, Floor)]) {
         let mut all = self.lock();
         for (share, floor) in stored {
@@ -47,12 +52,13 @@ impl OpenFloors {
         }
     }
 
-    /// Returns `true` if the share must not sign because its watermark floor still lacks the current slot.
+    /// Returns `true` if the share must not sign yet, because its minimum watermarks cannot be set until the
+    /// node is sure of the current slot.
     pub(crate) fn awaits_clock(&self, share: &PublicKeyBytes) -> bool {
         self.get(share).is_some_and(|floor| floor.certainty == Certainty::OpenTime)
     }
 
-    /// Refuses an attestation whose source epoch is below the share's in-memory source floor.
+    /// Refuses an attestation whose source epoch is below the minimum that is held in memory for this share.
     pub(crate) fn check_source(&self, share: &PublicKeyBytes, source: Epoch) -> Result<(), Refused> {
         match self.get(share) {
             Some(floor) if source < floor.source => {
@@ -62,7 +68,7 @@ impl OpenFloors {
         }
     }
 
-    /// Returns `watermarks` with the source raised to the share's in-memory source floor, if it has one.
+    /// Returns `watermarks` with the source epoch raised to the share's in-memory minimum, if it has one.
     pub(crate) fn apply_to(&self, share: &PublicKeyBytes, watermarks: Watermarks) -> Watermarks {
         Watermarks {
             source: watermarks.source.max(self.get(share).map_or(Epoch(0), |floor| floor.source)),
@@ -70,28 +76,31 @@ impl OpenFloors {
         }
     }
 
-    /// Returns the number of incomplete watermark floors of this kind.
+    /// Returns the number of shares whose minimum watermarks are incomplete for the reason given by
+    /// `certainty`.
     pub(crate) fn count(&self, certainty: Certainty) -> usize {
         self.lock().values().filter(|floor| floor.certainty == certainty).count()
     }
 
-    // Poisoning is ignored: no operation under this lock can leave the map inconsistent.
+    // Locks the map. Lock poisoning is ignored: no operation under this lock can leave the map inconsistent.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<PublicKeyBytes, Floor>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Vault {
-    /// Returns the number of shares whose watermark floor is incomplete in the given way.
+    /// Returns the number of shares whose minimum watermarks (floor) are still incomplete. `certainty`
+    /// selects what they wait for: the justified epoch or the current slot.
     #[must_use]
     pub fn count_open_floors(&self, certainty: Certainty) -> usize {
         self.keys.floors.count(certainty)
     }
 
-    /// Completes and stores incomplete watermark floors, as far as the arguments allow. `present` is the
-    /// current epoch and the slot up to which no block may be signed; `justified` is the justified epoch of a
-    /// synced beacon node. A share whose stored source watermark has reached its source floor needs no
-    /// justified epoch.
+    /// Finalises and stores the minimum watermarks (floors) that were waiting for the current slot or the
+    /// justified epoch. `present` is the current epoch, and the slot up to which no block may be signed.
+    /// `justified` is the justified epoch of a synced beacon node. If an argument is `None`, the shares that
+    /// need it keep waiting. A share does not need `justified` if its stored source watermark already meets
+    /// its minimum.
     ///
     /// # Errors
     /// The database failed. The floors stay incomplete then.
@@ -130,8 +139,8 @@ impl Vault {
             }
             Ok(settled)
         })?;
-        // Memory is updated only after the commit: a waiting share must not sign before its watermark floor
-        // is on disk.
+        // Update memory only after the commit, because that lets the shares sign. They must not sign before
+        // their minimum watermarks are on disk.
         let mut all = floors.lock();
         for (share, open, floor) in settled {
             match (all.get(&share) == Some(&open), floor.certainty) {

@@ -1,5 +1,5 @@
-//! The permit to sign one attestation or block, granted after it was recorded in the slashing protection
-//! database.
+//! The slashing protection approval ("permit") to sign one attestation or block. It is granted only after the
+//! message is recorded in the slashing protection database.
 
 use types::{PublicKeyBytes, Root, SignatureBytes};
 
@@ -12,7 +12,7 @@ pub struct Signer {
     pub share: PublicKeyBytes,
 }
 
-/// A request for a permit to sign an attestation.
+/// A request for slashing protection approval (a [`Permit`]) to sign an attestation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct AttestationRequest {
     /// The attester.
@@ -21,7 +21,7 @@ pub struct AttestationRequest {
     pub data: types::beacon::AttestationData,
 }
 
-/// A request for a permit to sign a block.
+/// A request for slashing protection approval (a [`Permit`]) to sign a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BlockRequest {
     /// The proposer.
@@ -84,7 +84,8 @@ pub struct Permit {
 }
 
 impl Permit {
-    /// Creates a permit. Must be called only after the record is committed to disk.
+    /// Creates the approval to sign `root`. Call it only after the attestation or block is committed to the
+    /// slashing protection database.
     pub(crate) const fn granted(signer: Signer, root: Root) -> Self {
         Self { signer, root, remote: None }
     }
@@ -94,6 +95,7 @@ impl Permit {
         Self { remote: Some(signature), ..self }
     }
 
+    /// Returns the signature that the remote signer made for this message, if one is used.
     pub(crate) const fn remote_signature(&self) -> Option<SignatureBytes> {
         self.remote
     }

@@ -1,8 +1,8 @@
 //! Recovery of the slashing protection database after a failed write.
 //!
-//! A failed transaction granted no permit, so it does not matter whether it reached the disk. What matters is
-//! that the file still has every acknowledged transaction, and `store` verifies that before it accepts
-//! another.
+//! Nothing was signed on the basis of a failed transaction, so it does not matter whether it reached the
+//! disk. But the file must still hold every transaction that succeeded. The `store` crate verifies that
+//! before it accepts further writes.
 
 use store::HistoryDb;
 
@@ -10,7 +10,8 @@ use crate::error::HistoryError;
 use crate::keys::KeyRing;
 use crate::vault::Vault;
 
-/// Reopens and verifies a failed database, then lets the stopped shares sign again.
+/// Reopens and verifies a failed slashing protection database, then lets the shares that the failure disabled
+/// sign again.
 pub(crate) fn recover(history: &HistoryDb, keys: &KeyRing) -> Result<(), HistoryError> {
     let (has_failed, stopped) = (history.failure().is_some(), keys.stopped().len());
     if has_failed || stopped > 0 {
@@ -28,8 +29,8 @@ impl Vault {
         self.history.failure()
     }
 
-    /// After a failed write, reopens and verifies the slashing protection database, and lets the stopped
-    /// shares sign again. Does nothing if no write has failed.
+    /// After a failed write, reopens and verifies the slashing protection database, and lets the shares that
+    /// the failure disabled sign again. Does nothing if no write has failed.
     ///
     /// # Errors
     /// The database still fails. [`HistoryError::may_pass`] tells whether a retry can help.

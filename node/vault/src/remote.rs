@@ -55,10 +55,11 @@ impl Vault {
         self
     }
 
-    /// Arms shares for signing like [`Vault::arm_each`], but passes them encrypted to the remote signer.
+    /// Loads encrypted key shares into the remote signer, after storing their minimum watermarks locally as
+    /// [`Vault::arm_each`] does.
     ///
     /// # Errors
-    /// No remote signer is configured, or the database failed. No share is armed then.
+    /// No remote signer is configured, or the database failed. No share is loaded then.
     pub fn arm_encrypted(
         &self,
         shares: Vec<(EncryptedShare, Floor)>,
@@ -75,9 +76,9 @@ impl Vault {
         Ok(())
     }
 
-    /// Calls `record` to check and record attestations or blocks. With a remote signer, also fetches their
-    /// signatures and attaches them to the permits. `are_valid` is `true` if all requests passed the checks
-    /// that need no database.
+    /// Runs the local slashing check by calling `record`, which returns an approval (permit) or a refusal for
+    /// each request. With a remote signer, also fetches the signatures and attaches them to the permits.
+    /// `are_valid` is `true` if all requests passed the checks that need no database.
     pub(crate) fn permit_and_sign_remotely(
         &self,
         requests: impl Iterator<Item = Request>,
@@ -87,8 +88,9 @@ impl Vault {
         let Some(remote) = self.remote.as_deref() else { return record() };
         let requests: Vec<_> = requests.collect();
         let is_new = |request: &Request| matches!(self.watermarks_row(&request.signer.share), Ok(Some(row)) if request.message.is_above_watermarks(&row.watermarks));
-        // To save time, the node and the remote signer write their databases in parallel. A member of a
-        // standby group records first: if it has lost the lease, its request must not reach the signer.
+        // If possible, save time by letting the node and the remote signer write their slashing protection
+        // databases in parallel. A node in a standby group must write first: that shows that it is still the
+        // active node, and only then may its request reach the signer.
         let (permits, signatures) =
             if are_valid && self.fence.is_none() && remote.keeps_history() && requests.iter().all(is_new) {
                 let answers = self.timed(Awaited::Remote, || remote.sign(&requests));
@@ -123,8 +125,8 @@ impl Vault {
             }
             Ok(request.clone())
         };
-        // Builder registrations come in batches of thousands, so their duration says nothing about the
-        // signer's latency.
+        // Do not time builder registrations. They come in batches of thousands, which would distort the
+        // measured latency of the remote signer.
         let is_bulk = |one: &Request| matches!(one.message, Message::Object(_, Object::Registration(_)));
         let timing = (!requests.iter().any(is_bulk)).then(|| self.start_timing(Awaited::Remote));
         let signatures = request_signatures(remote, requests.iter().map(allowed));

@@ -80,14 +80,15 @@ impl Message {
     }
 }
 
-/// Computes the signing roots of a batch. Consecutive messages are mostly equal, so the last root is cached.
+/// Computes the signing roots of a batch of messages. It caches the last root, because consecutive validators
+/// usually sign the same message.
 pub struct SigningRoots<'a> {
     chain: &'a ChainRules,
     last: Option<(Message, Root)>,
 }
 
 impl<'a> SigningRoots<'a> {
-    /// Starts with an empty cache.
+    /// Creates a signing root calculator for `chain`, with an empty cache.
     #[must_use]
     pub const fn new(chain: &'a ChainRules) -> Self {
         Self { chain, last: None }

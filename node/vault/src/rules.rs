@@ -1,13 +1,14 @@
 //! The rules of EIP-3076, "minimal" strategy, as predicates over plain data.
 //!
-//! The value checks of consensus and the signing path use the same functions. A value check only evaluates
-//! them, while signing also records the message.
+//! Both QBFT value checks and signing use these functions. A value check only evaluates the rules, while
+//! signing also records the message.
 
 use types::{Epoch, Slot};
 
 use crate::history::Watermarks;
 
-/// Why an attestation or block may be signed.
+/// The result of a passed slashing check: the attestation or block is either new, or identical to one signed
+/// before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Safe {
     /// The message is new, and the share's watermarks allow it.

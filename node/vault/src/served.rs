@@ -27,7 +27,7 @@ pub const MAX_SERVED_SHARES: usize = 1 << 16;
 pub struct ServedVault {
     history: Arc<HistoryDb>,
     keys: Arc<KeyRing>,
-    /// Locked during a load, so that concurrent nodes cannot exceed the limit of shares.
+    /// Locked while shares are being loaded, so that concurrent nodes cannot together exceed the share limit.
     loads: Arc<Mutex<Loads>>,
     fast: Option<FastArithmetic>,
 }
@@ -36,8 +36,8 @@ pub struct ServedVault {
 struct Loads {
     /// Number of further shares that the database accepts.
     capacity: usize,
-    /// The shares loaded since the signer started, including unloaded ones. Each has a row in the database,
-    /// which bounds this set.
+    /// Every share that was loaded since the signer started, even if it was unloaded later. The set is
+    /// bounded, because each of these shares has a row in the database and the rows are limited.
     shares: HashSet<PublicKeyBytes>,
 }
 
@@ -62,13 +62,14 @@ impl ServedVault {
         Ok(Self { history: Arc::new(history), keys: Arc::default(), loads, fast: None })
     }
 
-    /// As [`Vault::with_fast_arithmetic`].
+    /// Selects the BLS implementation for signing, as [`Vault::with_fast_arithmetic`] does.
     #[must_use]
     pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
         Self { fast, ..self }
     }
 
-    /// Starts a session for a node. The first session binds the database to its chain and genesis time.
+    /// Starts a session for a node. The first session stores its chain and genesis time in the database, and
+    /// later sessions must match them.
     ///
     /// # Errors
     /// The database is bound to another chain, genesis time or slot length, or it failed.
@@ -93,13 +94,13 @@ impl ServedVault {
         })
     }
 
-    /// Number of shares that can sign.
+    /// Returns the number of loaded key shares that can sign.
     #[must_use]
     pub fn ready(&self) -> usize {
         self.keys.ready_count()
     }
 
-    /// Returns the number of shares that were stopped by a failed database write.
+    /// Returns the number of shares that may not sign because a database write for them has failed.
     #[must_use]
     pub fn stopped(&self) -> usize {
         self.keys.stopped().len()
@@ -111,7 +112,7 @@ impl ServedVault {
         self.history.failure()
     }
 
-    /// As [`Vault::recover`].
+    /// Reopens the signer's slashing protection database after a failed write, as [`Vault::recover`] does.
     ///
     /// # Errors
     /// As [`Vault::recover`].
@@ -136,10 +137,10 @@ impl Session {
     /// Loads shares, each with the watermarks that the node reports for it, and returns those that can now
     /// sign. New shares beyond the signer's limit are skipped.
     ///
-    /// A share that is new to the signer, or restored from a backup, is raised to the current epoch and slot
-    /// whatever the node reports. The node's watermarks are used only at a share's first load since the
-    /// signer started: a standby node that joins later has higher ones, which would block the active node's
-    /// duties.
+    /// If a share is new to the signer or restored from a backup, its watermarks are raised to at least the
+    /// current epoch and slot. The node's watermarks are used only the first time a share is loaded after the
+    /// signer starts. A standby node that connects later reports higher ones, which would block the active
+    /// node's duties.
     ///
     /// # Errors
     /// As [`Vault::arm`].
@@ -155,8 +156,8 @@ impl Session {
                 let Some(left) = capacity.checked_sub(1) else { continue };
                 capacity = left;
             }
-            // An honest node reports no higher watermarks, and one far in the future would block the share
-            // permanently.
+            // Cap the reported watermarks at the next epoch. An honest node never reports higher ones, and a
+            // watermark far in the future would block the share permanently.
             let mut floor = Floor::known(
                 claimed.source.min(epoch),
                 claimed.target.min(epoch.next()),
@@ -170,8 +171,8 @@ impl Session {
         let loaded: Vec<Signer> = taken.iter().map(|(share, _)| share.signer()).collect();
         self.vault.arm_each(taken, Arming::Anew)?;
         loads.capacity = capacity;
-        // The validator named in the latest load replaces earlier ones. The signer cannot verify it, and
-        // watermarks are kept per share, so slashing protection does not depend on it.
+        // Each share now belongs only to the validator that this request names. The signer cannot verify that
+        // validator. This is safe, because watermarks are kept per share and not per validator.
         for signer in &loaded {
             self.vault.keys.unload_other_validators(*signer);
             loads.shares.insert(signer.share);

@@ -9,7 +9,7 @@ use types::{Root, SignatureBytes};
 use crate::error::Refused;
 use crate::permit::Signer;
 
-/// A partial signature.
+/// A key share's partial BLS signature, with the signer and the signing root.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Signed {
     /// The validator and its share.
@@ -20,7 +20,8 @@ pub struct Signed {
     pub signature: SignatureBytes,
 }
 
-/// A signing root with the secret key that is to sign it, or the reason why signing is refused.
+/// One signature to make: the signing root, and either the share's secret key or the reason why it may not
+/// sign.
 pub(crate) struct Job {
     pub signer: Signer,
     pub root: Root,

@@ -17,7 +17,8 @@ pub enum Awaited {
     Remote,
 }
 
-/// Measures how long the vault waits for the disk, etcd and the remote signer.
+/// Measures how long signing waits for the slashing protection database, a standby group's etcd, or the
+/// remote signer.
 pub trait Stopwatch: Send + Sync {
     /// Starts a measurement, which ends when the returned guard is dropped.
     fn start(&self, awaited: Awaited) -> Box<dyn Send>;

@@ -1,4 +1,5 @@
-//! Grants permits, signs, and records the start of consensus. [`crate::arming`] loads the shares.
+//! Runs the slashing checks, signs, and records the start of consensus. [`crate::arming`] loads the key
+//! shares.
 //!
 //! Calls block on disk writes or BLS signing, so callers must run them outside the async executor.
 
@@ -26,8 +27,8 @@ use crate::rules::{RuleViolation, Safe};
 use crate::sign::{self, Job, Signed};
 use crate::stopwatch::{Awaited, Stopwatch};
 
-/// From this many shares on, one scan of all watermarks is faster than one read per share. The attesters of a
-/// single slot are usually fewer.
+/// Number of shares at which it becomes faster to scan the whole watermarks table than to read each share's
+/// row. A single slot usually has fewer attesters than this.
 pub(crate) const FULL_SCAN_MIN_SHARES: usize = 256;
 
 /// Whether this node may take part in a consensus instance.
@@ -42,8 +43,8 @@ pub enum ConsensusStart {
     },
 }
 
-/// Identifies a slashing protection database and its last commit. The registry stores it to detect that the
-/// database was replaced or rolled back.
+/// Identifies a slashing protection database and its last commit. A copy is kept in the registry database
+/// (the SSV contract state), to detect that the slashing protection database was replaced or rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryVersion {
     /// Identifier of the database file.
@@ -66,8 +67,8 @@ pub struct Vault {
 }
 
 impl Vault {
-    /// Opens the vault on a slashing protection database, and binds a new database to the chain. No share is
-    /// armed for signing yet.
+    /// Opens the vault on a slashing protection database. A new database stores the chain's genesis
+    /// validators root. No key share is loaded yet.
     ///
     /// # Errors
     /// [`HistoryError::OtherChain`] if the database belongs to another beacon chain,
@@ -76,8 +77,9 @@ impl Vault {
         Self::open_fenced(history, chain, None)
     }
 
-    /// Like [`Vault::open`], optionally for a member of a standby group. With a `fence`, no permit is granted
-    /// and no consensus starts until the group's shared database has recorded it.
+    /// Opens the vault like [`Vault::open`], optionally for a node in a standby group. `fence` writes to the
+    /// group's shared database. Each attestation, block and start of consensus must then be recorded there
+    /// before it is allowed.
     ///
     /// # Errors
     /// As [`Vault::open`].
@@ -106,16 +108,16 @@ impl Vault {
         })
     }
 
-    /// With `Some`, signatures over the same root are made together by our faster, unaudited BLS arithmetic.
-    /// With `None`, `blst` makes every signature.
+    /// Selects the BLS implementation. With `Some`, our faster, unaudited arithmetic makes all signatures
+    /// over the same root together. With `None`, `blst` makes every signature.
     #[must_use]
     pub fn with_fast_arithmetic(self, fast: Option<FastArithmetic>) -> Self {
         Self { fast, ..self }
     }
 
-    /// Checks attestations against the slashing rules, and returns a permit or a refusal for each, in order.
-    /// The permitted ones are recorded in one transaction, which is on disk when this returns. `now` is the
-    /// current slot; later slots are refused.
+    /// Checks attestations against the slashing rules, and returns an approval to sign (permit) or a refusal
+    /// for each, in order. The approved ones are recorded in one transaction, which is on disk when this
+    /// returns. `now` is the current slot; later slots are refused.
     pub fn permit_attestations(
         &self,
         now: Slot,
@@ -149,7 +151,8 @@ impl Vault {
         self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
-    /// Checks and records blocks as [`Vault::permit_attestations`] does attestations.
+    /// Checks blocks against the slashing rules, records the safe ones, and returns an approval to sign
+    /// (permit) or a refusal for each. Works like [`Vault::permit_attestations`].
     pub fn permit_blocks(&self, now: Slot, requests: &[BlockRequest]) -> Vec<Result<Permit, Refused>> {
         let checked = requests.iter().map(|request| {
             self.keys.check_can_sign(&request.signer)?;
@@ -173,8 +176,9 @@ impl Vault {
         self.permit_and_sign_remotely(typed, checked.iter().all(Result::is_ok), record)
     }
 
-    /// Consumes the permits and returns their signatures, in order. A share that was unloaded or stopped
-    /// since its permit was granted does not sign.
+    /// Signs the attestations and blocks that slashing protection has approved, consuming their permits. The
+    /// results are in the same order. A share does not sign if it has since been unloaded, or disabled by a
+    /// database failure.
     pub fn sign_many(&self, permits: Vec<Permit>) -> Vec<Result<Signed, Refused>> {
         if self.remote.is_some() {
             let signed = |permit: Permit| {
@@ -189,7 +193,8 @@ impl Vault {
     }
 
     /// Signs the sync committee messages for one slot and head block, in the order of `signers`. They are not
-    /// slashable, so they need no permit. A share that a database failure has stopped is still refused.
+    /// slashable, so they need no slashing check. A share that a database failure has disabled is still
+    /// refused.
     pub fn sign_sync_messages(
         &self,
         slot: Slot,
@@ -206,8 +211,8 @@ impl Vault {
         sign::sign(&jobs, self.fast)
     }
 
-    /// Signs objects that are not slashable, in the order of the requests. A share that a database failure
-    /// has stopped is refused, and so is a voluntary exit that its owner did not request
+    /// Signs messages that are not slashable, in the order of the requests. Refuses a share that a database
+    /// failure has disabled, and a voluntary exit that the validator's owner did not request
     /// ([`Vault::put_exit`]).
     pub fn sign_objects(&self, requests: &[ObjectRequest]) -> Vec<Result<Signed, Refused>> {
         if let Some(remote) = self.remote.as_deref() {
@@ -244,8 +249,9 @@ impl Vault {
         self.begin_consensus_within(committees, slot, Slot(u64::MAX))
     }
 
-    /// Like [`Vault::begin_consensus`], but ignores recorded slots after `max_slot`. Otherwise a clock that
-    /// was once far ahead would keep this node out of consensus until that slot.
+    /// Records the start of consensus like [`Vault::begin_consensus`], but ignores recorded slots after
+    /// `max_slot`. Otherwise a slot recorded while the clock ran far ahead would keep this node out of
+    /// consensus until that slot.
     ///
     /// # Errors
     /// As [`Vault::begin_consensus`].
@@ -295,7 +301,7 @@ impl Vault {
         self.last_consensus_within(Slot(u64::MAX))
     }
 
-    /// Like [`Vault::last_consensus`], but ignores recorded slots after `max_slot`.
+    /// Returns the latest slot, up to `max_slot`, for which the start of a consensus instance is recorded.
     ///
     /// # Errors
     /// The database failed.
@@ -316,8 +322,8 @@ impl Vault {
         stored_slot(&self.history, HistoryTable::Started, &consensus_key(&committee, role))
     }
 
-    /// Returns each share's watermarks for the value checks of consensus, or `None` for an unknown share. A
-    /// source floor that is held only in memory is included.
+    /// Returns each share's slashing protection watermarks, or `None` for an unknown share. QBFT value checks
+    /// use them. They include a minimum source epoch that is so far enforced only from memory.
     ///
     /// # Errors
     /// The database failed.
@@ -342,8 +348,8 @@ impl Vault {
         stored.map(|bytes| WatermarksRow::decode(&bytes)).transpose()
     }
 
-    /// Returns the shares that were stopped by a failed database write. They sign nothing until
-    /// [`Vault::recover`] succeeds.
+    /// Returns the shares that may not sign because a database write for them has failed. They sign again
+    /// once [`Vault::recover`] succeeds.
     #[must_use]
     pub fn stopped(&self) -> Vec<PublicKeyBytes> {
         self.keys.stopped()
@@ -367,8 +373,8 @@ impl Vault {
         &self.history
     }
 
-    /// Runs the slashing checks and records the requests in one transaction. Permits are created only after
-    /// the commit.
+    /// Runs the slashing checks and records the safe requests in one transaction. Their approvals to sign
+    /// (permits) are created only after it is committed.
     fn grant_permits<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
@@ -377,7 +383,8 @@ impl Vault {
             &Checked<W>,
         ) -> Result<(Option<Result<Safe, RuleViolation>>, Root), HistoryError>,
     ) -> Vec<Result<Permit, Refused>> {
-        // Even an empty transaction would block until the current write has finished.
+        // Skip the transaction if there are no requests: even an empty one would wait for any write in
+        // progress.
         if checked.is_empty() {
             return Vec::new();
         }
@@ -406,19 +413,20 @@ impl Vault {
             Ok(answers)
         });
         match recorded {
-            // The transaction is on disk, so permits may now be created.
+            // The records are on disk, so signing may now be approved.
             Ok(answers) => {
                 let grant = |(signer, root)| Permit::granted(signer, root);
                 answers.into_iter().map(|answer| answer.map(grant)).collect()
             }
-            // The local database is intact, so the shares are not stopped: they sign again when this node
-            // regains the standby group's lease.
+            // The standby group did not confirm the write, but the local database is intact. So the shares
+            // are not disabled, and sign again once this node is the group's active node again.
             Err(HistoryError::Fenced) => refuse_all(checked, Refused::Fenced),
             Err(error) => self.stop_and_refuse(checked, &error),
         }
     }
 
-    /// Handles a database failure: stops the shares of the valid requests, and refuses every request.
+    /// Handles a database failure: disables the shares whose requests were being recorded, and refuses every
+    /// request.
     fn stop_and_refuse<W>(
         &self,
         checked: &[Result<Checked<W>, Refused>],
@@ -430,7 +438,7 @@ impl Vault {
         refuse_all(checked, Refused::Stopped)
     }
 
-    /// Looks up the secret key with which `signer` is to sign `root`.
+    /// Creates the job of signing `root`, with the signer's secret key or the reason why it may not sign.
     fn job(&self, signer: Signer, root: Root) -> Job {
         Job { signer, root, secret: self.keys.secret(&signer) }
     }
