@@ -35,7 +35,7 @@ use crate::intake::duplicate_search::DuplicateSearcher;
 use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::inclusion_tracker::InclusionTracker;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::ledger::{Ledger, settle};
+use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::{TimeEvidence, max_plausible_slot};
@@ -142,7 +142,7 @@ impl Conductor {
     /// [`StartError`].
     pub fn start(parts: Parts) -> Result<Self, StartError> {
         let unfinished =
-            parts.log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
+            parts.log.close_open(|record| set_outcome(record, Err(duty::FailureReason::NodeStopped)))?;
         if unfinished > 0 {
             tracing::warn!(
                 duties = unfinished,

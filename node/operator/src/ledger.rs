@@ -204,7 +204,11 @@ impl Ledger {
     }
 
     /// Fails all running duties of a committee, and returns their slots.
-    pub(crate) fn end_all(&self, committee: CommitteeId, reason: FailureReason) -> BTreeSet<Slot> {
+    pub(crate) fn fail_running_duties(
+        &self,
+        committee: CommitteeId,
+        reason: FailureReason,
+    ) -> BTreeSet<Slot> {
         let mut inner = self.inner.lock();
         let running = |entry: &&LedgerEntry| {
             entry.record.committee_id == committee && entry.record.outcome == Outcome::Running
@@ -260,7 +264,7 @@ impl Ledger {
 
     /// Returns the (slot, committee) pairs, up to slot `up_to`, whose duty records have changed since they
     /// were last written to the journal.
-    pub(crate) fn unwritten(&self, up_to: Slot) -> Vec<(Slot, CommitteeId)> {
+    pub(crate) fn unwritten_slots(&self, up_to: Slot) -> Vec<(Slot, CommitteeId)> {
         let inner = self.inner.lock();
         inner.unwritten.iter().take_while(|(slot, _)| *slot <= up_to).copied().collect()
     }
@@ -376,7 +380,7 @@ impl LedgerState {
         if entry.record.outcome != Outcome::Running {
             return;
         }
-        settle(&mut entry.record, end);
+        set_outcome(&mut entry.record, end);
         let record = entry.record.clone();
         let balance = &mut self.balance;
         balance.running = balance.running.saturating_sub(1);
@@ -398,13 +402,13 @@ impl LedgerState {
         }
         self.figures.end_in(&record, write_off.is_some());
         if !matches!(end, End::NotSelected) {
-            self.record_timings(record);
+            self.add_to_latency_metrics(record);
         }
     }
 
     /// Adds a duty runner's message arrival times to the latency metrics. A runner can serve many validators,
     /// so this is done only for the first of their duties that ends.
-    fn record_timings(&mut self, mut record: DutyRecord) {
+    fn add_to_latency_metrics(&mut self, mut record: DutyRecord) {
         let found = message_times::runner_keys(&record).find(|key| self.message_times.contains_key(key));
         let Some(key) = found else { return };
         if let Some(noted) = self.message_times.get_mut(&key)
@@ -429,9 +433,9 @@ impl LedgerState {
         let first_kept = newest.saturating_sub(Ledger::SLOTS);
         if first_kept > self.first_kept {
             self.first_kept = first_kept;
-            let ended = self.slots.range(..first_kept).filter(|(_, entries)| !is_running(entries));
+            let ended = self.slots.range(..first_kept).filter(|(_, entries)| !has_running_duty(entries));
             for slot in ended.map(|(slot, _)| *slot).collect::<Vec<_>>() {
-                self.drop_slot(slot);
+                self.evict_slot(slot);
             }
             // Also drop the message times of old slots in which we had no duty.
             let stays = |slot: &Slot| *slot >= first_kept || self.slots.contains_key(slot);
@@ -441,19 +445,19 @@ impl LedgerState {
         while self.records > Ledger::CAPACITY
             && let Some(slot) = self.next_slot_to_evict()
         {
-            self.drop_slot(slot);
+            self.evict_slot(slot);
         }
     }
 
     /// Returns the oldest slot without running duties, or else the oldest slot.
     fn next_slot_to_evict(&self) -> Option<Slot> {
-        let ended = self.slots.iter().find(|(_, entries)| !is_running(entries));
+        let ended = self.slots.iter().find(|(_, entries)| !has_running_duty(entries));
         ended.or_else(|| self.slots.first_key_value()).map(|(slot, _)| *slot)
     }
 
     /// Removes a slot's duty records from memory. Duties that are still running are subtracted from the
     /// totals, because their outcome can no longer be recorded.
-    fn drop_slot(&mut self, slot: Slot) {
+    fn evict_slot(&mut self, slot: Slot) {
         self.complete_from = self.complete_from.map(|first| first.max(slot.next()));
         let entries = self.slots.remove(&slot).unwrap_or_default();
         self.records = self.records.saturating_sub(entries.len());
@@ -469,12 +473,12 @@ impl LedgerState {
 }
 
 /// Returns `true` if any of these duties has no outcome yet.
-fn is_running(entries: &[LedgerEntry]) -> bool {
+fn has_running_duty(entries: &[LedgerEntry]) -> bool {
     entries.iter().any(|entry| entry.record.outcome == Outcome::Running)
 }
 
 /// Writes the outcome, and the failure reason if any, into a duty record.
-pub(crate) fn settle(record: &mut DutyRecord, end: impl Into<End>) {
+pub(crate) fn set_outcome(record: &mut DutyRecord, end: impl Into<End>) {
     let (outcome, reason) = match end.into() {
         End::Submitted => (Outcome::Submitted, None),
         End::NotSelected => (Outcome::NotSelected, None),

@@ -28,7 +28,7 @@ use crate::drops::DropCounters;
 use crate::intake::handle_gossip;
 use crate::intake::verdicts::VerdictCounters;
 use crate::ledger::journal_writer::JournalWriter;
-use crate::ledger::{Ledger, settle};
+use crate::ledger::{Ledger, set_outcome};
 use crate::overview::Overview;
 use crate::pool::CryptoPool;
 use crate::safety::clock_check::TimeEvidence;
@@ -76,7 +76,7 @@ impl Observer {
     pub fn start(parts: ObserverParts) -> Result<Self, StartError> {
         let ObserverParts { rules, pool, beacon, network, events, directories, registry, log, dry_run } =
             parts;
-        log.close_open(|record| settle(record, Err(duty::FailureReason::NodeStopped)))?;
+        log.close_open(|record| set_outcome(record, Err(duty::FailureReason::NodeStopped)))?;
         let seen = Mutex::new(SeenState::new(rules.network.slots_per_epoch()));
         let clock = Arc::new(SlotClock::new(rules));
         let directory = Arc::new(ArcSwap::new(directories.borrow().clone()));

@@ -38,7 +38,11 @@ impl AlertExemptions {
 impl Ledger {
     /// Sets the inactive committees, whose failed duties raise no alert. Each comes with whether the node
     /// operator has acknowledged that it is inactive.
-    pub(crate) fn write_off(&self, committees: impl Iterator<Item = (CommitteeId, bool)>, now: Slot) {
+    pub(crate) fn exempt_from_alerts(
+        &self,
+        committees: impl Iterator<Item = (CommitteeId, bool)>,
+        now: Slot,
+    ) {
         let AlertExemptions(all) = &mut self.inner.lock().written_off;
         all.retain(|_, one| one.until.get_or_insert(now).saturating_add(Self::SLOTS) >= now);
         all.extend(

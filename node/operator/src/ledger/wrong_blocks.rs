@@ -33,7 +33,7 @@ impl Ledger {
     }
 
     /// Returns the number of faulty blocks since the node started, by leader and flaw.
-    pub(crate) fn wrong_blocks(&self) -> Vec<((OperatorId, Flaw), u64)> {
+    pub(crate) fn block_fault_counts(&self) -> Vec<((OperatorId, Flaw), u64)> {
         self.inner.lock().wrong_blocks.iter().map(|(key, count)| (*key, *count)).collect()
     }
 }
