@@ -71,7 +71,7 @@ pub(crate) enum SearchOutcome {
 }
 
 /// A running search for a duplicate instance.
-pub(crate) struct Search<'a> {
+pub(crate) struct DuplicateSearch<'a> {
     searcher: &'a DuplicateSearcher,
     network: NetworkHandle,
     /// Network events received under the temporary peer id. `None` if the search runs under our own peer id,
@@ -84,7 +84,7 @@ pub(crate) struct Search<'a> {
 impl DuplicateSearcher {
     /// Starts a search for a duplicate instance, under a temporary peer id if one is configured and can be
     /// started.
-    pub(crate) async fn search(&self) -> Search<'_> {
+    pub(crate) async fn start_search(&self) -> DuplicateSearch<'_> {
         let context = &self.context;
         if let Some(config) = &self.stranger {
             let rules = Arc::clone(&context.clock.rules().network);
@@ -94,7 +94,7 @@ impl DuplicateSearcher {
             match Box::pin(Network::start(config, rules)).await {
                 Ok((network, events)) => {
                     context.identity.duplicate_detector().set_stage(SearchStage::Hidden { peers: 0 });
-                    let search = Search { searcher: self, network, events: Some(events), slots: 0 };
+                    let search = DuplicateSearch { searcher: self, network, events: Some(events), slots: 0 };
                     search.join_topics().await;
                     return search;
                 }
@@ -104,14 +104,14 @@ impl DuplicateSearcher {
             }
         }
         context.identity.duplicate_detector().set_stage(SearchStage::Silent);
-        Search { searcher: self, network: context.network.clone(), events: None, slots: 0 }
+        DuplicateSearch { searcher: self, network: context.network.clone(), events: None, slots: 0 }
     }
 
     /// Checks incoming messages for ones that were signed as this operator. Never returns.
-    async fn listen(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
+    async fn listen_for_duplicate(&self, network: &NetworkHandle, events: &mut mpsc::Receiver<NetworkEvent>) {
         while let Some(event) = events.recv().await {
             if let NetworkEvent::Message(message) = event {
-                let verdict = self.validate(&message);
+                let verdict = self.validate_and_detect(&message);
                 network.verdict(message.receipt, verdict);
             }
         }
@@ -123,7 +123,7 @@ impl DuplicateSearcher {
     ///
     /// Only probes are accepted and forwarded. They must be, because if all nodes of a network start at once,
     /// all have temporary peer ids and nobody else would forward them.
-    fn validate(&self, message: &InboundMessage) -> Verdict {
+    fn validate_and_detect(&self, message: &InboundMessage) -> Verdict {
         let (clock, own) = (&self.context.clock, self.context.identity.id);
         let sizes = clock.rules().forks_at(clock.slot()).sizes();
         let Ok(signed) = SignedSsvMessage::from_wire(&message.data, sizes) else { return Verdict::Ignore };
@@ -142,7 +142,7 @@ impl DuplicateSearcher {
 
     /// Returns our committees, those with the most validators first. These have the most room for a probe,
     /// because gossip validation lets an operator send messages in only two slots per validator and epoch.
-    fn committees(&self) -> Vec<CommitteeId> {
+    fn committees_by_size(&self) -> Vec<CommitteeId> {
         let directory = self.context.directory.load();
         let mut own: Vec<_> =
             directory.own_committees().map(|own| (Reverse(own.validators), own.id)).collect();
@@ -156,7 +156,7 @@ impl DuplicateSearcher {
     /// The probe itself is not stored as a consensus start. If our clock is ahead now, such a record would
     /// block the committee's duties until the slot really arrives, even after the clock is corrected.
     async fn committee_to_probe(&self, slot: Slot) -> Option<CommitteeId> {
-        let committees = self.committees();
+        let committees = self.committees_by_size();
         let last = self.context.signer.last_committee_duty_slots(committees.clone()).await;
         committees
             .into_iter()
@@ -166,7 +166,7 @@ impl DuplicateSearcher {
     }
 }
 
-impl Search<'_> {
+impl DuplicateSearch<'_> {
     /// Searches for a duplicate instance during the next slot. Never returns if one is found, because the
     /// node then stops.
     pub(crate) async fn search_next_slot(&mut self) -> (Slot, SearchOutcome) {
@@ -206,11 +206,11 @@ impl Search<'_> {
         if !self.listen_until_twelfth(slot, PEERS_DEADLINE_TWELFTHS, 0).await {
             return SearchOutcome::Inconclusive;
         }
-        if !self.has_peer().await {
+        if !self.has_forwarding_peer().await {
             self.share_known_peers().await;
             return SearchOutcome::Inconclusive;
         }
-        let has_committee = !searcher.committees().is_empty();
+        let has_committee = !searcher.committees_by_size().is_empty();
         if has_committee && !self.send_probes(slot).await {
             return SearchOutcome::Inconclusive;
         }
@@ -255,7 +255,7 @@ impl Search<'_> {
     /// Returns `true` if some peer will forward our committees' messages to us. This needs a gossip mesh peer
     /// at first. After `MAX_MESH_WAIT_SLOTS` any subscribed peer is enough, since messages also spread
     /// outside the mesh.
-    async fn has_peer(&self) -> bool {
+    async fn has_forwarding_peer(&self) -> bool {
         let peers = self.network.peers().await.unwrap_or_default();
         // Under the temporary peer id, discovery also connects us to this node's own peer id. Do not count
         // that connection.
@@ -321,7 +321,7 @@ impl Search<'_> {
         let Self { searcher, network, events, .. } = self;
         let listening = async {
             match events {
-                Some(events) => searcher.listen(network, events).await,
+                Some(events) => searcher.listen_for_duplicate(network, events).await,
                 None => std::future::pending().await,
             }
         };
