@@ -129,7 +129,7 @@ impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
     }
 
     /// Removes the newest message of the duty that has the most bytes queued.
-    fn evict(&mut self) -> Option<(T, usize)> {
+    fn evict_newest(&mut self) -> Option<(T, usize)> {
         let duty = self.duties.heaviest(|lane| lane.weight)?;
         let lane = self.duties.lanes.get_mut(&duty)?;
         let (item, weight) = lane.items.pop_back()?;
@@ -168,12 +168,12 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
         self.weight = self.weight.saturating_add(weight);
         let mut gone = Vec::new();
         while self.peers.lanes.get(peer).is_some_and(|lane| lane.weight > self.bounds.per_peer) {
-            let Some(item) = self.evict(peer) else { break };
+            let Some(item) = self.evict_newest(peer) else { break };
             gone.push((item, ReachedBound::Peer));
         }
         while self.weight > self.bounds.total {
             let Some(heaviest) = self.peers.heaviest(|lane| lane.weight) else { break };
-            let Some(item) = self.evict(&heaviest) else { break };
+            let Some(item) = self.evict_newest(&heaviest) else { break };
             gone.push((item, ReachedBound::All));
         }
         gone
@@ -199,9 +199,9 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     }
 
     /// Removes the newest message of the duty for which `peer` has the most bytes queued.
-    fn evict(&mut self, peer: &P) -> Option<T> {
+    fn evict_newest(&mut self, peer: &P) -> Option<T> {
         let lane = self.peers.lanes.get_mut(peer)?;
-        let (item, weight) = lane.evict()?;
+        let (item, weight) = lane.evict_newest()?;
         if lane.weight == 0 {
             self.peers.remove(peer);
         }

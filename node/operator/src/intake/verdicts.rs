@@ -51,7 +51,7 @@ impl VerdictCounters {
                 self.count_accepted(&candidate, clock.slot(), began.elapsed());
                 let role = candidate.message.ssv_message.msg_id.role();
                 let step = MessageKind::of(&candidate, message.data.len());
-                network.accept(message.receipt, urgency(role, step, is_own(&candidate)));
+                network.accept(message.receipt, forwarding_urgency(role, step, is_own(&candidate)));
                 Some((candidate, message.from))
             }
             Err(refusal) => {
@@ -98,7 +98,7 @@ impl VerdictCounters {
     }
 
     /// Returns the sum of ignored and rejected messages for each rule.
-    pub(crate) fn refusals(&self) -> Vec<(&'static str, u64)> {
+    pub(crate) fn refusal_counts(&self) -> Vec<(&'static str, u64)> {
         let counts = self.0.lock();
         let mut all = counts.ignored.clone();
         for (rule, rejected) in &counts.rejected {
@@ -138,7 +138,7 @@ impl MessageKind {
 
 /// Returns how soon an accepted message must be forwarded. Messages of our committees are more urgent,
 /// because another member may be able to receive them only through us.
-fn urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
+fn forwarding_urgency(role: RunnerRole, step: MessageKind, is_own: bool) -> Urgency {
     let unhurried = if is_own { Urgency::Medium } else { Urgency::Low };
     let aggregates = matches!(
         role,
@@ -182,7 +182,7 @@ mod tests {
             MessageKind::Decided,
             MessageKind::PostConsensus,
         ];
-        let of = |role, is_own| steps.map(|step| urgency(role, step, is_own));
+        let of = |role, is_own| steps.map(|step| forwarding_urgency(role, step, is_own));
         let (high, medium, low) = (Urgency::High, Urgency::Medium, Urgency::Low);
         assert_eq!(of(RunnerRole::Proposer, false), [high; 5]);
         assert_eq!(of(RunnerRole::Committee, false), [medium, high, medium, low, medium]);
