@@ -58,7 +58,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
     }
 
     /// Returns the queue of `key`. If there is none, creates one at the end of the round-robin order.
-    fn lane(&mut self, key: &K) -> &mut L {
+    fn queue_of(&mut self, key: &K) -> &mut L {
         self.lanes.entry(key.clone()).or_insert_with(|| {
             self.order.push_back(key.clone());
             L::default()
@@ -67,7 +67,7 @@ impl<K: Eq + Hash + Clone, L: Default> RoundRobin<K, L> {
 
     /// Takes an item from the next queue in round-robin order, using `take`. Then moves that queue to the end
     /// of the order, or removes it if it is empty.
-    fn take<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
+    fn take_next<T>(&mut self, take: impl FnOnce(&mut L) -> (Option<T>, bool)) -> Option<T> {
         let Entry::Occupied(mut lane) = self.lanes.entry(self.order.pop_front()?) else { return None };
         let (taken, is_empty) = take(lane.get_mut());
         if is_empty {
@@ -119,7 +119,7 @@ impl<D: Eq + Hash + Clone, T> Default for PeerQueue<D, T> {
 impl<D: Eq + Hash + Clone, T> PeerQueue<D, T> {
     /// Removes this peer's next message, taking its duties in turn, and returns it with its weight in bytes.
     fn pop(&mut self) -> Option<(T, usize)> {
-        let popped = self.duties.take(|lane| {
+        let popped = self.duties.take_next(|lane| {
             let item = lane.items.pop_front();
             lane.weight = lane.weight.saturating_sub(item.as_ref().map_or(0, |(_, weight)| *weight));
             (item, lane.items.is_empty())
@@ -160,8 +160,8 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
     /// one.
     pub fn push(&mut self, peer: &P, duty: &D, len: usize, item: T) -> Vec<(T, ReachedBound)> {
         let weight = len.saturating_add(self.bounds.base);
-        let lane = self.peers.lane(peer);
-        let of_duty = lane.duties.lane(duty);
+        let lane = self.peers.queue_of(peer);
+        let of_duty = lane.duties.queue_of(duty);
         of_duty.items.push_back((item, weight));
         of_duty.weight = of_duty.weight.saturating_add(weight);
         lane.weight = lane.weight.saturating_add(weight);
@@ -181,7 +181,7 @@ impl<P: Eq + Hash + Clone, D: Eq + Hash + Clone, T> FairQueue<P, D, T> {
 
     /// Removes and returns the next message in round-robin order.
     pub fn pop(&mut self) -> Option<T> {
-        let (item, weight) = self.peers.take(|lane| (lane.pop(), lane.weight == 0))?;
+        let (item, weight) = self.peers.take_next(|lane| (lane.pop(), lane.weight == 0))?;
         self.weight = self.weight.saturating_sub(weight);
         Some(item)
     }
