@@ -49,12 +49,12 @@ pub trait MessageHandler: Send + Sync + 'static {
 /// The queues in which incoming gossip messages wait, by priority, to be validated on the crypto pool.
 pub struct Gate<P: MessageHandler> {
     handler: Arc<P>,
-    own: Arc<Lane<P>>,
-    own_later: Arc<Lane<P>>,
-    unproven: Arc<Lane<P>>,
-    last: Arc<Lane<P>>,
-    relayed: Arc<Lane<P>>,
-    relayed_later: Arc<Lane<P>>,
+    own: Arc<ValidationQueue<P>>,
+    own_later: Arc<ValidationQueue<P>>,
+    unproven: Arc<ValidationQueue<P>>,
+    last: Arc<ValidationQueue<P>>,
+    relayed: Arc<ValidationQueue<P>>,
+    relayed_later: Arc<ValidationQueue<P>>,
 }
 
 impl<P: MessageHandler> Gate<P> {
@@ -63,7 +63,7 @@ impl<P: MessageHandler> Gate<P> {
     pub fn new(handler: P, pool: CryptoPool) -> Self {
         let handler = Arc::new(handler);
         let lane = |threads, priority, bounds, urgent_lanes| {
-            Arc::new(Lane {
+            Arc::new(ValidationQueue {
                 handler: Arc::clone(&handler),
                 threads,
                 priority,
@@ -95,7 +95,7 @@ impl<P: MessageHandler> Gate<P> {
             (false, Priority::First) => &self.relayed,
             (false, Priority::Later) => &self.relayed_later,
         };
-        let turn = about.map(|about| QueueKey::of(about, is_own));
+        let turn = about.map(|about| MessageGroup::of(about, is_own));
         let dropped = lane.backlog.lock().queue.push(&Arc::from(peer), &turn, data.len(), message);
         for (message, bound) in dropped {
             self.handler.dropped(message, bound);
@@ -107,7 +107,7 @@ impl<P: MessageHandler> Gate<P> {
 /// The group that a peer's message is queued in. Groups are served round-robin, and a full queue drops from
 /// the largest.
 #[derive(Clone, PartialEq, Eq, Hash)]
-enum QueueKey {
+enum MessageGroup {
     Duty(MessageId),
     /// One group for all messages of a role. Used for high-volume messages: registrations, exits, and
     /// everything that we only relay.
@@ -117,7 +117,7 @@ enum QueueKey {
     Bulk(RunnerRole),
 }
 
-impl QueueKey {
+impl MessageGroup {
     /// Returns the group in which a message with this id is queued.
     fn of(id: MessageId, is_own: bool) -> Self {
         let is_bulk = matches!(id.role(), RunnerRole::ValidatorRegistration | RunnerRole::VoluntaryExit);
@@ -126,7 +126,7 @@ impl QueueKey {
 }
 
 /// One validation queue of gossip messages, with the threads that serve it and their priority.
-struct Lane<P: MessageHandler> {
+struct ValidationQueue<P: MessageHandler> {
     handler: Arc<P>,
     threads: Arc<Threads>,
     priority: Priority,
@@ -141,12 +141,12 @@ struct Lane<P: MessageHandler> {
 /// The messages waiting in one validation queue, and the number of jobs that are handling them.
 struct Backlog<T> {
     /// Keyed by the peer's id, then by the duty that the message claims to be for.
-    queue: FairQueue<Arc<[u8]>, Option<QueueKey>, T>,
+    queue: FairQueue<Arc<[u8]>, Option<MessageGroup>, T>,
     /// The number of jobs that are draining the queue, at most one per thread.
     jobs: usize,
 }
 
-impl<P: MessageHandler> Lane<P> {
+impl<P: MessageHandler> ValidationQueue<P> {
     /// Starts a validation job for this queue, if a message is waiting and a thread is free.
     fn start_job(self: &Arc<Self>) {
         let mut backlog = self.backlog.lock();
@@ -155,7 +155,7 @@ impl<P: MessageHandler> Lane<P> {
         }
         backlog.jobs = backlog.jobs.saturating_add(1);
         drop(backlog);
-        let job = Job(Arc::clone(self));
+        let job = ValidationJob(Arc::clone(self));
         self.threads.spawn(self.priority, move || job.run());
     }
 
@@ -176,9 +176,9 @@ impl<P: MessageHandler> Lane<P> {
 
 /// A crypto pool job that handles the messages of one validation queue. Dropping it, even in a panic, lets
 /// the next job start.
-struct Job<P: MessageHandler>(Arc<Lane<P>>);
+struct ValidationJob<P: MessageHandler>(Arc<ValidationQueue<P>>);
 
-impl<P: MessageHandler> Job<P> {
+impl<P: MessageHandler> ValidationJob<P> {
     /// Handles queued messages: all of them for a relay queue, otherwise at most [`MAX_MESSAGES_PER_JOB`].
     fn run(self) {
         let lane = &self.0;
@@ -210,7 +210,7 @@ impl<P: MessageHandler> Job<P> {
     }
 }
 
-impl<P: MessageHandler> Drop for Job<P> {
+impl<P: MessageHandler> Drop for ValidationJob<P> {
     fn drop(&mut self) {
         let is_empty = {
             let mut backlog = self.0.backlog.lock();
