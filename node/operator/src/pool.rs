@@ -64,8 +64,8 @@ pub struct PoolError(#[from] std::io::Error);
 /// Threads for the cryptography of our duties, and separate threads for validating relayed gossip.
 #[derive(Debug, Clone)]
 pub struct CryptoPool {
-    pub(crate) duties: Arc<Threads>,
-    pub(crate) relay: Arc<Threads>,
+    pub(crate) duties: Arc<PriorityThreads>,
+    pub(crate) relay: Arc<PriorityThreads>,
     /// Limits the queued and running jobs of each priority.
     permits: [Arc<Semaphore>; PRIORITIES],
 }
@@ -87,7 +87,7 @@ impl std::fmt::Debug for JobQueues {
 /// They are the blocking threads of a dedicated Tokio runtime, and sleep when idle. A work-stealing pool
 /// would waste CPU time spinning between jobs, because jobs arrive one at a time, thousands per minute.
 #[derive(Debug)]
-pub(crate) struct Threads {
+pub(crate) struct PriorityThreads {
     runtime: Option<Runtime>,
     count: usize,
     waiting: Arc<Mutex<JobQueues>>,
@@ -96,7 +96,7 @@ pub(crate) struct Threads {
 /// How long an idle pool thread is kept alive: in effect forever.
 const IDLE_KEEP_ALIVE: Duration = Duration::from_secs(1 << 30);
 
-impl Threads {
+impl PriorityThreads {
     /// Creates a set of up to `count` threads with this name.
     fn start(name: &str, count: usize) -> Result<Arc<Self>, PoolError> {
         let runtime = Builder::new_current_thread()
@@ -133,7 +133,7 @@ impl Threads {
     }
 }
 
-impl Drop for Threads {
+impl Drop for PriorityThreads {
     fn drop(&mut self) {
         // Shut down in the background, because blocking is not allowed inside an async task.
         if let Some(runtime) = self.runtime.take() {
@@ -154,8 +154,8 @@ impl CryptoPool {
     pub fn start() -> Result<Self, PoolError> {
         let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
         Ok(Self {
-            duties: Threads::start("crypto", cores)?,
-            relay: Threads::start("crypto-relay", (cores / 2).max(1))?,
+            duties: PriorityThreads::start("crypto", cores)?,
+            relay: PriorityThreads::start("crypto-relay", (cores / 2).max(1))?,
             permits: std::array::from_fn(|_| Arc::new(Semaphore::new(Self::QUEUE))),
         })
     }
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn an_attestation_overtakes_everything_that_can_wait() {
-        let threads = Threads::start("test", 1).unwrap();
+        let threads = PriorityThreads::start("test", 1).unwrap();
         let ((stall, stalled), (done, order)) =
             (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(3));
         threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());
@@ -211,7 +211,7 @@ mod tests {
 
     #[test]
     fn lower_ranks_get_a_thread_when_nothing_else_waits() {
-        let threads = Threads::start("test", 1).unwrap();
+        let threads = PriorityThreads::start("test", 1).unwrap();
         let ((stall, stalled), (done, order)) =
             (std::sync::mpsc::sync_channel::<()>(0), std::sync::mpsc::sync_channel(4));
         threads.spawn(Priority::First, move || stalled.recv().unwrap_or_default());

@@ -17,7 +17,7 @@ use types::{MessageId, RunnerRole};
 use validation::claimed_id;
 
 use super::queue::{BOUNDS, FairQueue, RELAY_BOUNDS, ReachedBound};
-use crate::pool::{CryptoPool, Priority, Threads};
+use crate::pool::{CryptoPool, Priority, PriorityThreads};
 use crate::state::ranks::Rank;
 
 /// Maximum number of messages for our duties that one validation job handles before it yields its thread.
@@ -128,7 +128,7 @@ impl MessageGroup {
 /// One validation queue of gossip messages, with the threads that serve it and their priority.
 struct ValidationQueue<P: MessageHandler> {
     handler: Arc<P>,
-    threads: Arc<Threads>,
+    threads: Arc<PriorityThreads>,
     priority: Priority,
     /// Higher-priority queues that this queue's threads also serve. Empty unless this queue holds messages
     /// that we only relay. A thread that is already running reaches an urgent message sooner than one that
