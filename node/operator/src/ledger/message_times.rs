@@ -24,13 +24,13 @@ const MAX_ROUNDS: usize = 16;
 pub(crate) type MessageTimesKey = (Slot, MessageId);
 
 /// Returns the key under which the arrival times of messages with this slot and id are stored.
-pub(crate) fn key(slot: Slot, id: &MessageId) -> MessageTimesKey {
+pub(crate) fn runner_key(slot: Slot, id: &MessageId) -> MessageTimesKey {
     (slot, MessageId::new(DomainType::default(), id.role(), &id.executor()))
 }
 
 /// Returns the keys under which the message arrival times of this record's duty may be stored, one per
 /// possible runner role.
-pub(crate) fn keys_of(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
+pub(crate) fn runner_keys(record: &DutyRecord) -> impl Iterator<Item = MessageTimesKey> + use<> {
     let domain = DomainType::default();
     let (slot, committee, validator) = (record.slot, record.committee_id, record.public_key);
     runner_roles(record.role).iter().map(move |&role| {
@@ -74,13 +74,13 @@ impl MessageTimes {
 
     /// Records that this node entered a QBFT round.
     pub(crate) fn enter(&mut self, round: Round, span: RoundSpan) {
-        if let Some(times) = self.round(round) {
+        if let Some(times) = self.round_times(round) {
             times.span.get_or_insert(span);
         }
     }
 
     /// Returns the times of a QBFT round, creating them unless [`MAX_ROUNDS`] rounds are already recorded.
-    fn round(&mut self, round: Round) -> Option<&mut RoundTimes> {
+    fn round_times(&mut self, round: Round) -> Option<&mut RoundTimes> {
         let has_room = self.rounds.len() < MAX_ROUNDS || self.rounds.contains_key(&round);
         has_room.then(|| self.rounds.entry(round).or_default())
     }
@@ -89,10 +89,10 @@ impl MessageTimes {
     /// rounds are recorded.
     fn times_of(&mut self, step: DutyStep) -> Option<&mut Times> {
         Some(match step {
-            DutyStep::Proposal(round) => &mut self.round(round)?.heard.proposals,
-            DutyStep::Prepare(round) => &mut self.round(round)?.heard.prepares,
-            DutyStep::Commit(round) => &mut self.round(round)?.heard.commits,
-            DutyStep::RoundChange(round) => &mut self.round(round)?.heard.round_changes,
+            DutyStep::Proposal(round) => &mut self.round_times(round)?.heard.proposals,
+            DutyStep::Prepare(round) => &mut self.round_times(round)?.heard.prepares,
+            DutyStep::Commit(round) => &mut self.round_times(round)?.heard.commits,
+            DutyStep::RoundChange(round) => &mut self.round_times(round)?.heard.round_changes,
             DutyStep::PreSignature => &mut self.pre_signatures,
             DutyStep::PostSignature => &mut self.post_signatures,
         })
@@ -342,12 +342,12 @@ mod tests {
             } else {
                 MessageId::committee(domain, role, &COMMITTEE)
             };
-            key(Slot(9), &id)
+            runner_key(Slot(9), &id)
         };
-        let keys: Vec<_> = keys_of(&record(BeaconRole::Aggregator)).collect();
+        let keys: Vec<_> = runner_keys(&record(BeaconRole::Aggregator)).collect();
         let (alan, boole) = (DomainType([1; 4]), DomainType([2; 4]));
         assert_eq!(keys, [of(RunnerRole::Aggregator, alan), of(RunnerRole::AggregatorCommittee, boole)]);
-        let keys: Vec<_> = keys_of(&record(BeaconRole::SyncCommittee)).collect();
+        let keys: Vec<_> = runner_keys(&record(BeaconRole::SyncCommittee)).collect();
         assert_eq!(keys, [of(RunnerRole::Committee, alan)]);
     }
 }
