@@ -34,7 +34,7 @@ impl CanonicalChain {
     pub(crate) const KEPT_SLOTS: u64 = 128;
 
     /// Adds a block on top of its parent, removing any blocks that it reorgs out.
-    pub(crate) fn join(&mut self, slot: Slot, root: Root, parent: Root) -> InsertOutcome {
+    pub(crate) fn add_block(&mut self, slot: Slot, root: Root, parent: Root) -> InsertOutcome {
         if self.blocks.get(&slot) == Some(&root) {
             return InsertOutcome::Known;
         }
@@ -47,7 +47,7 @@ impl CanonicalChain {
     }
 
     /// Discards all kept block roots and starts the chain again from this block.
-    pub(crate) fn restart(&mut self, slot: Slot, root: Root) {
+    pub(crate) fn restart_from(&mut self, slot: Slot, root: Root) {
         self.blocks = BTreeMap::from([(slot, root)]);
     }
 
@@ -57,7 +57,7 @@ impl CanonicalChain {
     }
 
     /// Returns the slot of the newest block.
-    pub(crate) fn tip(&self) -> Option<Slot> {
+    pub(crate) fn tip_slot(&self) -> Option<Slot> {
         self.blocks.last_key_value().map(|(slot, _)| *slot)
     }
 
@@ -68,7 +68,7 @@ impl CanonicalChain {
 
     /// Returns `true` if the kept chain reaches back to `slot`, so that every block from that slot on is
     /// known.
-    pub(crate) fn covers(&self, slot: Slot) -> bool {
+    pub(crate) fn reaches_back_to(&self, slot: Slot) -> bool {
         self.blocks.first_key_value().is_some_and(|(first, _)| *first <= slot)
     }
 
@@ -88,9 +88,9 @@ mod tests {
 
     fn window() -> CanonicalChain {
         let mut window = CanonicalChain::default();
-        window.restart(Slot(10), root(10));
-        assert_eq!(window.join(Slot(11), root(11), root(10)), InsertOutcome::Extended);
-        assert_eq!(window.join(Slot(13), root(13), root(11)), InsertOutcome::Extended);
+        window.restart_from(Slot(10), root(10));
+        assert_eq!(window.add_block(Slot(11), root(11), root(10)), InsertOutcome::Extended);
+        assert_eq!(window.add_block(Slot(13), root(13), root(11)), InsertOutcome::Extended);
         window
     }
 
@@ -100,37 +100,40 @@ mod tests {
         assert_eq!(window.block_at(Slot(12)), Some(root(11)));
         assert_eq!(window.block_at(Slot(99)), Some(root(13)));
         assert_eq!(window.block_at(Slot(9)), None);
-        assert!(window.covers(Slot(10)) && !window.covers(Slot(9)));
+        assert!(window.reaches_back_to(Slot(10)) && !window.reaches_back_to(Slot(9)));
         assert!(
             window.has_block_between(Slot(11), Slot(12)) && !window.has_block_between(Slot(12), Slot(13))
         );
         assert!(!window.has_block_between(Slot(13), Slot(12)));
-        assert_eq!(window.tip(), Some(Slot(13)));
+        assert_eq!(window.tip_slot(), Some(Slot(13)));
     }
 
     #[test]
     fn blocks_of_the_other_branch_leave() {
         let mut window = window();
-        assert_eq!(window.join(Slot(14), root(14), root(10)), InsertOutcome::Reorganised { from: Slot(11) });
+        assert_eq!(
+            window.add_block(Slot(14), root(14), root(10)),
+            InsertOutcome::Reorganised { from: Slot(11) }
+        );
         assert_eq!(window.block_at(Slot(13)), Some(root(10)));
-        assert_eq!(window.join(Slot(14), root(14), root(10)), InsertOutcome::Known);
-        assert_eq!(window.join(Slot(16), root(16), root(15)), InsertOutcome::Orphan);
-        assert_eq!(window.tip(), Some(Slot(14)));
+        assert_eq!(window.add_block(Slot(14), root(14), root(10)), InsertOutcome::Known);
+        assert_eq!(window.add_block(Slot(16), root(16), root(15)), InsertOutcome::Orphan);
+        assert_eq!(window.tip_slot(), Some(Slot(14)));
         assert!(window.contains(root(14)) && !window.contains(root(13)));
     }
 
     #[test]
     fn the_oldest_blocks_leave() {
         let mut window = CanonicalChain::default();
-        window.restart(Slot(1), root(0));
+        window.restart_from(Slot(1), root(0));
         for slot in 2..=300_u64 {
             let of = |slot: u64| Root::left_padding_from(&slot.to_be_bytes());
             let parent = if slot == 2 { root(0) } else { of(slot - 1) };
-            assert_eq!(window.join(Slot(slot), of(slot), parent), InsertOutcome::Extended);
+            assert_eq!(window.add_block(Slot(slot), of(slot), parent), InsertOutcome::Extended);
         }
         assert!(
-            window.covers(Slot(300 - CanonicalChain::KEPT_SLOTS))
-                && !window.covers(Slot(299 - CanonicalChain::KEPT_SLOTS))
+            window.reaches_back_to(Slot(300 - CanonicalChain::KEPT_SLOTS))
+                && !window.reaches_back_to(Slot(299 - CanonicalChain::KEPT_SLOTS))
         );
     }
 }

@@ -72,21 +72,26 @@ impl BlockAttestation {
         let Some(place) = self.committees.iter().position(|index| *index == duty.committee_index) else {
             return BitLookup::No;
         };
-        let Some(offset) = self.offset(place, duty, committees) else { return BitLookup::Unknown };
+        let Some(offset) = self.committee_offset(place, duty, committees) else { return BitLookup::Unknown };
         match offset.checked_add(duty.validator_committee_index) {
-            Some(bit) if self.bit(bit) => BitLookup::Yes,
+            Some(bit) if self.is_bit_set(bit) => BitLookup::Yes,
             Some(_) | None => BitLookup::No,
         }
     }
 
     /// Returns where the aggregation bits of the attestation's `place`-th beacon committee begin, or `None`
     /// if the committee sizes are unknown or do not add up.
-    fn offset(&self, place: usize, duty: &ValidatorDuty, committees: Option<&Committees>) -> Option<u64> {
+    fn committee_offset(
+        &self,
+        place: usize,
+        duty: &ValidatorDuty,
+        committees: Option<&Committees>,
+    ) -> Option<u64> {
         let size_of = |index: &CommitteeIndex| {
             if self.committees.len() == 1 {
                 return Some(duty.committee_length);
             }
-            u64::try_from(members(committees?, *index)?.len()).ok()
+            u64::try_from(committee_members(committees?, *index)?.len()).ok()
         };
         let sum = |committees: &[CommitteeIndex]| {
             committees.iter().try_fold(0_u64, |sum, index| sum.checked_add(size_of(index)?))
@@ -97,7 +102,7 @@ impl BlockAttestation {
     }
 
     /// Returns `true` if the aggregation bit at index `place` is set.
-    fn bit(&self, place: u64) -> bool {
+    fn is_bit_set(&self, place: u64) -> bool {
         usize::try_from(place).ok().and_then(|place| self.bits.get(place)).copied().unwrap_or_default()
     }
 
@@ -109,14 +114,14 @@ impl BlockAttestation {
 }
 
 /// Returns the validators of the beacon committee with this index.
-fn members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<ValidatorIndex>> {
+fn committee_members(committees: &Committees, index: CommitteeIndex) -> Option<&Vec<ValidatorIndex>> {
     committees.get(usize::try_from(index.get()).ok()?)
 }
 
 /// Returns `true` if the validator is at the committee position that its duty names.
 fn is_at_assigned_position(duty: &ValidatorDuty, committees: &Committees) -> bool {
     let place = usize::try_from(duty.validator_committee_index).ok();
-    let seated = members(committees, duty.committee_index).and_then(|members| members.get(place?));
+    let seated = committee_members(committees, duty.committee_index).and_then(|members| members.get(place?));
     seated == Some(&duty.validator_index)
 }
 
@@ -133,7 +138,7 @@ impl InclusionVerdict {
     pub(crate) fn write(self, record: &mut DutyRecord, micros: u64) {
         record.micros.included = self.included.map(|_| micros);
         record.included = self.included;
-        record.warnings.retain(|name| !is_of_chain(name));
+        record.warnings.retain(|name| !is_chain_warning(name));
         record.warnings.extend(self.warnings.iter().map(|warning| warning.name().to_owned()));
     }
 }
@@ -175,7 +180,7 @@ impl InclusionCheck<'_> {
         let mut warning = None;
         for attestation in &self.block.attestations {
             match attestation.lookup_bit(duty, self.committees) {
-                BitLookup::Yes => return Some(self.included_attestation(&attestation.data)),
+                BitLookup::Yes => return Some(self.attestation_verdict(&attestation.data)),
                 BitLookup::No => {}
                 BitLookup::Unknown => warning = Some(Warning::NotChecked),
                 BitLookup::Reassigned => warning = Some(Warning::Reassigned),
@@ -186,7 +191,7 @@ impl InclusionCheck<'_> {
 
     /// Returns the inclusion result of an attestation that is in the block, with warnings if it was included
     /// late or has a wrong head or target.
-    fn included_attestation(&self, data: &AttestationData) -> InclusionVerdict {
+    fn attestation_verdict(&self, data: &AttestationData) -> InclusionVerdict {
         let is_right = |slot: Slot, root: Root| self.window.block_at(slot).map(|right| right == root);
         let target_slot = Slot(data.target.epoch.get().saturating_mul(self.slots_per_epoch));
         let (head, target) =
@@ -239,7 +244,7 @@ pub(crate) fn revert_inclusions(record: &mut DutyRecord, from: Slot) -> bool {
     if is_gone {
         record.included = None;
         record.micros.included = None;
-        record.warnings.retain(|name| !is_of_chain(name));
+        record.warnings.retain(|name| !is_chain_warning(name));
     }
     is_gone
 }
@@ -257,14 +262,14 @@ pub(crate) fn finalize_record(
 ) -> bool {
     let before = record.warnings.len();
     let enough = record.slot.saturating_add(slots_per_epoch / 2);
-    let has_looked = window.covers(record.slot) && window.tip() >= Some(enough);
+    let has_looked = window.reaches_back_to(record.slot) && window.tip_slot() >= Some(enough);
     if record.included.is_some() {
         figures.include(record.role);
     } else if record.outcome != Outcome::Submitted {
         // A duty that was not submitted is not expected on chain, so remove its inclusion warnings. Keep
         // `Reassigned` (a reorg moved the validator's duty), which may explain the failure.
-        record.warnings.retain(|name| !is_of_chain(name) || name == Warning::Reassigned.name());
-    } else if !record.warnings.iter().any(|name| is_of_chain(name))
+        record.warnings.retain(|name| !is_chain_warning(name) || name == Warning::Reassigned.name());
+    } else if !record.warnings.iter().any(|name| is_chain_warning(name))
         && let Some(missing) = not_included_warning(record, window)
     {
         let warning = if has_looked { missing } else { Warning::NotChecked };
@@ -278,7 +283,7 @@ pub(crate) fn finalize_record(
 
 /// Returns `true` if the warning with this name comes from checking blocks. Only such warnings may be
 /// replaced when a later block is checked.
-fn is_of_chain(name: &str) -> bool {
+fn is_chain_warning(name: &str) -> bool {
     Warning::from_name(name).is_none_or(Warning::is_of_chain)
 }
 

@@ -192,8 +192,8 @@ impl<B: BlockSource> InclusionTracker<B> {
         if self.window.contains(root) {
             return;
         }
-        let before = self.window.tip();
-        let new = self.walk_back(root).await;
+        let before = self.window.tip_slot();
+        let new = self.fetch_new_blocks(root).await;
         let Some(oldest) = new.last() else {
             return self.drops.add(DropReason::BlockNotSeen, 1);
         };
@@ -203,11 +203,11 @@ impl<B: BlockSource> InclusionTracker<B> {
                 let seen = u64::try_from(new.len()).unwrap_or(u64::MAX);
                 self.drops.add(DropReason::BlockNotSeen, gap.saturating_sub(seen));
             }
-            self.window.restart(oldest.slot, oldest.root);
+            self.window.restart_from(oldest.slot, oldest.root);
             self.check_block(oldest).await;
         }
         for block in new.iter().rev() {
-            match self.window.join(block.slot, block.root, block.parent) {
+            match self.window.add_block(block.slot, block.root, block.parent) {
                 InsertOutcome::Extended => self.check_block(block).await,
                 InsertOutcome::Reorganised { from } => {
                     self.revert_inclusions(from);
@@ -219,10 +219,10 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     /// Fetches blocks from `root` back to the first one whose parent is known. Returns them newest first.
-    async fn walk_back(&self, root: Root) -> Vec<Block> {
+    async fn fetch_new_blocks(&self, root: Root) -> Vec<Block> {
         let (mut new, mut wanted) = (Vec::<Block>::new(), root);
         // With no known block yet, start from the head alone.
-        let depth = if self.window.tip().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
+        let depth = if self.window.tip_slot().is_none() { 1 } else { MAX_WALK_BACK_BLOCKS };
         while new.len() < depth && !self.window.contains(wanted) {
             let Some(block) = self.blocks.block(wanted).await else { break };
             wanted = block.parent;
@@ -247,7 +247,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             let judge = InclusionCheck {
                 block,
                 window: &self.window,
-                committees: self.committees_of(slot),
+                committees: self.cached_committees(slot),
                 slots_per_epoch: self.clock.slots_per_epoch(),
             };
             let micros = self.clock.micros_into(slot, seen);
@@ -275,7 +275,7 @@ impl<B: BlockSource> InclusionTracker<B> {
             .attestations
             .iter()
             .any(|attestation| attestation.data.slot == slot && attestation.needs_committee_sizes());
-        is_needed &= self.committees_of(slot).is_none();
+        is_needed &= self.cached_committees(slot).is_none();
         if is_needed
             && self.ledger.has_unincluded_attestation(slot)
             && let Some(committees) = self.blocks.committees(slot).await
@@ -288,7 +288,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     }
 
     /// Returns the beacon committees of `slot` if they are cached.
-    fn committees_of(&self, slot: Slot) -> Option<&Committees> {
+    fn cached_committees(&self, slot: Slot) -> Option<&Committees> {
         self.committees.iter().find(|(of, _)| *of == slot).map(|(_, committees)| committees)
     }
 
@@ -296,7 +296,7 @@ impl<B: BlockSource> InclusionTracker<B> {
     fn revert_inclusions(&mut self, from: Slot) {
         // The new branch may have shuffled the beacon committees differently.
         self.committees.clear();
-        let Some(tip) = self.window.tip() else { return };
+        let Some(tip) = self.window.tip_slot() else { return };
         let first = from.saturating_sub(self.clock.slots_per_epoch().saturating_mul(2));
         for slot in (first.get()..=tip.get()).map(Slot) {
             self.ledger.visit_slot(slot, |entry, _| inclusion::revert_inclusions(&mut entry.record, from));
@@ -335,10 +335,10 @@ impl<B: BlockSource> InclusionTracker<B> {
     /// Returns `true` if at least [`LOST_AFTER_BLOCKS`] canonical blocks follow `slot`, and all blocks from
     /// `slot` on are known.
     fn has_enough_later_blocks(&self, slot: Slot) -> bool {
-        let tip = self.window.tip().unwrap_or(slot);
+        let tip = self.window.tip_slot().unwrap_or(slot);
         let later = (slot.next().get()..=tip.get()).map(Slot);
         let mut blocks = later.filter(|later| self.window.has_block_between(*later, later.next()));
-        self.window.covers(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
+        self.window.reaches_back_to(slot) && blocks.nth(LOST_AFTER_BLOCKS - 1).is_some()
     }
 }
 

@@ -16,10 +16,10 @@ fn root(slot: u64) -> Root {
 /// Blocks at every slot from 8 to 18 but for 12; the roots are those of [`root`].
 fn window() -> CanonicalChain {
     let mut window = CanonicalChain::default();
-    window.restart(Slot(8), root(8));
+    window.restart_from(Slot(8), root(8));
     for slot in (9..=18).filter(|slot| *slot != 12) {
         let parent = if slot == 13 { 11 } else { slot - 1 };
-        let _ = window.join(Slot(slot), root(slot), root(parent));
+        let _ = window.add_block(Slot(slot), root(slot), root(parent));
     }
     window
 }
@@ -175,7 +175,7 @@ fn wrong_attestations_and_late_ones_are_named() {
 fn what_is_older_than_the_window_is_not_judged() {
     let entry = entry(10, BeaconRole::Attester);
     let mut window = CanonicalChain::default();
-    window.restart(Slot(11), root(11));
+    window.restart_from(Slot(11), root(11));
     let block = block(11, vec![attestation(&[1], 4, &[2])]);
     let judge =
         InclusionCheck { block: &block, window: &window, committees: None, slots_per_epoch: SLOTS_PER_EPOCH };
