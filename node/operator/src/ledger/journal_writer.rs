@@ -33,7 +33,7 @@ const MAX_WRITES_PER_COMMIT: usize = 1024;
 /// are due, and after aggregates are due.
 const WRITE_AT_TWELFTHS: [u64; 3] = [1, 5, 9];
 /// How long to batch journal writes if there is no slot clock to schedule them by.
-const PAUSE: Duration = Duration::from_secs(1);
+const DEFAULT_DELAY: Duration = Duration::from_secs(1);
 /// How long to batch journal writes while the host is short of CPU time. Most duty records are then written
 /// once instead of after each step of the duty.
 const THROTTLED_DELAY: Duration = Duration::from_secs(12);
@@ -108,7 +108,7 @@ impl JournalWriter {
                     )
                     .await;
                 }
-                if !write(&ledger, &log, &collected).await {
+                if !write_pending(&ledger, &log, &collected).await {
                     return;
                 }
                 if let Some(done) = asked {
@@ -116,7 +116,7 @@ impl JournalWriter {
                     let _ = done.send(());
                 }
             }
-            write(&ledger, &log, &collected).await;
+            write_pending(&ledger, &log, &collected).await;
         });
         Self { waiting, wake }
     }
@@ -150,7 +150,7 @@ impl JournalWriter {
 
 /// Returns the time until the next scheduled journal write.
 fn time_to_next_write(ledger: &Ledger) -> Duration {
-    let Some(clock) = &ledger.clock else { return PAUSE };
+    let Some(clock) = &ledger.clock else { return DEFAULT_DELAY };
     let into_slot = unix_millis().saturating_sub(clock.start_of(clock.slot()));
     Duration::from_millis(millis_until_write(into_slot, clock.slot_millis()))
 }
@@ -178,7 +178,7 @@ async fn wait_for_flush_request(wakeups: &mut mpsc::Receiver<Wakeup>, pause: Dur
 
 /// Writes the duty records of all queued (slot, committee) pairs to the journal. Returns `false` if the node
 /// is shutting down.
-async fn write(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
+async fn write_pending(ledger: &Ledger, log: &impl RecordSink, waiting: &PendingWrites) -> bool {
     let keys = waiting.take();
     let mut batches = keys.chunks(MAX_WRITES_PER_COMMIT);
     while let Some(batch) = batches.next() {
