@@ -77,7 +77,7 @@ impl DryRun {
     /// Returns the dry run's results so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        Tally { dropped: self.collector.lock().dropped(), ..self.tally.lock().clone() }
+        Tally { dropped: self.collector.lock().dropped_count(), ..self.tally.lock().clone() }
     }
 
     /// Processes an accepted message of one of the operator's committees, received `micros` into its slot.
@@ -132,7 +132,7 @@ impl DryRunTask {
             let is_wanted = Some(next) > last && self.run.slots.lock().contains(&next);
             // Start collecting the next slot's messages before it begins, because the other operators' clocks
             // may be ahead of ours.
-            let decisions = is_wanted.then(|| self.run.collector.lock().open(next));
+            let decisions = is_wanted.then(|| self.run.collector.lock().open_slot(next));
             let mut begins = std::pin::pin!(clock.try_sleep_until(clock.start_of(next)));
             loop {
                 tokio::select! {
@@ -145,7 +145,7 @@ impl DryRunTask {
                 running.push(Box::pin(self.run_slot(next, decisions)));
                 last = Some(next);
             } else {
-                self.run.collector.lock().close(next);
+                self.run.collector.lock().close_slot(next);
             }
         }
     }
@@ -164,7 +164,7 @@ impl DryRunTask {
             self.request_block(&state),
             self.check_payload_attestations(&state),
         );
-        let heard = self.run.collector.lock().close(slot);
+        let heard = self.run.collector.lock().close_slot(slot);
         self.record_undecided_duties(&state, &decided);
         self.compare_attesters(&state, &heard.attesters);
         self.compare_signing_roots(&state, &heard.signing_roots);
@@ -213,7 +213,7 @@ impl DryRunTask {
                 Some(()) = checks.next() => {}
                 Some(decision) = decisions.recv(), if checks.len() < MAX_CONCURRENT_CHECKS => {
                     decided.insert((decision.committee, decision.id.role()));
-                    checks.push(Box::pin(self.check(state, decision)));
+                    checks.push(Box::pin(self.check_decision(state, decision)));
                 }
                 () = &mut is_over, if checks.is_empty() => return decided,
             }
@@ -240,7 +240,7 @@ impl DryRunTask {
                         "no decision was received, and the duty is not in the blocks of the next two slots";
                     Failure::new(Outcome::Excused, FailureReason::NotDecided.name(), detail)
                 };
-                self.end(state.slot, Some(duty.validator_index), role, Err(why));
+                self.record_outcome(state.slot, Some(duty.validator_index), role, Err(why));
             }
         }
     }
@@ -251,7 +251,12 @@ impl DryRunTask {
         let planned = state.plans.values().flat_map(|plan| &plan.committee_duties);
         let planned: BTreeSet<_> = planned.map(|duty| duty.validator_index).collect();
         for validator in attesters.difference(&planned) {
-            self.end(state.slot, Some(*validator), DutyRole::Attester, Err(Failure::not_scheduled()));
+            self.record_outcome(
+                state.slot,
+                Some(*validator),
+                DutyRole::Attester,
+                Err(Failure::not_scheduled()),
+            );
         }
         let mut tally = self.run.tally.lock();
         tally.voters = tally.voters.saturating_add(planned.len());
@@ -259,8 +264,14 @@ impl DryRunTask {
     }
 
     /// Records the simulated outcome of one duty.
-    fn end(&self, slot: Slot, validator: Option<ValidatorIndex>, role: DutyRole, ending: DutyResult) {
-        self.run.tally.lock().end(slot, validator, role, ending);
+    fn record_outcome(
+        &self,
+        slot: Slot,
+        validator: Option<ValidatorIndex>,
+        role: DutyRole,
+        ending: DutyResult,
+    ) {
+        self.run.tally.lock().record_outcome(slot, validator, role, ending);
     }
 }
 

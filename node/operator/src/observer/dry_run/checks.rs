@@ -37,7 +37,7 @@ pub(super) struct Watermarks {
 
 impl DryRunTask {
     /// Checks a decided value, and records the outcome of the duties that it covers.
-    pub(super) async fn check(&self, state: &SlotState, decision: Decision) {
+    pub(super) async fn check_decision(&self, state: &SlotState, decision: Decision) {
         let (plan, role) = (state.plans.get(&decision.committee), decision.id.role());
         if role == RunnerRole::Committee {
             // Skip a committee for which we planned no duty. `compare_attesters` reports duties that we
@@ -47,16 +47,21 @@ impl DryRunTask {
             }
             return;
         }
-        let Some(duty_role) = role_of(role).and_then(DutyRole::of) else { return };
+        let Some(duty_role) = beacon_role_of(role).and_then(DutyRole::of) else { return };
         let planned = plan.and_then(|plan| Some((plan, runner_plan(plan, state.slot, &decision)?)));
         let Some((plan, runner_plan)) = planned else {
-            return self.end(state.slot, None, duty_role, Err(Failure::not_scheduled()));
+            return self.record_outcome(state.slot, None, duty_role, Err(Failure::not_scheduled()));
         };
-        let tasks = match self.tasks_of(state, (plan, &runner_plan), &decision) {
+        let tasks = match self.checked_tasks(state, (plan, &runner_plan), &decision) {
             Ok(tasks) => tasks,
             Err(why) => {
                 let validator = runner_plan.entries().first().filter(|_| !role.is_committee_role());
-                return self.end(state.slot, validator.map(|duty| duty.validator_index), duty_role, Err(why));
+                return self.record_outcome(
+                    state.slot,
+                    validator.map(|duty| duty.validator_index),
+                    duty_role,
+                    Err(why),
+                );
             }
         };
         let mut ended = BTreeSet::new();
@@ -65,7 +70,7 @@ impl DryRunTask {
                 let ending = self
                     .simulate_signing(state, task, role)
                     .and_then(|()| self.check_in_time(state.slot, &decision));
-                self.end(state.slot, Some(task.validator), role, ending);
+                self.record_outcome(state.slot, Some(task.validator), role, ending);
             }
         }
         self.request_aggregates(state, plan, &tasks).await;
@@ -101,12 +106,12 @@ impl DryRunTask {
                 own.in_time.clone()?;
                 self.check_in_time(slot, decision)
             };
-            self.end(slot, Some(duty.validator_index), role, sign());
+            self.record_outcome(slot, Some(duty.validator_index), role, sign());
         }
     }
 
     /// Checks a decided block, aggregate or contribution, and returns the objects that would be signed.
-    fn tasks_of(
+    fn checked_tasks(
         &self,
         state: &SlotState,
         (plan, runner_plan): (&Plan, &RunnerPlan),
@@ -139,7 +144,7 @@ impl DryRunTask {
     /// raises the simulated watermark.
     fn simulate_signing(&self, state: &SlotState, task: &ShareTask, role: DutyRole) -> DutyResult {
         if task.object.head().is_some_and(|head| self.beacon.is_unverified(head)) {
-            return Err(Failure::guard(FailureReason::HeadUnverified));
+            return Err(Failure::safety_refusal(FailureReason::HeadUnverified));
         }
         if role == DutyRole::Proposer {
             self.check_slashable_guards(state, &task.public_key)?;
@@ -176,7 +181,7 @@ impl DryRunTask {
             return Err(Failure::new(Outcome::Excused, "waiting_period", detail));
         }
         if !self.node.freshness.covers_validator(state.slot, validator) {
-            return Err(Failure::guard(FailureReason::RegistryTooOld));
+            return Err(Failure::safety_refusal(FailureReason::RegistryTooOld));
         }
         Ok(())
     }
@@ -191,7 +196,7 @@ impl DryRunTask {
             }
             tokio::time::sleep(pause).await;
         }
-        Err(Failure::guard(FailureReason::HeadUnverified))
+        Err(Failure::safety_refusal(FailureReason::HeadUnverified))
     }
 
     /// Returns when a QBFT round ends, in milliseconds into the slot. For a block proposal, returns the end
@@ -229,7 +234,7 @@ impl DryRunTask {
                     if let Some(theirs) = signing_roots.get(&(duty.validator_index, role)) {
                         let difference = (*theirs != ours).then(|| difference(*theirs));
                         let ending = check_difference(difference, plan.follows_gas_limit);
-                        self.end(state.slot, Some(duty.validator_index), role, ending);
+                        self.record_outcome(state.slot, Some(duty.validator_index), role, ending);
                     }
                 };
             for (duty, ours) in &plan.registrations {
@@ -274,7 +279,7 @@ fn check_difference(difference: Option<Difference>, follows_gas_limit: bool) -> 
 
 /// Maps the runner role of a proposal, aggregation or contribution to its beacon role, and other roles to
 /// `None`. `AggregatorCommittee` maps to `Aggregator`, although its value may also hold contributions.
-fn role_of(role: RunnerRole) -> Option<BeaconRole> {
+fn beacon_role_of(role: RunnerRole) -> Option<BeaconRole> {
     let roles = [
         (RunnerRole::Proposer, BeaconRole::Proposer),
         (RunnerRole::Aggregator, BeaconRole::Aggregator),
@@ -292,7 +297,7 @@ fn runner_plan(plan: &Plan, slot: Slot, decision: &Decision) -> Option<RunnerPla
         let duty = AggregatorCommitteeDuty { slot, validator_duties: plan.candidates.clone() };
         return (!plan.candidates.is_empty()).then_some(RunnerPlan::AggregatorCommittee(duty));
     }
-    let (role, key) = (role_of(runner)?, decision.id.validator_key());
+    let (role, key) = (beacon_role_of(runner)?, decision.id.validator_key());
     let mut duties = plan.proposals.iter().chain(&plan.candidates);
     let duty = duties.find(|duty| duty.role == role && duty.public_key == key)?.clone();
     Some(if role == BeaconRole::Proposer {

@@ -43,7 +43,7 @@ pub(super) struct RunningNodeSignatures {
 
 /// The proposed values and commits seen for one QBFT instance.
 #[derive(Default)]
-struct Instance {
+struct ObservedInstance {
     values: BTreeMap<Root, Vec<u8>>,
     commits: BTreeMap<(Round, Root), BTreeSet<OperatorId>>,
     is_decided: bool,
@@ -51,7 +51,7 @@ struct Instance {
 
 /// The messages collected for a slot that is being simulated.
 struct OpenSlot {
-    instances: BTreeMap<MessageId, Instance>,
+    instances: BTreeMap<MessageId, ObservedInstance>,
     bytes: usize,
     attesters: BTreeSet<ValidatorIndex>,
     decisions: mpsc::Sender<Decision>,
@@ -74,12 +74,12 @@ impl DecisionCollector {
     }
 
     /// Returns the number of values, decisions and signing roots that were dropped because a buffer was full.
-    pub(super) const fn dropped(&self) -> u64 {
+    pub(super) const fn dropped_count(&self) -> u64 {
         self.dropped
     }
 
     /// Starts collecting the decided values of `slot`, until [`Self::close_slot`] is called.
-    pub(super) fn open(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
+    pub(super) fn open_slot(&mut self, slot: Slot) -> mpsc::Receiver<Decision> {
         let (decisions, receiver) = mpsc::channel(MAX_DECISIONS);
         self.slots.insert(
             slot,
@@ -89,7 +89,7 @@ impl DecisionCollector {
     }
 
     /// Stops collecting messages for `slot`, and returns what the operator's production node signed in it.
-    pub(super) fn close(&mut self, slot: Slot) -> RunningNodeSignatures {
+    pub(super) fn close_slot(&mut self, slot: Slot) -> RunningNodeSignatures {
         let attesters = self.slots.remove(&slot).map(|open| open.attesters).unwrap_or_default();
         let of_slot = self.signing_roots.iter().filter(|((of, ..), _)| *of == slot);
         let signing_roots =
@@ -144,7 +144,7 @@ impl DecisionCollector {
             .find(|((_, root), signers)| *root == step.root && signers.len() >= quorum);
         let Some(round) = decided.map(|((round, _), _)| *round) else { return };
         let Some(value) = instance.values.remove(&step.root) else { return };
-        *instance = Instance { is_decided: true, ..Instance::default() };
+        *instance = ObservedInstance { is_decided: true, ..ObservedInstance::default() };
         let sent = open.decisions.try_send(Decision { id, committee, round, value, millis });
         if matches!(sent, Err(mpsc::error::TrySendError::Full(_))) {
             self.dropped = self.dropped.saturating_add(1);

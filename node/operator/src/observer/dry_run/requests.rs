@@ -149,7 +149,7 @@ impl DryRunTask {
             Err(failure) => Err(Failure::new(Outcome::Missed, FailureReason::NoOwnValue.name(), failure)),
         };
         for duty in state.plans.values().flat_map(|plan| &plan.payload_attestations) {
-            self.end(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
+            self.record_outcome(slot, Some(duty.validator_index), DutyRole::PayloadAttester, ending.clone());
         }
     }
 
@@ -204,11 +204,11 @@ fn aggregate_request(task: &ShareTask, plan: &Plan) -> Option<AggregateRequest> 
     let mut candidates = plan.candidates.iter();
     let duty = candidates
         .find(|duty| duty.role == BeaconRole::Aggregator && duty.validator_index == task.validator)?;
-    Some(AggregateRequest::Aggregate(data_of(aggregate).tree_hash_root(), duty.committee_index))
+    Some(AggregateRequest::Aggregate(attestation_data_of(aggregate).tree_hash_root(), duty.committee_index))
 }
 
 /// Returns the attestation data of an aggregate of any fork.
-fn data_of(aggregate: &AggregateObject) -> AttestationData {
+fn attestation_data_of(aggregate: &AggregateObject) -> AttestationData {
     match aggregate {
         AggregateObject::Phase0(one) => one.aggregate.data,
         AggregateObject::Electra(any) => match &**any {

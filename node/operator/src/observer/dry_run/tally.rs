@@ -120,7 +120,7 @@ impl Failure {
     }
 
     /// Returns the failure of a duty that one of the signer's safety checks would have refused for `reason`.
-    pub(super) fn guard(reason: FailureReason) -> Self {
+    pub(super) fn safety_refusal(reason: FailureReason) -> Self {
         Self::new(Outcome::Refused, reason.name(), reason.meaning())
     }
 
@@ -147,7 +147,7 @@ impl Tally {
     }
 
     /// Counts the outcome of one duty, and keeps the first failure of each kind as an example.
-    pub(super) fn end(
+    pub(super) fn record_outcome(
         &mut self,
         slot: Slot,
         validator: Option<ValidatorIndex>,

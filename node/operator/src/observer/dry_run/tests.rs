@@ -85,7 +85,7 @@ fn bundle(msg_type: PartialSignatureType, slot: Slot, validator: u64) -> Content
 #[test]
 fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_told_once() {
     let mut collector = DecisionCollector::new(OperatorId(1));
-    let mut decisions = collector.open(SLOT);
+    let mut decisions = collector.open_slot(SLOT);
     let mut say = |signers: &[u64], kind, round, about: &[u8], value: &[u8]| {
         receive(&mut collector, RunnerRole::Committee, signers, &step(kind, round, about), value);
         decisions.try_recv().ok().map(|decision| (decision.round, decision.value))
@@ -104,29 +104,29 @@ fn a_decision_is_the_commits_of_a_quorum_in_one_round_with_their_value_and_is_to
 #[test]
 fn values_beyond_the_bound_of_a_slot_are_dropped_and_counted() {
     let mut collector = DecisionCollector::new(OperatorId(1));
-    let _decisions = collector.open(SLOT);
+    let _decisions = collector.open_slot(SLOT);
     for round in 1..=9 {
         let value = vec![round; 4 << 20];
         let proposal = step(QbftMessageType::Proposal, round.into(), &value);
         receive(&mut collector, RunnerRole::Proposer, &[1], &proposal, &value);
     }
-    assert_eq!(collector.dropped(), 1);
+    assert_eq!(collector.dropped_count(), 1);
 }
 
 #[test]
 fn only_the_running_nodes_signatures_are_kept_and_preferences_wait_for_their_slot() {
     let (mut collector, later) = (DecisionCollector::new(OperatorId(1)), SLOT.saturating_add(8));
-    let _decisions = collector.open(SLOT);
+    let _decisions = collector.open_slot(SLOT);
     let (post, preferences) =
         (PartialSignatureType::PostConsensus, PartialSignatureType::ProposerPreferences);
     receive(&mut collector, RunnerRole::Committee, &[1], &bundle(post, SLOT, 7), b"");
     receive(&mut collector, RunnerRole::Committee, &[2], &bundle(post, SLOT, 8), b"");
     receive(&mut collector, RunnerRole::Proposer, &[1], &bundle(post, SLOT, 9), b"");
     receive(&mut collector, RunnerRole::ProposerPreferences, &[1], &bundle(preferences, later, 7), b"");
-    let heard = collector.close(SLOT);
+    let heard = collector.close_slot(SLOT);
     assert_eq!((heard.attesters, heard.signing_roots.len()), (BTreeSet::from([VALIDATOR]), 0));
-    assert_eq!(collector.close(later).signing_roots.len(), 1);
-    assert_eq!(collector.close(later).signing_roots.len(), 0);
+    assert_eq!(collector.close_slot(later).signing_roots.len(), 1);
+    assert_eq!(collector.close_slot(later).signing_roots.len(), 0);
 }
 
 struct World {
@@ -205,7 +205,7 @@ impl World {
     async fn decide(&self, role: RunnerRole, value: Vec<u8>, millis: u64) -> Vec<String> {
         let decision =
             Decision { id: id_of(role, &self.key), committee: COMMITTEE, round: Round(1), value, millis };
-        self.judge.check(&self.plan_slot(self.plan()), decision).await;
+        self.judge.check_decision(&self.plan_slot(self.plan()), decision).await;
         self.endings()
     }
 
