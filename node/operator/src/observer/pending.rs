@@ -155,7 +155,7 @@ impl PendingDuties {
             {
                 self.node.guards.quorums.record_no_decision(record.committee_id, slot);
             }
-            let Some(end) = outcome::of(&record, now, slots_per_epoch) else { continue };
+            let Some(end) = outcome::infer(&record, now, slots_per_epoch) else { continue };
             ledger.update_record(slot, (validator, role), |kept| {
                 kept.micros = journal::Micros { included: kept.micros.included, ..record.micros };
                 (kept.round, kept.leader, kept.start_cause) =
