@@ -279,8 +279,7 @@ impl Armer for ShareArmer {
         if requests.is_empty() {
             return Ok(());
         }
-        let exits: Vec<_> =
-            requests.iter().map(|request| exits::pending_exit(&self.clock, request)).collect();
+        let exits: Vec<_> = requests.iter().map(|event| exits::pending_exit(&self.clock, event)).collect();
         for (exit, answer) in exits.iter().zip(self.recovered_vault().put_exits(&exits)?) {
             match answer {
                 Ok(is_new) if is_new => {

@@ -44,7 +44,7 @@ impl Ranking {
                 "more warnings about clusters that are not established: see `capstan status`"
             );
         }
-        context.ranks.set(self.records.compute_ranks(&directory, &self.serve_last.borrow()));
+        context.ranks.set(self.records.build_ranks(&directory, &self.serve_last.borrow()));
         let preferred = preferred_subnets(context, &directory, now);
         // An error needs no handling here: if the network has stopped, the node shuts down.
         if preferred != self.preferred && context.network.prefer(preferred.clone()).await.is_ok() {

@@ -63,14 +63,14 @@ impl Reminders {
         preferences
             .retain(|one| one.message.proposal_slot == slot || (of_all && one.message.proposal_slot > slot));
         if !recipients.is_empty() || !preferences.is_empty() {
-            tokio::spawn(async move { context.send_reminders(&recipients, &preferences).await });
+            tokio::spawn(async move { context.remind(&recipients, &preferences).await });
         }
     }
 }
 
 impl Context {
     /// Sends these fee recipients and proposer preferences to the beacon nodes.
-    pub(crate) async fn send_reminders(
+    pub(crate) async fn remind(
         &self,
         recipients: &[(ValidatorIndex, Address)],
         preferences: &[SignedProposerPreferences],

@@ -308,8 +308,7 @@ impl DutyFetcher {
     }
 
     async fn fetch_ptc_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let asked =
-            self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         if asked.is_empty() || self.duty_cache.has_ptc_duties(epoch, &asked, self.coverage()) {
             return Ok(());
         }
@@ -358,8 +357,7 @@ impl DutyFetcher {
     }
 
     async fn fetch_attesters(&self, epoch: Epoch) -> Result<(), BeaconError> {
-        let asked =
-            self.statuses.own_indices(&self.directory.load(), |validator| validator.attests_in(epoch));
+        let asked = self.statuses.own_indices(&self.directory.load(), |status| status.attests_in(epoch));
         let attesters = self.statuses.attesters(&self.directory.load(), epoch);
         let is_known = self.duty_cache.has_attesters(epoch, &asked, self.coverage());
         if asked.is_empty() || (is_known && self.duty_cache.has_attester_duty_for_each(epoch, &attesters)) {
@@ -376,7 +374,7 @@ impl DutyFetcher {
     /// Returns our validators that are eligible for the sync committee of `epoch`.
     fn sync_committee_candidates(&self, epoch: Epoch) -> IndexSet {
         let per_period = self.clock.rules().network.preset.epochs_per_sync_committee_period();
-        self.statuses.own_indices(&self.directory.load(), |validator| validator.syncs_in(epoch, per_period))
+        self.statuses.own_indices(&self.directory.load(), |status| status.syncs_in(epoch, per_period))
     }
 
     async fn ensure_sync_duties(&self, epoch: Epoch) -> Result<(), BeaconError> {

@@ -51,9 +51,7 @@ impl OwnStatusRefresh {
             (None, _) => now.is_quiet || !can_wait(key),
             (Some(_), None) => !now.is_quiet,
             (Some(asked), Some(_)) if *asked == now.epoch => false,
-            (Some(asked), Some(known)) => {
-                asked.next() != now.epoch || !has_stable_status(known) || has_turn(key)
-            }
+            (Some(asked), Some(known)) => asked.next() != now.epoch || !is_stable(known) || has_turn(key),
         };
         directory.running_validators().map(|own| own.public_key).filter(is_due).collect()
     }
@@ -66,7 +64,7 @@ impl OwnStatusRefresh {
 
 /// Returns `true` if the validator's duties cannot begin or end with the next epoch. An exit is scheduled
 /// five epochs ahead, so an active validator qualifies.
-const fn has_stable_status(validator: &Validator) -> bool {
+const fn is_stable(validator: &Validator) -> bool {
     match validator.status {
         ValidatorStatus::ActiveOngoing
         | ValidatorStatus::ExitedUnslashed

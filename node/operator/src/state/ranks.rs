@@ -76,26 +76,24 @@ pub(crate) struct RankTable {
 
 impl RankTable {
     /// Returns the stored rank. An unknown cluster is unproven, and with one owner all are established.
-    fn or_default_rank(&self, rank: Option<&Rank>) -> Rank {
+    fn effective_rank(&self, rank: Option<&Rank>) -> Rank {
         if self.is_ranked { rank.copied().unwrap_or(Rank::Unproven) } else { Rank::Established }
     }
 
     /// Returns the cluster's rank.
     pub(crate) fn of_cluster(&self, cluster: Cluster) -> Rank {
-        self.or_default_rank(self.clusters.get(&cluster))
+        self.effective_rank(self.clusters.get(&cluster))
     }
 
     /// Returns the rank of the work that a committee's owners share: its task and its committee duty
     /// messages.
     pub(crate) fn of_committee(&self, committee: CommitteeId) -> Rank {
-        self.or_default_rank(self.committees.get(&committee))
+        self.effective_rank(self.committees.get(&committee))
     }
 
     /// Returns the rank of the validator's cluster.
     pub(crate) fn of_validator(&self, directory: &Directory, key: &PublicKeyBytes) -> Rank {
-        self.or_default_rank(
-            directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))),
-        )
+        self.effective_rank(directory.own(key).and_then(|own| self.clusters.get(&(own.committee, own.owner))))
     }
 
     /// Returns the rank of a message for one of our duties.
@@ -169,11 +167,7 @@ impl TrackRecords {
 
     /// Computes the ranks of the directory's clusters. Removed clusters are forgotten, so one that registers
     /// again starts as new.
-    pub(crate) fn compute_ranks(
-        &mut self,
-        directory: &Directory,
-        serve_last: &BTreeSet<Address>,
-    ) -> RankTable {
+    pub(crate) fn build_ranks(&mut self, directory: &Directory, serve_last: &BTreeSet<Address>) -> RankTable {
         let mut present = HashMap::<Cluster, bool>::new();
         for own in directory.own_validators() {
             *present.entry((own.committee, own.owner)).or_default() |= own.joined.is_none();

@@ -81,9 +81,7 @@ impl RecentHeads {
         // Besides the head, a proposer may only build on the parent of a late head.
         let has_two = newest_first().nth(1).is_some();
         match newest_first().position(|head| head.root == parent) {
-            Some(newer) if newer > 1 || newest_first().take(newer).any(|head| head.is_timely) => {
-                ParentCheck::Old
-            }
+            Some(age) if age > 1 || newest_first().take(age).any(|head| head.is_timely) => ParentCheck::Old,
             None if newest_first().any(|head| head.slot.next() == slot && (head.is_timely || has_two)) => {
                 ParentCheck::Unknown
             }

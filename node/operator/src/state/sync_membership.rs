@@ -45,7 +45,7 @@ pub(crate) struct SyncMembership {
 
 impl SyncMembership {
     /// Returns the request to send now, if any. It is returned again until [`Self::mark_fetched`] confirms it.
-    pub(crate) fn next_request(
+    pub(crate) fn next_batch(
         &mut self,
         network: &NetworkRules,
         now: EpochPosition,
@@ -81,7 +81,7 @@ impl SyncMembership {
         None
     }
 
-    /// Records that the request last returned by [`Self::next_request`] succeeded.
+    /// Records that the request last returned by [`Self::next_batch`] succeeded.
     pub(crate) fn mark_fetched(&mut self, question: &SyncDutiesRequest, now: EpochPosition) {
         if let Some(PeriodQueue { open, .. }) = self.periods.get_mut(&question.period) {
             open.truncate(open.len().saturating_sub(question.indices.len()));

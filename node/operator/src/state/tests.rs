@@ -115,7 +115,7 @@ impl Node {
             self.foreign.mark_fetched(&batch);
             asked.foreign.push(batch.keys);
         }
-        while let Some(question) = self.seats.next_request(&self.rules.network, now, &self.statuses.all()) {
+        while let Some(question) = self.seats.next_batch(&self.rules.network, now, &self.statuses.all()) {
             assert_eq!(self.rules.network.sync_period_of(question.epoch), question.period);
             self.seats.mark_fetched(&question, now);
             asked.seats.push((question.period, question.indices));

@@ -103,11 +103,8 @@ impl BlockFetch<'_> {
             preferences.retain(|one| one.message.proposal_slot == slot);
             let recipients = [(validator, own.fee_recipient)];
             // The timeout keeps a fallback beacon node that hangs from delaying the request.
-            let _ = timeout(
-                Duration::from_millis(times.hops(2)),
-                context.send_reminders(&recipients, &preferences),
-            )
-            .await;
+            let _ = timeout(Duration::from_millis(times.hops(2)), context.remind(&recipients, &preferences))
+                .await;
             self.best_block(Some(own.fee_recipient)).await
         };
         timeout(Duration::from_millis(left), second).await.ok().flatten().or(Some(first))

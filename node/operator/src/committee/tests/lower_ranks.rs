@@ -14,7 +14,7 @@ use crate::committee::messages::broadcast::Broadcaster;
 use crate::overview::Overview;
 use crate::pool::Priority;
 use crate::safety::doppelganger::EpochTick;
-use crate::schedule::ranking::{Ranking, preferred};
+use crate::schedule::ranking::{Ranking, preferred_subnets};
 use crate::state::directory::{Committee as Listed, OwnValidator};
 use crate::state::duty_cache::DutyCache;
 use crate::state::ranks::Rank;

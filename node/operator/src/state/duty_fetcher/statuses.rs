@@ -172,8 +172,7 @@ impl DutyFetcher {
     async fn fetch_sync_members(&self, seats: &mut SyncMembership) -> Result<(), BeaconError> {
         loop {
             let (rules, now, known) = (Arc::clone(self.clock.rules()), self.position(), self.statuses.all());
-            let next =
-                run_blocking(seats, move |seats| seats.next_request(&rules.network, now, &known)).await;
+            let next = run_blocking(seats, move |seats| seats.next_batch(&rules.network, now, &known)).await;
             let Some(question) = next.flatten() else { return Ok(()) };
             let seated = self.beacon.sync_duties(question.epoch, &question.indices).await?;
             self.duty_cache.add_sync_members(question.period, &seated.duties);

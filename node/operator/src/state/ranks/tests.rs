@@ -48,7 +48,7 @@ impl Node {
     }
 
     fn order(&mut self) -> RankTable {
-        self.records.compute_ranks(&directory(&self.clusters), &self.serve_last)
+        self.records.build_ranks(&directory(&self.clusters), &self.serve_last)
     }
 
     fn names(&self) -> Vec<Cluster> {
